@@ -1,4 +1,4 @@
-"""Files to model objects: scenarios, tariffs, profiles, homes; checks collect all problems."""
+"""Loading of scenarios, tariffs, profiles and homes from files, reporting all problems at once."""
 
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.simulation.scenario.carbon_policy import import_mg_per_kwh

@@ -1,4 +1,4 @@
-"""The [allowances] table of a scenario file: who may emit how much, and what more costs."""
+"""The [allowances] table of a scenario file: emission allowances, their allocation and fines."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ LATER = {
     "history": LaterAllocation.HISTORY,
 }
 CONTRACTUAL = {"traced": False, "contractual": True}
-"""By which carbon counts."""
+"""Whether each `emissions` choice uses market-based rather than location-based carbon."""
 RATES = {
     "benchmark_mg_per_kwh": LaterAllocation.BENCHMARK,
     "history_permille": LaterAllocation.HISTORY,
 }
-"""Keys that only one way of allocating has."""
+"""Keys that apply to only one allocation method."""
 PER_DAY_MAX = 10**5
-"""So that all allowances of 10,000 members over years fit a scheme; for more, take larger ones."""
+"""Keeps years of allowances for 10,000 members within a scheme; for more, raise `unit_g`."""
 CYCLE_DAYS_MAX = 366
 RATE_MAX = 3_000_000
 HISTORY_MAX = 2_000
 
 
 def read_allowances(top: TableReader, members: Sequence[Member]) -> AllowancePolicy | None:
-    """Return the policy; None when the whole file, `top`, has no such table."""
+    """Read the policy from the file's root table `top`; None if it has no [allowances]."""
     if not top.has("allowances"):
         return None
     table = top.table("allowances")
@@ -52,8 +52,8 @@ def read_allowances(top: TableReader, members: Sequence[Member]) -> AllowancePol
         ),
         LaterAllocation.HISTORY: table.integer("history_permille", 1, HISTORY_MAX, default=1_000),
     }
-    for key, way in RATES.items():
-        if way != later:
+    for key, method in RATES.items():
+        if method != later:
             table.refuse((key,), f"allocation is {later.name.lower()!r}")
     policy = AllowancePolicy(
         rule=table.choice("policy", RULES, default="trading"),

@@ -1,4 +1,4 @@
-"""The [carbon] table of a scenario file: what imported, generated and supplied energy emits."""
+"""The [carbon] table of a scenario file: intensities of imported, generated and supplied energy."""
 
 from __future__ import annotations
 
@@ -24,39 +24,43 @@ REMEDY = "give mg/kWh: 400 g/kWh is 400000"
 def read_carbon(
     table: TableReader, folder: Path, *, has_network: bool, run: RunDays
 ) -> CarbonPolicy | None:
-    """Read the policy, with a file relative to `folder`; None when the table says nothing."""
+    """Read the policy, resolving files relative to `folder`; None if the table is empty."""
     given = {key for key in KEYS if table.has(key)}
     if not given:
         table.finish()
         return None
     if not has_network:
         table.refuse(KEYS, "carbon follows the power flow, and the scenario has no network")
-    timed = "imports" in given
-    if timed and "import_mg_per_kwh" in given:
+    has_series = "imports" in given
+    if has_series and "import_mg_per_kwh" in given:
         table.refuse(("import_mg_per_kwh",), "imports says it over time")
-    known = None if timed else table.integer("import_mg_per_kwh", 0, MG_PER_KWH_MAX, remedy=REMEDY)
+    constant = (
+        None if has_series else table.integer("import_mg_per_kwh", 0, MG_PER_KWH_MAX, remedy=REMEDY)
+    )
     file = None
-    if timed:
+    if has_series:
         name = table.text("imports", "a CSV file with the columns start and mg_per_kwh")
         file = folder / name if name else None
         if file is not None:
             _check_file(table, file, run)
     generation = table.integer("generation_mg_per_kwh", 0, MG_PER_KWH_MAX, default=0, remedy=REMEDY)
-    supplier = table.integer("supplier_mg_per_kwh", 0, MG_PER_KWH_MAX, default=known, remedy=REMEDY)
+    supplier = table.integer(
+        "supplier_mg_per_kwh", 0, MG_PER_KWH_MAX, default=constant, remedy=REMEDY
+    )
     table.finish()
-    return CarbonPolicy(CarbonRules(generation, supplier), known or 0, file)
+    return CarbonPolicy(CarbonRules(generation, supplier), constant or 0, file)
 
 
 def import_mg_per_kwh(policy: CarbonPolicy, starts_s: Sequence[int]) -> list[int]:
-    """Return what imports emit in slots with these starts.
+    """Return the carbon intensity of imports for the slots with these start times.
 
     Raises:
-        InputError: the file does not have one of them.
+        InputError: the intensity file does not cover one of the slots.
     """
     if policy.imports is None:
         return [policy.import_mg_per_kwh] * len(starts_s)
-    found: list[int] = read_import_intensity(policy.imports).at(starts_s).tolist()
-    return found
+    intensities: list[int] = read_import_intensity(policy.imports).at(starts_s).tolist()
+    return intensities
 
 
 def _check_file(table: TableReader, file: Path, run: RunDays) -> None:

@@ -1,7 +1,8 @@
-"""CSV files of certificates with the fields that other registers know.
+"""Export of certificates as CSV files in the formats of other registries.
 
-`energytag`: columns of the open registry for granular certificates, [GCR]. `eu-go`: what a
-guarantee of origin has to say, [AIB]; no columns are named there, so their names are ours.
+`energytag` has the columns of the open registry for granular certificates, [GCR]. `eu-go` has the
+required content of a guarantee of origin, [AIB]; that source names no columns, so the names are
+ours.
 """
 
 from __future__ import annotations
@@ -19,18 +20,18 @@ _SOURCES = {
     "wind-onshore": "wind",
     "wind-offshore": "wind",
 }
-"""Energy source of a technology; others are their own."""
+"""Energy source of each technology; an unlisted technology is its own source."""
 _ENERGYTAG_STATUS = {
     Status.ACTIVE: "Active",
     Status.LOCKED: "Locked",
     Status.RETIRED: "Cancelled",
 }
-"""Registers call it cancelling when a certificate is used."""
+"""Other registries call a retired certificate cancelled."""
 _GO_STATUS = {Status.ACTIVE: "active", Status.LOCKED: "locked", Status.RETIRED: "cancelled"}
 Write = Callable[[CertificateRow], object]
 
 
-def _time(time_s: int) -> str:
+def _format_time(time_s: int) -> str:
     return datetime.fromtimestamp(time_s, UTC).isoformat().replace("+00:00", "Z")
 
 
@@ -39,7 +40,7 @@ def _source(row: CertificateRow) -> str:
 
 
 def _number(row: CertificateRow) -> str:
-    """Name the device, the slot and the numbers in it: together they are unique."""
+    """Return a unique certificate number, made of the device, slot and serial range."""
     return f"{row.device}/{row.start_s}/{row.first}-{row.first + row.count - 1}"
 
 
@@ -59,8 +60,8 @@ FORMS: Mapping[str, Mapping[str, Write]] = {
         "device_technology_type": lambda row: row.technology,
         "device_production_start_date": lambda row: row.commissioned,
         "device_capacity": lambda row: row.capacity_w,
-        "production_starting_interval": lambda row: _time(row.start_s),
-        "production_ending_interval": lambda row: _time(row.end_s),
+        "production_starting_interval": lambda row: _format_time(row.start_s),
+        "production_ending_interval": lambda row: _format_time(row.end_s),
         "expiry_datestamp": lambda row: row.expires,
         "is_storage": lambda row: str(row.technology == "storage").lower(),
         "issuing_body": lambda row: row.issuer,
@@ -78,8 +79,8 @@ FORMS: Mapping[str, Mapping[str, Write]] = {
         "energy_medium": lambda _: "electricity",
         "energy_source": _source,
         "technology": lambda row: row.technology,
-        "production_start": lambda row: _time(row.start_s),
-        "production_end": lambda row: _time(row.end_s),
+        "production_start": lambda row: _format_time(row.start_s),
+        "production_end": lambda row: _format_time(row.end_s),
         "installation": lambda row: row.device,
         "installation_location": lambda row: row.location,
         "installation_capacity_w": lambda row: row.capacity_w,
@@ -91,11 +92,11 @@ FORMS: Mapping[str, Mapping[str, Write]] = {
         "trade": lambda row: row.trade,
     },
 }
-"""Form -> column -> what it says."""
+"""For each format and column, the function that computes the column's value."""
 
 
 def certificates_csv(rows: Iterable[CertificateRow], form: str) -> bytes:
-    """Write certificates in a form of `FORMS`."""
+    """Write certificates as CSV in one of the formats in `FORMS`."""
     columns, text = FORMS[form], io.StringIO()
     writer = csv.writer(text, lineterminator="\n")
     writer.writerow(columns)

@@ -1,4 +1,4 @@
-"""The [certificates] table of a scenario file: by which scheme generation gets certificates."""
+"""The [certificates] table of a scenario file: the scheme under which generation is certified."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _OTHERS = ("submetered", "official_every", "premium_micro_per_kwh", "premium_eve
 
 
 def read_certificates(table: TableReader, members: Collection[Member]) -> CertificatePolicy | None:
-    """Return the policy; None when the table says nothing."""
+    """Read the policy; None if the table names no scheme."""
     if not table.has("scheme"):
         table.refuse(_OTHERS, "name a scheme first")
         if any(member.preference.green for member in members):

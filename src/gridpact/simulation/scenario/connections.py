@@ -32,14 +32,14 @@ POLICY_KEYS = (
     "power_factor_permille",
     "routing",
 )
-"""Keys that say nothing without a network."""
+"""Keys that apply only if the scenario has a network."""
 VM_MIN_PU = (0.5, 0.99)
 VM_MAX_PU = (1.01, 1.5)
-"""The band has a hundredth on either side, by which severities are measured."""
+"""The band is at least 0.01 pu wide on each side, because severities are relative to it."""
 LOADING_MAX_PERCENT = (1.0, 1000.0)
 POWER_FACTOR_PERMILLE = (500, 1000)
 LEDGER_ID = re.compile(r"[ -~]{1,100}")
-"""What the ledger can name as the place that curtailed a trade: half of a `codec.Text`."""
+"""IDs that the ledger can record as the location of a curtailment: half of a `codec.Text`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,33 +49,35 @@ class Connections:
     reference: str
     buses: frozenset[str]
     supplied: frozenset[str]
-    """Those with a path to an external grid."""
+    """Buses with a path to an external grid."""
 
 
 def read_network(
     table: TableReader, folder: Path, *, of_grid: bool | None
 ) -> tuple[NetworkPolicy | None, Connections | None]:
-    """Read the network with its rules, and its buses.
+    """Read the network policy and the network's buses.
 
     Args:
-        table: its `region` belongs to the tariff.
-        folder: paths are relative to it.
-        of_grid: whether the profiles are those of the built-in grid, which then is the default;
-            None when that is not known.
+        table: the [network] table; its `region` key is read with the tariff.
+        folder: base of relative paths.
+        of_grid: whether the profiles are those of the built-in grid, which is then the default
+            network; None if that is unknown.
+
     Returns:
-        no policy without a network, no buses when it cannot be read.
+        The policy, which is None without a network, and the buses, which are None if the network
+        cannot be read.
     """
     reference = table.text("reference", FORMS, default=simbench.REFERENCE if of_grid else "")
-    usual = GridLimits()
+    defaults = GridLimits()
     policy = NetworkPolicy(
         reference=reference,
         folder=folder,
         rule=table.choice("curtailment", RULES, default="pro_rata"),
         limits=GridLimits(
-            vm_min_pu=table.real("vm_min_pu", *VM_MIN_PU, default=usual.vm_min_pu),
-            vm_max_pu=table.real("vm_max_pu", *VM_MAX_PU, default=usual.vm_max_pu),
+            vm_min_pu=table.real("vm_min_pu", *VM_MIN_PU, default=defaults.vm_min_pu),
+            vm_max_pu=table.real("vm_max_pu", *VM_MAX_PU, default=defaults.vm_max_pu),
             loading_max_percent=table.real(
-                "loading_max_percent", *LOADING_MAX_PERCENT, default=usual.loading_max_percent
+                "loading_max_percent", *LOADING_MAX_PERCENT, default=defaults.loading_max_percent
             ),
         ),
         power_factor_permille=table.integer(
@@ -89,10 +91,10 @@ def read_network(
         if of_grid is not None:
             table.refuse(POLICY_KEYS, "the scenario has no network.reference")
         return None, None
-    return policy, _connections(table, policy)
+    return policy, _load_connections(table, policy)
 
 
-def _connections(table: TableReader, policy: NetworkPolicy) -> Connections | None:
+def _load_connections(table: TableReader, policy: NetworkPolicy) -> Connections | None:
     from gridpact.energy.grid import load_network, supplied_buses, unsupplied
 
     try:
@@ -105,11 +107,11 @@ def _connections(table: TableReader, policy: NetworkPolicy) -> Connections | Non
     buses = frozenset(bus.bus_id for bus in network.buses)
     branches = [line.line_id for line in network.lines]
     branches += [transformer.transformer_id for transformer in network.transformers]
-    strange = [name for name in (*sorted(buses), *branches) if not LEDGER_ID.fullmatch(name)]
-    if strange:
+    bad_ids = [name for name in (*sorted(buses), *branches) if not LEDGER_ID.fullmatch(name)]
+    if bad_ids:
         table.problem(
             "reference",
-            f"{policy.reference}: {shown(strange[0])} and {len(strange) - 1} more ids cannot be "
+            f"{policy.reference}: {shown(bad_ids[0])} and {len(bad_ids) - 1} more ids cannot be "
             "named in the ledger; allowed: 1 to 100 printable ASCII characters; rename them",
         )
     islands = [str(problem) for problem in unsupplied(network)]
@@ -118,25 +120,25 @@ def _connections(table: TableReader, policy: NetworkPolicy) -> Connections | Non
 
 
 def read_bus(row: TableReader, places: Connections, usual: str = "") -> str:
-    """Where a member is connected: what its row says, else the `usual` bus if there is one."""
+    """Read a member's bus from its row, defaulting to `usual` if that is not empty."""
     allowed = f"a bus of {places.reference}, such as {min(places.buses)!r}"
     bus = row.text("bus", allowed, default=usual or None)
     if not bus or row.faulty("bus"):
         return ""
     if bus not in places.buses:
         hint = closest(bus, places.buses) or "; correct it"
-        whose = "" if row.given("bus") else ", where the load is in SimBench's grid,"
-        row.problem("bus", f"{shown(bus)}{whose} is not known; allowed: {allowed}{hint}")
+        origin = "" if row.given("bus") else ", where the load is in SimBench's grid,"
+        row.problem("bus", f"{shown(bus)}{origin} is not known; allowed: {allowed}{hint}")
     elif bus not in places.supplied:
         row.problem("bus", no_supply(bus, places))
     return bus
 
 
 def no_supply(bus: str, places: Connections) -> str:
-    """Why nobody can trade at a bus, and what to do."""
-    some = f", such as {min(places.supplied)!r}" if places.supplied else ""
+    """Return the error message, with a remedy, for a bus without supply."""
+    example = f", such as {min(places.supplied)!r}" if places.supplied else ""
     return (
         f"{bus} has no path to an external grid of {places.reference}; allowed: the "
-        f"{len(places.supplied)} buses with supply{some}; connect the member to one of them, or "
+        f"{len(places.supplied)} buses with supply{example}; connect the member to one of them, or "
         "close a switch, add a line or an external grid"
     )

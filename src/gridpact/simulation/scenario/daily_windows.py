@@ -16,9 +16,9 @@ _CLOCK = re.compile(r"([01]\d|2[0-3]):([0-5]\d)|24:00", re.ASCII)
 
 
 def read_daily_window(row: TableReader) -> DailyWindow:
-    """`from`, `to` and `days`; without `days` it is every day.
+    """Read a window from `from`, `to` and `days`; without `days`, it applies every day.
 
-    `to` before `from` is on the day after.
+    If `to` is before `from`, the window ends on the next day.
     """
     window = DailyWindow(
         weekdays=read_days(row, default="all"),
@@ -30,7 +30,7 @@ def read_daily_window(row: TableReader) -> DailyWindow:
 
 
 def check_span(row: TableReader, from_minute: int, to_minute: int) -> None:
-    """Note a window without a length, and one that begins at the end of a day."""
+    """Report a window that is empty or starts at 24:00."""
     if row.given("from") == "24:00":
         row.problem("from", "'24:00' is the end of a day; write \"00:00\" of the day after")
     if not row.faulty("from", "to") and from_minute == to_minute:
@@ -38,7 +38,7 @@ def check_span(row: TableReader, from_minute: int, to_minute: int) -> None:
 
 
 def read_minute(row: TableReader, key: str) -> int:
-    """Minute of the day, 0..1440; 0 when the key is wrong."""
+    """Read a time as the minute of the day, 0..1440; return 0 if it is invalid."""
     allowed = 'a local time from "00:00" to "24:00"'
     text = row.text(key, allowed)
     if not text:
@@ -50,7 +50,7 @@ def read_minute(row: TableReader, key: str) -> int:
 
 
 def read_days(row: TableReader, *, default: str | None = None) -> frozenset[int]:
-    """Weekdays from `all`, or from days and ranges such as `mon-fri,sun`."""
+    """Read weekdays given as `all`, or as days and ranges such as `mon-fri,sun`."""
     allowed = '"all", days such as "mon,wed", or ranges such as "mon-fri"'
     text = row.text("days", allowed, default=default)
     if not text or text == "all":

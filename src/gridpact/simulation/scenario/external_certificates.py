@@ -1,4 +1,4 @@
-"""Read for which periods another register has certificates, from files as people save them."""
+"""Reading the periods that another registry has certified, from its exported tables."""
 
 from __future__ import annotations
 
@@ -21,25 +21,25 @@ if TYPE_CHECKING:
 
 HOUR_S = 3600
 _NO_ZONE = NOT_A_TIME - 1
-"""Stands for a time that says no zone where none was given."""
+"""Sentinel for a time without a zone when no default zone was given."""
 _VOID = {"withdrawn"}
-"""Of certificates that never counted. Others say that the energy was certified."""
+"""Statuses of certificates that were never valid. Any other status means certified energy."""
 _CLAIMS = {"internal claim", "false"}
-"""What a register that is no official issuing body says of its certificates."""
+"""Legal statuses used by registries that are not official issuing bodies."""
 
 
 class CertifiedPeriod(NamedTuple):
-    """A device has certificates for what it generated in a period."""
+    """A period in which a device's generation is certified."""
 
     device: str
     start_s: int
     end_s: int
     official: bool
-    """False: the register calls them an internal claim."""
+    """False if the registry marks the certificates as an internal claim."""
 
 
 class _Columns(NamedTuple):
-    """Names of columns in one form; the last two may be missing."""
+    """Column names of one file format; the last two columns are optional."""
 
     device: str
     start: str
@@ -58,56 +58,56 @@ _FORMS = (
     ),
     _Columns("installation", "production_start", "production_end", "status", "official"),
 )
-"""As `certificate_files` writes them."""
+"""The formats that `certificate_files` writes."""
 
 
 def read_certified(path: Path, zone: tzinfo | None) -> list[CertifiedPeriod]:
-    """Read a table in either form; other columns than device, period and status do not matter.
+    """Read certified periods from a table in either format, ignoring unrelated columns.
 
-    A date without a time is the whole day; times that do not say their zone are in `zone`.
-    Certificates that were withdrawn there are left out.
+    A date without a time means the whole day, and times without a zone are in `zone`. Withdrawn
+    certificates are skipped.
 
     Raises:
-        InputError: no form has such columns, or rows are wrong; each with its line.
+        InputError: the columns match no format, or rows are invalid; each is given with its line.
     """
     known = [name for form in _FORMS for name in form]
     table = open_table(path, landmarks=[*known, *(name.replace("_", " ") for name in known)])
-    found = next((names for form in _FORMS if (names := _columns(table, form))), None)
-    if found is None:
+    columns = next((names for form in _FORMS if (names := _match_columns(table, form))), None)
+    if columns is None:
         needed = " or ".join(", ".join(form[:3]) for form in _FORMS)
         header = shown(", ".join(table.header))
         text = f"its columns are {header}; needed are {needed}; rename them"
         raise InputError([Problem(path.name, text)])
     complaints = Complaints(path.name, table.place)
-    frame, _ = table.rows([name for name in found if name], complaints)
+    frame, _ = table.rows([name for name in columns if name], complaints)
     texts = {
-        name: frame[str(place)].fill_null("").str.strip_chars()
-        for place, name in enumerate(name for name in found if name)
+        name: frame[str(index)].fill_null("").str.strip_chars()
+        for index, name in enumerate(name for name in columns if name)
     }
-    starts, ends = texts[found.start], texts[found.end]
+    starts, ends = texts[columns.start], texts[columns.end]
     first = month_first([*starts.unique().to_list(), *ends.unique().to_list()])
     if first is None:
-        complaints.note(*_ambiguous(found, frame["line"].to_list(), starts, ends))
+        complaints.note(*_find_ambiguous_date(columns, frame["line"].to_list(), starts, ends))
         raise InputError(complaints.problems())
     empty = [""] * frame.height
     periods = []
     for line, device, start, start_s, end, end_s, status, legal in zip(
         frame["line"].to_list(),
-        texts[found.device].to_list(),
+        texts[columns.device].to_list(),
         starts.to_list(),
-        _times(starts, IntervalLabel.START, zone, month_first=first),
+        _parse_times(starts, IntervalLabel.START, zone, month_first=first),
         ends.to_list(),
-        _times(ends, IntervalLabel.END, zone, month_first=first),
-        texts[found.status].to_list() if found.status else empty,
-        texts[found.legal].to_list() if found.legal else empty,
+        _parse_times(ends, IntervalLabel.END, zone, month_first=first),
+        texts[columns.status].to_list() if columns.status else empty,
+        texts[columns.legal].to_list() if columns.legal else empty,
         strict=True,
     ):
         if not (device or start or end) or status.lower() in _VOID:
             continue
         problem = (
-            _time_problem(found.start, start, start_s)
-            or _time_problem(found.end, end, end_s)
-            or ("" if device else f"{found.device} is empty; write the device's id")
+            _time_problem(columns.start, start, start_s)
+            or _time_problem(columns.end, end, end_s)
+            or ("" if device else f"{columns.device} is empty; write the device's id")
             or ("" if start_s < end_s else f"ends at {end}, not after its start, {start}; mend it")
         )
         if problem:
@@ -119,10 +119,10 @@ def read_certified(path: Path, zone: tzinfo | None) -> list[CertifiedPeriod]:
     return periods
 
 
-def _ambiguous(
+def _find_ambiguous_date(
     names: _Columns, lines: list[int], starts: pl.Series, ends: pl.Series
 ) -> tuple[int, str]:
-    """Return line and problem of the first date whose day and month can be exchanged."""
+    """Return the line and message for the first date whose day and month are ambiguous."""
     line, column, text = next(
         (line, column, text)
         for line, *period in zip(lines, starts.to_list(), ends.to_list(), strict=True)
@@ -132,43 +132,50 @@ def _ambiguous(
     return line, f"{column} {shown(text)} can have the day or the month first; write year-month-day"
 
 
-def _columns(table: MeterTable, form: _Columns) -> _Columns | None:
-    """Return the names that a table has for a form; None where device or period are missing."""
+def _match_columns(table: MeterTable, form: _Columns) -> _Columns | None:
+    """Return the table's column names for a format; None if device or period are missing."""
     names = []
     for name in form:
-        spelled = (name, name.replace("_", " "))
-        names.append(next((one for one in spelled if table.place_of(one) >= 0), ""))
+        spellings = (name, name.replace("_", " "))
+        names.append(
+            next((spelling for spelling in spellings if table.place_of(spelling) >= 0), "")
+        )
     return _Columns(*names) if all(names[:3]) else None
 
 
-def _times(
+def _parse_times(
     texts: pl.Series, label: IntervalLabel, zone: tzinfo | None, *, month_first: bool
 ) -> list[int]:
-    """Return instants in seconds UTC, or what is wrong: `NOT_A_TIME`, `_NO_ZONE`."""
+    """Return Unix times in seconds, with `NOT_A_TIME` or `_NO_ZONE` for invalid entries."""
 
     def read(texts: pl.Series, zone: tzinfo) -> list[int]:
         clock = Clock(zone, label, HOUR_S, month_first=month_first)
         return [
-            time_s if time_s >= 0 or time_s == NOT_A_TIME else _near_a_change(clock, time_s, label)
+            time_s
+            if time_s >= 0 or time_s == NOT_A_TIME
+            else _resolve_ambiguous_time(clock, time_s, label)
             for time_s in clock.times(texts).tolist()
         ]
 
     if label is IntervalLabel.END:
-        # A date alone takes a time behind it, and ends with its day; a date with a time does not.
+        # A bare date parses with "24:00" appended and ends with its day; a timestamp does not.
         whole = read(texts + " 24:00", zone or UTC)
         days = [text + " 24:00" if end_s != NOT_A_TIME else text
                 for text, end_s in zip(texts.to_list(), whole, strict=True)]  # fmt: skip
         texts = type(texts)(days, dtype=texts.dtype)
     times = read(texts, zone or UTC)
     if zone is None:
-        # A time that depends on the reader's zone does not say its own.
+        # A time whose value depends on the assumed zone has no zone of its own.
         east = read(texts, timezone(timedelta(hours=1)))
-        times = [one if one == other else _NO_ZONE for one, other in zip(times, east, strict=True)]
+        times = [
+            utc_s if utc_s == east_s else _NO_ZONE
+            for utc_s, east_s in zip(times, east, strict=True)
+        ]
     return times
 
 
-def _near_a_change(clock: Clock, mark: int, label: IntervalLabel) -> int:
-    """Return the instant that makes the period longer, where clocks show an hour twice."""
+def _resolve_ambiguous_time(clock: Clock, mark: int, label: IntervalLabel) -> int:
+    """Resolve a time that occurs twice at a clock change, choosing the longer period."""
     instants, _ = clock.candidates(mark, HOUR_S)
     if not instants:
         return NOT_A_TIME

@@ -1,6 +1,6 @@
-"""Fields of a scenario file by the names that its problems have: `participant[2].battery.charge_w`.
+"""Overriding scenario fields by their error paths, such as `participant[2].battery.charge_w`.
 
-The file itself stays as it is: values are changed in what was read from it.
+Overrides apply to the parsed content; the file itself is not changed.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ _STEP = r"([\w-]+)(?:\[([^\[\]]+)\])?"
 _FIELD = re.compile(rf"{_STEP}(?:\.{_STEP})*")
 _RANGE = re.compile(r"([+-]?\d{1,18})\.\.([+-]?\d{1,18})")
 NAMED_BY = ("id", "name")
-"""Keys by which one of several tables can be chosen."""
+"""Keys by which a table can be selected from a list of tables."""
 
 
 def values_from(text: str) -> Iterator[object]:
-    """Read values as a scenario has them; text needs no quotes, and 1..3 is 1,2,3.
+    """Parse a list of TOML values; text needs no quotes, and 1..3 expands to 1,2,3.
 
     >>> list(values_from("0.3,0.32")), list(values_from("auction,uniform"))
     ([0.3, 0.32], ['auction', 'uniform'])
@@ -48,15 +48,16 @@ def values_from(text: str) -> Iterator[object]:
 
 
 def with_changes(content: Mapping[str, Any], changes: Mapping[str, object]) -> dict[str, Any]:
-    """Return what a scenario file would hold with other values for some fields.
+    """Return a copy of a scenario file's content with some fields overridden.
 
-    A name without a number means all tables of a list. An empty table as value removes the table.
+    A path without an index applies to all tables of a list. An empty table as the value removes the
+    table.
 
     Raises:
-        InputError: a name leads to no table. Unknown keys are left to whoever reads the scenario.
+        InputError: a path leads to no table. Unknown keys are reported later, by the loader.
     """
     changed: dict[str, Any] = deepcopy(dict(content))
-    # What names its table more exactly comes later, and holds.
+    # Apply more specific paths later, so that they take precedence.
     for field in sorted(changes, key=lambda name: (name.count("."), name.count("["))):
         if not _FIELD.fullmatch(field):
             allowed = "keys as in the file with points between them: seed, tariff.retail"
@@ -66,33 +67,37 @@ def with_changes(content: Mapping[str, Any], changes: Mapping[str, object]) -> d
             raise InputError([Problem(field, f"is a table; name a key in it, {field}.KEY")])
         tables = [changed]
         for name, chosen in steps:
-            tables = [inner for table in tables for inner in _inside(table, name, chosen, field)]
+            tables = [
+                inner for table in tables for inner in _select_tables(table, name, chosen, field)
+            ]
         for table in tables:
             _put(table, key, changes[field], changes, field)
     return changed
 
 
-def _inside(table: dict[str, Any], name: str, which: str, field: str) -> list[dict[str, Any]]:
-    """Return the tables of a name, or the one of them that has this id, name or number."""
-    found = table.setdefault(name, {})
-    rows = found if isinstance(found, list) else [found]
+def _select_tables(
+    table: dict[str, Any], name: str, which: str, field: str
+) -> list[dict[str, Any]]:
+    """Return all tables under `name`, or the one whose id, name or index is `which`."""
+    value = table.setdefault(name, {})
+    rows = value if isinstance(value, list) else [value]
     if not all(isinstance(row, dict) for row in rows):
-        raise InputError([Problem(field, f"{name} is {shown(found)}, no table; name {name}")])
+        raise InputError([Problem(field, f"{name} is {shown(value)}, no table; name {name}")])
     if not which:
         return rows
     for row in rows:
         if which in (row.get(key) for key in NAMED_BY):
             return [row]
-    if isinstance(found, list) and which.isdecimal() and 1 <= int(which) <= len(rows):
+    if isinstance(value, list) and which.isdecimal() and 1 <= int(which) <= len(rows):
         return [rows[int(which) - 1]]
-    allowed = f"1 to {len(rows)}, or an id or name" if isinstance(found, list) else f"{name} alone"
+    allowed = f"1 to {len(rows)}, or an id or name" if isinstance(value, list) else f"{name} alone"
     raise InputError([Problem(field, f"there is no {name}[{which}]; allowed: {allowed}")])
 
 
 def _put(
     table: dict[str, Any], key: str, value: object, changes: Mapping[str, object], field: str
 ) -> None:
-    """Set a key; its other name, as `retail` of `retail_micro_per_kwh`, goes if the file has it."""
+    """Set a key and remove its alias from the file, such as `retail` for `retail_micro_per_kwh`."""
     for other in [other for other in table if key == short_name(other) or other == short_name(key)]:
         if f"{field.removesuffix(key)}{other}" not in changes:
             del table[other]

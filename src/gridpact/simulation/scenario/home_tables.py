@@ -1,7 +1,7 @@
-"""What members own in a scenario file: batteries, loads that wait or bend, vehicles.
+"""Members' devices in a scenario file: batteries, deferrable and flexible loads, and vehicles.
 
-The reader knows the range of each key. Whether keys fit each other and the days of the run is what
-`core.model.asset_checks` says about the home that they describe; its findings go back to the keys.
+This module checks the range of each key. `core.model.asset_checks` checks that the resulting home
+is consistent and fits the days of the run, and its problems are mapped back to the keys.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.scenario.homes import RunDays
 
 DEFAULT_PERMILLE = 950
-"""Efficiency each way of batteries and of vehicles: 90 % there and back."""
+"""Default one-way efficiency of batteries and vehicles, giving a round trip of 90 %."""
 PLANNINGS = {
     "self_consumption": Planning.SELF_CONSUMPTION,
     "arbitrage": Planning.ARBITRAGE,
@@ -44,44 +44,44 @@ BATTERY_KEYS = {
     "self_discharge_ppm_per_hour": (0, PPM),
     "wear_micro_per_kwh": (0, QUANTITY_MAX),
 }
-"""Whole numbers of a battery, with their ranges; the first two are required."""
+"""Integer keys of a battery, with their ranges; the first two are required."""
 REQUIRED = ("capacity_wh", "charge_w")
 _INSTANTS = re.compile(r"(?:windows|stays)(?:\[\d+\])?\.?")
-"""What a file says once for all days."""
+"""Matches the per-day part of a problem's location, which the file gives once for all days."""
 
 
 @dataclass(frozen=True, slots=True)
 class CommonHome:
-    """What holds for every member that does not say otherwise."""
+    """Home settings that apply to every member unless overridden."""
 
     run: RunDays
     planning: Planning
     battery: Mapping[str, int] | None
-    """The keys of [battery]; None without this table."""
+    """Keys of the [battery] table; None if the table is absent."""
     battery_sound: bool
-    """Whether nothing is wrong with them."""
+    """Whether these keys are valid."""
 
 
 def read_common_home(top: TableReader, agents: TableReader, run: RunDays) -> CommonHome:
-    """`planning` of [agents] and the table [battery]; problems are noted in the readers."""
+    """Read `planning` of [agents] and the [battery] table, recording problems in the readers."""
     planning = agents.choice("planning", PLANNINGS, default="self_consumption")
     table = top.table("battery")
     if not top.has("battery") or top.faulty("battery"):
         return CommonHome(run, planning, None, battery_sound=not top.faulty("battery"))
-    values = _battery_keys(table)
+    values = _read_battery_keys(table)
     _require(table, values)
     table.finish()
-    _check(table, "battery", Home(participant_id="", battery=_battery_of(values)), run)
+    _check(table, "battery", Home(participant_id="", battery=_build_battery(values)), run)
     return CommonHome(run, planning, values, battery_sound=table.sound)
 
 
 def read_home(row: TableReader, common: CommonHome, *, owns_generation: bool) -> HomePattern | None:
-    """Read what a [[participant]] owns; None when that is nothing but load and generation."""
-    battery = _battery(row, common, owns_generation=owns_generation)
+    """Read the devices of a [[participant]]; None if it has only load and generation."""
+    battery = _read_battery(row, common, owns_generation=owns_generation)
     tables = {key: row.tables(key) for key in ("deferrable", "flexible", "vehicle")}
-    deferrable = tuple(_deferrable(table, common.run) for table in tables["deferrable"])
-    flexible = tuple(_flexible(table, common.run) for table in tables["flexible"])
-    vehicles = tuple(_vehicle(table, common.run) for table in tables["vehicle"])
+    deferrable = tuple(_read_deferrable(table, common.run) for table in tables["deferrable"])
+    flexible = tuple(_read_flexible(table, common.run) for table in tables["flexible"])
+    vehicles = tuple(_read_vehicle(table, common.run) for table in tables["vehicle"])
     named = [table for group in tables.values() for table in group]
     refuse_shared(named, ("name",), "is the name of", "rename one")
     export_max_w = None
@@ -89,7 +89,7 @@ def read_home(row: TableReader, common: CommonHome, *, owns_generation: bool) ->
         export_max_w = row.integer("export_max_w", 0, QUANTITY_MAX, default=0)
         if not owns_generation and battery is None:
             row.refuse(("export_max_w",), "without generation or a battery nothing is exported")
-    inherited = next(word for word, way in PLANNINGS.items() if way is common.planning)
+    inherited = next(word for word, choice in PLANNINGS.items() if choice is common.planning)
     planning = row.choice("planning", PLANNINGS, default=inherited)
     if battery is None and export_max_w is None and not any(tables.values()):
         if row.sound:
@@ -105,10 +105,10 @@ def read_home(row: TableReader, common: CommonHome, *, owns_generation: bool) ->
     )
 
 
-def _battery(row: TableReader, common: CommonHome, *, owns_generation: bool) -> Battery | None:
-    """Read the battery: [battery] with the keys of [participant.battery] on top, or none."""
+def _read_battery(row: TableReader, common: CommonHome, *, owns_generation: bool) -> Battery | None:
+    """Read a member's battery, if any: [battery] overridden by [participant.battery]."""
     table, own = row.table("battery"), row.has("battery")
-    values = _battery_keys(table)
+    values = _read_battery_keys(table)
     table.finish()
     inherits = owns_generation and common.battery is not None
     wanted = row.boolean("own_battery", default=own or inherits)
@@ -130,12 +130,12 @@ def _battery(row: TableReader, common: CommonHome, *, owns_generation: bool) -> 
     merged = {**(common.battery or {}), **values}
     if own and not row.faulty("battery") and common.battery_sound:
         _require(table, merged)
-        home = Home(participant_id="", battery=_battery_of(merged))
+        home = Home(participant_id="", battery=_build_battery(merged))
         _check(table, "battery", home, common.run)
-    return _battery_of(merged)
+    return _build_battery(merged)
 
 
-def _battery_keys(table: TableReader) -> dict[str, int]:
+def _read_battery_keys(table: TableReader) -> dict[str, int]:
     values = {
         key: table.integer(key, low, high, default=low)
         for key, (low, high) in BATTERY_KEYS.items()
@@ -153,10 +153,10 @@ def _require(table: TableReader, values: Mapping[str, int]) -> None:
             table.integer(key, low, high)
 
 
-def _battery_of(values: Mapping[str, int]) -> Battery:
-    """Build a battery from the keys given, and the defaults of the others.
+def _build_battery(values: Mapping[str, int]) -> Battery:
+    """Build a battery from the given keys, with defaults for the others.
 
-    One without capacity holds nothing, whatever its levels are: so a battery can be tried away.
+    A capacity of zero overrides all levels, so that a single change disables a battery.
     """
     if values.get("capacity_wh") == 0:
         values = dict.fromkeys(REQUIRED, 0)
@@ -178,7 +178,7 @@ def _battery_of(values: Mapping[str, int]) -> Battery:
     )
 
 
-def _deferrable(table: TableReader, run: RunDays) -> DeferrablePattern:
+def _read_deferrable(table: TableReader, run: RunDays) -> DeferrablePattern:
     pattern = DeferrablePattern(
         name=table.name("name"),
         energy_wh=table.integer("energy_wh", 1, QUANTITY_MAX),
@@ -192,7 +192,7 @@ def _deferrable(table: TableReader, run: RunDays) -> DeferrablePattern:
     return pattern
 
 
-def _flexible(table: TableReader, run: RunDays) -> FlexibleLoad:
+def _read_flexible(table: TableReader, run: RunDays) -> FlexibleLoad:
     power_nominal_w = table.integer("power_nominal_w", 0, QUANTITY_MAX)
     load = FlexibleLoad(
         name=table.name("name"),
@@ -206,7 +206,7 @@ def _flexible(table: TableReader, run: RunDays) -> FlexibleLoad:
     return load
 
 
-def _vehicle(table: TableReader, run: RunDays) -> VehiclePattern:
+def _read_vehicle(table: TableReader, run: RunDays) -> VehiclePattern:
     discharge_w = table.integer("discharge_w", 0, QUANTITY_MAX, default=0)
     usual_permille = DEFAULT_PERMILLE if discharge_w else PERMILLE
     pattern = VehiclePattern(
@@ -228,14 +228,15 @@ def _vehicle(table: TableReader, run: RunDays) -> VehiclePattern:
 
 
 def _check(table: TableReader, name: str, home: Home, run: RunDays) -> None:
-    """Note at its key what is wrong with the one asset of a home, once for all days.
+    """Validate the single device of `home`, reporting each problem once at its key.
 
-    Nothing is said about tables with a problem: the values that stand in for it fit nothing.
+    A table that already has a problem is skipped, because its placeholder values would cause
+    spurious errors.
     """
     if not table.sound:
         return
     for problem in home_problems(home, run.slots):
-        place = problem.where.removeprefix(f": {name}").removeprefix(".")
-        key = (_INSTANTS.sub("", place) or "to") if place else "name"
+        location = problem.where.removeprefix(f": {name}").removeprefix(".")
+        key = (_INSTANTS.sub("", location) or "to") if location else "name"
         if not table.faulty(key):
             table.problem(key, problem.message)

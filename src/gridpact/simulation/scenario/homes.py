@@ -1,4 +1,4 @@
-"""What members own, from the wall clock of a scenario to instants of its run."""
+"""Expansion of a scenario's daily device patterns into absolute times for a run."""
 
 from __future__ import annotations
 
@@ -26,26 +26,26 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class RunDays:
-    """The days of a run, and the clock that its members live by."""
+    """The days of a run and their local time zone."""
 
     first_day: date
     days: int
     zone: tzinfo
     slots: SlotRow
-    """Those of the run; the first is the first traded one."""
+    """Slots of the run, starting with the first traded one."""
 
     def windows(self, daily: DailyWindow) -> tuple[Window, ...]:
         """List the windows that begin within the run or are open when it begins."""
-        found = daily.windows(self.first_day - timedelta(days=1), self.days + 1, self.zone)
-        return tuple(window for window in found if window.end_s > self.slots.start_s)
+        candidates = daily.windows(self.first_day - timedelta(days=1), self.days + 1, self.zone)
+        return tuple(window for window in candidates if window.end_s > self.slots.start_s)
 
 
 def homes_of(scenario: Scenario, profiles: Profiles) -> dict[str, Home]:
-    """Return the homes of the members that own more than a meter, by participant id.
+    """Return the homes of all members that have devices, by participant id.
 
-    A vehicle whose stay began before the first slot has `arrival_wh` when the run begins. A
-    deferrable load whose window began before it is due in what is left of the window, and counts
-    as done when that is too short.
+    A vehicle that arrived before the first slot holds `arrival_wh` when the run starts. A
+    deferrable load whose window opened earlier must run in the rest of that window, and counts as
+    done if the rest is too short.
     """
     zone = parse_zone(scenario.time_zone)
     run = RunDays(scenario.first_day, scenario.days, zone, profiles.row)
@@ -57,7 +57,7 @@ def homes_of(scenario: Scenario, profiles: Profiles) -> dict[str, Home]:
 
 
 def home_of(participant_id: str, pattern: HomePattern, run: RunDays) -> Home:
-    """One member's home in the days of a run."""
+    """Build one member's home for the days of a run."""
     return Home(
         participant_id=participant_id,
         planning=pattern.planning,
@@ -70,7 +70,7 @@ def home_of(participant_id: str, pattern: HomePattern, run: RunDays) -> Home:
 
 
 def deferrable_of(pattern: DeferrablePattern, run: RunDays) -> DeferrableLoad:
-    """Place a load in all its windows that matter to a run."""
+    """Build a deferrable load with all its windows that overlap a run."""
     windows = run.windows(pattern.window)
     load = DeferrableLoad(
         pattern.name, pattern.energy_wh, pattern.power_w, pattern.interruptible, windows
@@ -83,7 +83,7 @@ def deferrable_of(pattern: DeferrablePattern, run: RunDays) -> DeferrableLoad:
 
 
 def vehicle_of(pattern: VehiclePattern, run: RunDays) -> ElectricVehicle:
-    """Place a vehicle with all its stays that matter to a run."""
+    """Build a vehicle with all its stays that overlap a run."""
     return ElectricVehicle(
         name=pattern.name,
         capacity_wh=pattern.capacity_wh,

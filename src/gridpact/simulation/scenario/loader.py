@@ -1,6 +1,6 @@
-"""Scenario files: TOML to a checked `Scenario`, or all problems at once.
+"""Loading of TOML scenario files into a validated `Scenario`, reporting all problems at once.
 
-The table of keys with units, defaults and ranges is `docs/scenario.md`.
+`docs/scenario.md` lists all keys with their units, defaults and ranges.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 VERSION = 1
-"""Of the file format."""
+"""Version of the file format."""
 DAYS_MAX = 366
 SLOT_LENGTH_MIN_S = 60
 ORDERS_PER_SLOT_MAX = 100
@@ -66,21 +66,21 @@ FEE_PAYERS = {
     "shared": FeePayer.SHARED,
 }
 GATES_MAX = 60
-"""Of a slot."""
+"""Maximum number of gates per slot."""
 SETTLEMENTS = {"metered": Settlement.METERED, "firm": Settlement.FIRM}
 REPORTINGS = {"meter": Reporting.METER, "metering_operator": Reporting.METERING_OPERATOR}
 DATA_ROOTS = frozenset(
     {"first_day", "days", "slot_length_s", "time_zone", "profiles", "agents", "participant"}
 )
-"""Keys that say what to read from the profiles."""
+"""Top-level keys that determine which profile data are read."""
 
 
 def scenario_file(path: str | Path) -> Path:
-    """Return the file of a scenario that is named by its file or by its folder."""
+    """Return the scenario file for a path that names either the file or its folder."""
     path = Path(path)
     try:
         return path / "scenario.toml" if path.is_dir() else path
-    except OSError:  # Reading the file says what is wrong.
+    except OSError:  # Reading the file will report the error.
         return path
 
 
@@ -88,11 +88,12 @@ def load_scenario(path: str | Path, content: Mapping[str, Any] | None = None) ->
     """Read a scenario from a TOML file, or from `scenario.toml` in a folder.
 
     Args:
-        path: of the file or folder.
-        content: what to take for the content of the file, which is not opened then.
+        path: the file or folder.
+        content: parsed content to use instead of reading the file.
+
     Raises:
-        InputError: everything that is wrong with the file, by table and key. The rows of its
-            profile file are checked by `load_profiles`.
+        InputError: all problems in the file, by table and key. The rows of its profile file are
+            checked by `load_profiles`.
     """
     scenario, findings = _read(scenario_file(path), content)
     if findings.problems:
@@ -118,19 +119,19 @@ def builtin_scenario(name: str = "rural-day") -> Scenario:
 
 
 class Checked(NamedTuple):
-    """What a scenario and its files hold beside what is right."""
+    """Errors and warnings from validating a scenario and its files."""
 
     problems: tuple[Problem, ...]
-    """Empty when it can run."""
+    """Errors; empty if the scenario can run."""
     remarks: tuple[str, ...]
-    """What is mended, taken for something or left out, a sentence each."""
+    """One sentence for each value that was repaired, assumed or skipped."""
 
 
 def check_scenario(path: str | Path) -> Checked:
-    """Read a scenario, named as for `load_scenario`, and all its files, without running it.
+    """Validate a scenario and all its files without running it; `path` is as for `load_scenario`.
 
-    The profiles are read too, even when other parts of the file are wrong, as long as the keys
-    that say what to read are right.
+    The profiles are read even if other parts of the file are invalid, as long as the keys that
+    select them are valid.
     """
     try:
         scenario, findings = _read(scenario_file(path))
@@ -146,7 +147,7 @@ def check_scenario(path: str | Path) -> Checked:
 
 
 def _check_version(top: TableReader, name: str) -> None:
-    """Stop at a file of another version: its keys would have other meanings."""
+    """Reject a file of another format version, whose keys may have other meanings."""
     version = top.integer("version", 0, INT64_MAX, remedy=f"write version = {VERSION}")
     if version != VERSION and not top.faulty("version"):
         message = f"{version} is not a version that this release reads; allowed: {VERSION}"
@@ -154,11 +155,11 @@ def _check_version(top: TableReader, name: str) -> None:
 
 
 def _read(path: Path, content: Mapping[str, Any] | None = None) -> tuple[Scenario, Findings]:
-    """Read a scenario and its problems; only without problems is it what the file says."""
+    """Read a scenario and its problems; with problems, it contains placeholder values."""
     findings = Findings(path.name)
     top = TableReader(read_toml(path) if content is None else content, findings)
     _check_version(top, path.name)
-    time_zone, slot_length_s = read_zone(top, default=None), _slot_length(top)
+    time_zone, slot_length_s = read_zone(top, default=None), _read_slot_length(top)
     source = top.table("profiles")
     profiles, tables = read_profile_source(source, path.parent, time_zone)
     of_grid = None if source.faulty("source") else not profiles.files
@@ -172,7 +173,7 @@ def _read(path: Path, content: Mapping[str, Any] | None = None) -> tuple[Scenari
     settlement = market.choice("settlement", SETTLEMENTS, default="metered")
     is_metered = settlement is Settlement.METERED
     any_prices = is_metered if settings.any_prices is None else settings.any_prices
-    tariff = _tariff(top, network, slot_length_s, any_prices=any_prices)
+    tariff = _read_tariff_table(top, network, slot_length_s, any_prices=any_prices)
     zone = parse_zone(time_zone)
     run = RunDays(first_day, days, zone, row_of_days(first_day, days, zone, slot_length_s))
     offered = Offered(
@@ -184,7 +185,7 @@ def _read(path: Path, content: Mapping[str, Any] | None = None) -> tuple[Scenari
     scenario = Scenario(
         name=top.name("name"),
         seed=top.integer("seed", 0, INT64_MAX, default=1),
-        currency=_currency(top),
+        currency=_read_currency(top),
         time_zone=time_zone,
         first_day=first_day,
         days=days,
@@ -197,11 +198,11 @@ def _read(path: Path, content: Mapping[str, Any] | None = None) -> tuple[Scenari
         profiles=profiles,
         members=members,
         forecasting=forecasting,
-        metering=_metering(top.table("metering")),
+        metering=_read_metering(top.table("metering")),
         carbon=read_carbon(top.table("carbon"), path.parent, has_network=bool(policy), run=run),
         certificates=read_certificates(top.table("certificates"), members),
         allowances=read_allowances(top, members),
-        sealed_deposit_micro=_sealed_deposit(market),
+        sealed_deposit_micro=_read_sealed_deposit(market),
         settlement=settlement,
         fee_payer=market.choice("fee_payer", FEE_PAYERS, default="buyer"),
         gates=market.integer("gates", 1, GATES_MAX, default=0),
@@ -212,30 +213,30 @@ def _read(path: Path, content: Mapping[str, Any] | None = None) -> tuple[Scenari
         participation_permille=market.integer(
             "participation_permille", 0, PARTICIPATION_MAX, default=0
         ),
-        tolerance_permille=_tolerance(market, scored=settings.scored),
+        tolerance_permille=_read_tolerance(market, scored=settings.scored),
     )
     refuse_keys_of_others(market)
     for table in (network, market, top):
         table.finish()
-    found = [] if findings.problems else list(settings.problems(scenario))
+    problems = [] if findings.problems else list(settings.problems(scenario))
     if of_grid and findings.roots.isdisjoint(DATA_ROOTS):
-        found += simbench_problems(scenario)
-    for problem in found:
+        problems += simbench_problems(scenario)
+    for problem in problems:
         findings.add(problem.where, problem.message)
     return scenario, findings
 
 
-def _tariff(
+def _read_tariff_table(
     top: TableReader, network: TableReader, slot_length_s: int, *, any_prices: bool
 ) -> Tariff:
-    """Read the tariff by the currency that the file names, right or wrong."""
+    """Read the tariff in the currency that the file names, even if that is invalid."""
     currency = str(top.given("currency"))
     table = top.table("tariff")
     region = network.name("region", default="local")
     return read_tariff(table, region, slot_length_s, currency=currency, any_prices=any_prices)
 
 
-def _slot_length(top: TableReader) -> int:
+def _read_slot_length(top: TableReader) -> int:
     value = top.integer("slot_length_s", SLOT_LENGTH_MIN_S, SECONDS_PER_DAY, default=900)
     if SECONDS_PER_DAY % value:
         top.problem(
@@ -256,7 +257,7 @@ def _check_interval(top: TableReader, slot_length_s: int, *, of_grid: bool) -> N
         )
 
 
-def _currency(top: TableReader) -> str:
+def _read_currency(top: TableReader) -> str:
     allowed = "three capital letters, an ISO 4217 code such as 'EUR'"
     value = top.text("currency", allowed)
     if value and not re.fullmatch(r"[A-Z]{3}", value):
@@ -264,7 +265,7 @@ def _currency(top: TableReader) -> str:
     return value
 
 
-def _sealed_deposit(market: TableReader) -> int:
+def _read_sealed_deposit(market: TableReader) -> int:
     return market.integer(
         "sealed_deposit_micro",
         0,
@@ -274,15 +275,15 @@ def _sealed_deposit(market: TableReader) -> int:
     )
 
 
-def _tolerance(market: TableReader, *, scored: bool) -> int:
-    """Read which part of contracts may be missing, where members have scores."""
-    asked = market.given("scores"), market.given("participation_permille")
-    if not (scored or any(asked) or market.given("voting") in {"scores", "delegates"}):
+def _read_tolerance(market: TableReader, *, scored: bool) -> int:
+    """Read the tolerated share of undelivered contract energy, which needs member scores."""
+    score_settings = market.given("scores"), market.given("participation_permille")
+    if not (scored or any(score_settings) or market.given("voting") in {"scores", "delegates"}):
         market.refuse(("tolerance_permille",), "members have no scores without scores = true")
     return market.integer("tolerance_permille", 0, PERMILLE, default=SCORE_TOLERANCE_PERMILLE)
 
 
-def _metering(table: TableReader) -> MeteringPolicy:
+def _read_metering(table: TableReader) -> MeteringPolicy:
     policy = MeteringPolicy(
         reporting=table.choice("reporting", REPORTINGS, default="meter"),
         late_permille=table.integer("late_permille", 0, PERMILLE, default=0),

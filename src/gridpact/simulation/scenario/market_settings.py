@@ -1,4 +1,4 @@
-"""Keys of a scenario file that one market alone knows. Each mechanism extends this in `files/`."""
+"""Market-specific keys of a scenario file. Each mechanism subclasses `SettingsReader`."""
 
 from __future__ import annotations
 
@@ -23,20 +23,20 @@ OF_ORDERS = (
     "fee_payer",
     "gates",
 )
-"""Keys of [market] that have a meaning where members place orders."""
+"""Keys of [market] that apply only to markets in which members place orders."""
 
 
 class SettingsReader:
-    """Reads nothing: for markets without keys of their own."""
+    """Base reader for markets without keys of their own."""
 
     scored = False
-    """Whether members have scores without being asked."""
+    """Whether members have scores by default."""
     any_prices: bool | None = None
-    """Whether slots may leave no room between feed-in and retail less network fee, as the market's
-    `Mechanism.any_tariff` has it; None where that depends on `settlement`."""
+    """Whether feed-in may reach retail minus the network fee in some slots, as in the market's
+    `Mechanism.any_tariff`; None if that depends on `settlement`."""
 
     def market(self, market: TableReader, agents: TableReader) -> object:
-        """Read `Scenario.settings`, and refuse keys of [agents] that have no meaning."""
+        """Read `Scenario.settings`, and reject keys of [agents] that do not apply."""
         return None
 
     def member(self, row: TableReader, slot_length_s: int) -> object:
@@ -44,22 +44,22 @@ class SettingsReader:
         return None
 
     def problems(self, scenario: Scenario) -> Sequence[Problem]:
-        """Name what of a whole scenario does not fit this market."""
+        """Return the problems that make a scenario unsuitable for this market."""
         return ()
 
 
 def settings_reader(mechanism: str) -> SettingsReader:
     """Import the settings reader of a market."""
-    place = MARKETS[mechanism].settings
-    reader: SettingsReader = load(place)() if place else SettingsReader()
+    import_path = MARKETS[mechanism].settings
+    reader: SettingsReader = load(import_path)() if import_path else SettingsReader()
     return reader
 
 
 def in_market(scenario: Scenario, market: str) -> Scenario:
-    """Put the same members into another market; what only their own one knows does not matter.
+    """Move a scenario to another market, ignoring the settings specific to its original one.
 
     Raises:
-        InputError: what does not fit it.
+        InputError: the scenario does not fit the market.
     """
     chosen = replace(scenario, mechanism=market)
     problems = settings_reader(market).problems(chosen)
@@ -69,10 +69,10 @@ def in_market(scenario: Scenario, market: str) -> Scenario:
 
 
 def refuse_keys_of_others(market: TableReader) -> None:
-    """Name the market of each key of [market] that only another one knows."""
+    """Reject each key of [market] that belongs to another market, naming that market."""
     for key in market.unknown():
         for name in MARKETS:
-            # A reader asks an empty table for all of its keys.
+            # Reading an empty table makes the reader look up all of its keys.
             table, agents = (TableReader({}, Findings("")) for _ in range(2))
             settings_reader(name).market(table, agents)
             if table.knows(key):

@@ -1,7 +1,7 @@
-"""The members of a scenario file: who they are, how they pay and quote, what they own.
+"""The members of a scenario file: their IDs, accounts, quoting strategies and assets.
 
-Settings of [accounts], [agents] and [battery] hold for everybody; a [[participant]] may override
-them by key.
+The settings in [accounts], [agents] and [battery] apply to all members; a [[participant]] may
+override single keys.
 """
 
 from __future__ import annotations
@@ -49,16 +49,16 @@ ID_MAX = 48 - len(METER_SUFFIX)
 MONEY_MAX_MICRO = 10**15
 """A thousand million units of currency."""
 DEPOSITS_MAX_MICRO = INT64_MAX // 1000
-"""Sum of all deposits that still fits the ledger in nano-currency."""
+"""Largest total of deposits that fits the ledger's integers in nano-currency."""
 SEASON_DAYS_MAX = 28
 PREMIUM_MAX_MICRO = 1_000_000
-"""For a kWh: 1 unit of currency."""
+"""Maximum premium: 1 unit of currency per kWh."""
 FIRST_PLANT = date(1850, 1, 1)
-"""Before anybody generated electricity for others."""
+"""Earliest commissioning date, which predates any public electricity supply."""
 DEFAULT_ACCOUNT = AccountPolicy(AccountMode.PREPAID, limit_micro=0, deposit_micro=50_000_000)
 DEFAULT_AGENT = AgentPolicy(season_days=7, quoting=Quoting.TRUTHFUL, shade_max_percent=0)
 DEFAULT_SHADE_PERCENT = 25
-"""Of shaded and adaptive quoting."""
+"""Default maximum shade of shaded and adaptive quoting."""
 MODES = {
     "prepaid": AccountMode.PREPAID,
     "credit_limit": AccountMode.CREDIT_LIMIT,
@@ -72,7 +72,7 @@ QUOTINGS: dict[str, Quoting | str] = {
 }
 QUOTINGS |= added("quoting", QUOTINGS)
 SHADING = frozenset({Quoting.SHADED, Quoting.ADAPTIVE})
-"""Ways to quote that keep a share of the band."""
+"""Quoting strategies that use `shade_max_percent`."""
 TECHNOLOGIES = {name: name for name in (*RENEWABLE, OTHER)}
 FORECASTS = {
     "seasonal_naive": Forecasting.SEASONAL_NAIVE,
@@ -82,22 +82,22 @@ FORECASTS = {
 
 @dataclass(frozen=True, slots=True)
 class Offered:
-    """What participants can name: columns of a CSV file, or loads and plants of the grid."""
+    """The data that participants can refer to: file columns, or loads and plants of the grid."""
 
     of_grid: bool | None
-    """Profiles are SimBench's: `load` and `pv` name units of the grid, not columns. None when the
-    source is not known, so that names cannot be checked."""
+    """Whether the profiles are SimBench's, so that `load` and `pv` name grid units rather than
+    columns. None if the source is unknown and names cannot be checked."""
     tables: Sequence[MeterTable] | None
-    """The files whose columns they name; None when these are not known."""
+    """The files whose columns participants name; None if the columns are unknown."""
     has_network: bool
-    """Members are connected to buses."""
+    """Whether members are connected to buses."""
     connections: Connections | None
-    """Its buses; None without a network, or when it could not be read."""
+    """Buses of the network; None if there is no network or it could not be read."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Assets:
-    """What one participant owns."""
+    """The load and plant of one participant."""
 
     load: str = ""
     pv: str = ""
@@ -106,52 +106,56 @@ class _Assets:
     pv_nominal_w: int = 0
     registers: bool = False
     plant: str = ""
-    """Generation by a meter of its own, beside the registers of the connection."""
+    """Column of a separate generation meter, in addition to the connection's registers."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Common:
-    """What holds for every member that does not say otherwise."""
+    """Settings that apply to every member unless overridden."""
 
     account: AccountPolicy
     agent: AgentPolicy
     home: CommonHome
     wish: tuple[int, int]
-    """Whether near energy is preferred, whether green."""
+    """Default seller preference, as (near, green) flags."""
 
 
 def read_members(
     top: TableReader, offered: Offered, run: RunDays, settings: Callable[[TableReader], object]
 ) -> tuple[tuple[Member, ...], Forecasting]:
-    """All members, and where their forecasts come from; problems are noted in the reader.
+    """Read all members and their forecasting method, recording problems in the reader.
 
-    Without [[participant]] and with SimBench profiles every load of the grid is a member, in the
-    order of ids, and owns the PV plant that `simbench.owner_of_generator` gives it.
-
-    `settings` reads what only the market needs to know of a participant.
+    With SimBench profiles and no [[participant]], every load of the grid becomes a member, in ID
+    order, and owns the PV plant that `simbench.owner_of_generator` assigns to it. `settings` reads
+    a participant's market-specific keys.
     """
     accounts, agents = top.table("accounts"), top.table("agents")
-    usual = DEFAULT_ACCOUNT
+    default_account = DEFAULT_ACCOUNT
     if offered.of_grid is False:
-        usual = replace(usual, mode=AccountMode.POSTPAID)  # people are billed for what was metered
+        default_account = replace(
+            default_account, mode=AccountMode.POSTPAID
+        )  # Real members are billed after metering.
     home = read_common_home(top, agents, run)
     common = _Common(
-        _account(accounts, usual), _agent(agents, DEFAULT_AGENT), home, read_wish(agents)
+        _read_account(accounts, default_account),
+        _read_agent(agents, DEFAULT_AGENT),
+        home,
+        read_wish(agents),
     )
     forecasting = agents.choice("forecast", FORECASTS, default="seasonal_naive")
     accounts.finish()
     agents.finish()
     rows = top.tables("participant")
     if offered.of_grid and not top.has("participant"):
-        members = _all_of_grid(offered, common)
+        members = _build_grid_members(offered, common)
         _check_all_connected(top, members, offered.connections)
     else:
         if not rows and offered.of_grid is not None and not top.faulty("participant"):
             top.problem("participant", "is missing; add a [[participant]] for every member")
-        members = tuple(_member(row, offered, common, settings) for row in rows)
+        members = tuple(_read_member(row, offered, common, settings) for row in rows)
         refuse_shared(rows, ("id",), "is the id of", "ids are unique: rename one")
-        owned = "one meter counts for one member only: correct the name"
-        refuse_shared(rows, ("load", "pv", "import", "export"), "is taken by", owned)
+        remedy = "one meter counts for one member only: correct the name"
+        refuse_shared(rows, ("load", "pv", "import", "export"), "is taken by", remedy)
     if members and all(row.sound for row in rows):
         _check_homes_wanted(top, agents, members)
     deposits_micro = sum(member.account.deposit_micro for member in members)
@@ -164,8 +168,8 @@ def read_members(
     return members, forecasting
 
 
-def _account(table: TableReader, inherited: AccountPolicy) -> AccountPolicy:
-    """Read the account keys of a table, on top of what holds without them."""
+def _read_account(table: TableReader, inherited: AccountPolicy) -> AccountPolicy:
+    """Read the account keys of a table, with `inherited` as the defaults."""
     mode = table.choice("mode", MODES, default=_word(MODES, inherited.mode))
     limited = mode is AccountMode.CREDIT_LIMIT
     limit_micro = table.integer(
@@ -191,8 +195,8 @@ def _account(table: TableReader, inherited: AccountPolicy) -> AccountPolicy:
     return AccountPolicy(mode, limit_micro, deposit_micro)
 
 
-def _agent(table: TableReader, inherited: AgentPolicy) -> AgentPolicy:
-    """Read the agent keys of a table, on top of what holds without them."""
+def _read_agent(table: TableReader, inherited: AgentPolicy) -> AgentPolicy:
+    """Read the agent keys of a table, with `inherited` as the defaults."""
     quoting = table.choice("quoting", QUOTINGS, default=_word(QUOTINGS, inherited.quoting))
     shading = quoting in SHADING
     usual_percent = (
@@ -213,26 +217,28 @@ def _word(choices: Mapping[str, object], wanted: object) -> str:
     return next(word for word, choice in choices.items() if choice == wanted)
 
 
-def _all_of_grid(offered: Offered, common: _Common) -> tuple[Member, ...]:
-    """Make every load of SimBench's grid a participant, with the plant that is behind its meter."""
+def _build_grid_members(offered: Offered, common: _Common) -> tuple[Member, ...]:
+    """Make every load of SimBench's grid a participant, with the plant behind its meter."""
     plants = {owner: plant for plant, owner in simbench.owner_of_generator().items()}
     areas = simbench.feeder_of_bus() if any(common.wish) else {}
     members = []
     for name, load in sorted(simbench.grid_loads().items()):
         keys = {"id": name, "load": name, "pv": plants.get(name), "area": areas.get(load.bus)}
         row = TableReader({k: v for k, v in keys.items() if v}, Findings(""), "participant")
-        members.append(_member(row, replace(offered, connections=None), common, lambda _: None))
+        members.append(
+            _read_member(row, replace(offered, connections=None), common, lambda _: None)
+        )
     return tuple(members)
 
 
 def _check_all_connected(
     top: TableReader, members: tuple[Member, ...], places: Connections | None
 ) -> None:
-    """Whether a network in the place of SimBench's has the buses of all its loads."""
+    """Check that a network replacing SimBench's supplies the buses of all its loads."""
     if places is None:
         return
     absent = [member for member in members if member.bus not in places.buses]
-    dark = sorted({member.bus for member in members} & places.buses - places.supplied)
+    unsupplied = sorted({member.bus for member in members} & places.buses - places.supplied)
     if absent:
         top.problem(
             "network.reference",
@@ -240,12 +246,12 @@ def _check_all_connected(
             f"buses of {len(absent) - 1} other members; allowed: a network with the buses of "
             f"{simbench.REFERENCE}; correct it, or list each [[participant]] with its bus",
         )
-    for bus in dark:
+    for bus in unsupplied:
         top.problem("network.reference", no_supply(bus, places))
 
 
 def _check_homes_wanted(top: TableReader, agents: TableReader, members: tuple[Member, ...]) -> None:
-    """Refuse settings of homes that no member has."""
+    """Reject home settings that apply to no member."""
     homes = [member.home for member in members if member.home is not None]
     if top.has("battery") and all(home.battery is None for home in homes):
         top.problem(
@@ -257,7 +263,7 @@ def _check_homes_wanted(top: TableReader, agents: TableReader, members: tuple[Me
         agents.refuse(("planning",), "no participant owns anything that can be planned")
 
 
-def _member(
+def _read_member(
     row: TableReader,
     offered: Offered,
     common: _Common,
@@ -276,7 +282,7 @@ def _member(
             f"{shown(participant_id)} is the id of who runs the market or the meters; allowed: any "
             "other name; rename it",
         )
-    assets = _grid_assets(row, offered) if offered.of_grid else _csv_assets(row, offered)
+    assets = _read_grid_assets(row, offered) if offered.of_grid else _read_csv_assets(row, offered)
     from_day, to_day = (
         row.day(key, FIRST_DATE, LAST_DATE) if not offered.of_grid and row.has(key) else None
         for key in ("from", "to")
@@ -290,15 +296,15 @@ def _member(
         pv_column=assets.pv,
         load_nominal_w=assets.load_nominal_w,
         pv_nominal_w=assets.pv_nominal_w,
-        account=_account(row, common.account),
-        agent=_agent(row, common.agent),
+        account=_read_account(row, common.account),
+        agent=_read_agent(row, common.agent),
         home=read_home(row, common.home, owns_generation=bool(assets.pv)),
         settings=settings(row),
         registers=assets.registers,
         from_day=from_day,
         to_day=to_day,
         label=row.text("label", "a name for people", default=""),
-        plant=_plant(row, assets),
+        plant=_read_plant(row, assets),
         premium_micro_per_kwh=(
             row.integer("premium_micro_per_kwh", 0, PREMIUM_MAX_MICRO)
             if row.has("premium_micro_per_kwh")
@@ -310,8 +316,8 @@ def _member(
     return member
 
 
-def _plant(row: TableReader, assets: _Assets) -> Plant:
-    """Read what certificates say about the member's plant."""
+def _read_plant(row: TableReader, assets: _Assets) -> Plant:
+    """Read the properties of a member's plant that appear on certificates."""
     keys = ("technology", "commissioned")
     if not assets.pv and row.sound:
         row.refuse(keys, "the participant has no plant, which pv or export would name")
@@ -323,12 +329,12 @@ def _plant(row: TableReader, assets: _Assets) -> Plant:
     )
 
 
-def _grid_assets(row: TableReader, offered: Offered) -> _Assets:
-    """Load and plant by their names in the grid; the bus follows from the load."""
+def _read_grid_assets(row: TableReader, offered: Offered) -> _Assets:
+    """Read a load and a plant by their grid names; the load determines the bus."""
     loads, plants = simbench.grid_loads(), simbench.grid_generators()
-    load = loads.get(_known(row, "load", loads, "a load", required=True))
-    plant = plants.get(_known(row, "pv", plants, "a PV plant", required=False))
-    places = offered.connections
+    load = loads.get(_read_unit_name(row, "load", loads, "a load", required=True))
+    plant = plants.get(_read_unit_name(row, "pv", plants, "a PV plant", required=False))
+    connections = offered.connections
     if load is None:
         row.has("bus")
         return _Assets()
@@ -338,10 +344,10 @@ def _grid_assets(row: TableReader, offered: Offered) -> _Assets:
             f"{plant.name} is at {plant.bus}, but {load.name} is at {load.bus}; allowed: a plant "
             "behind the member's own meter; choose one at the same bus",
         )
-    bus = load.bus if places is None and not row.has("bus") else ""
-    if places is not None:
-        bus = read_bus(row, places, usual=load.bus)
-        if places.reference == simbench.REFERENCE and bus not in {"", load.bus} and row.sound:
+    bus = load.bus if connections is None and not row.has("bus") else ""
+    if connections is not None:
+        bus = read_bus(row, connections, usual=load.bus)
+        if connections.reference == simbench.REFERENCE and bus not in {"", load.bus} and row.sound:
             row.problem(
                 "bus",
                 f"{bus} is not where {load.name} is connected; allowed: {load.bus}; remove bus",
@@ -355,8 +361,8 @@ def _grid_assets(row: TableReader, offered: Offered) -> _Assets:
     )
 
 
-def _csv_assets(row: TableReader, offered: Offered) -> _Assets:
-    """Load and generation by their columns, which are not checked when they are not known."""
+def _read_csv_assets(row: TableReader, offered: Offered) -> _Assets:
+    """Read the load and generation columns, checking them if the files' columns are known."""
     of_connection = row.has("import") or row.has("export")
     columns = "the name of a column, or a list of columns to add up"
     keys = ("import", "export", "pv") if of_connection else ("load", "pv")
@@ -391,8 +397,10 @@ def _csv_assets(row: TableReader, offered: Offered) -> _Assets:
     return _Assets(load=load, pv=pv, bus=bus, registers=registers, plant=plant)
 
 
-def _known(row: TableReader, key: str, names: Collection[str], kind: str, *, required: bool) -> str:
-    """Read the name of a unit of SimBench's grid, or nothing."""
+def _read_unit_name(
+    row: TableReader, key: str, names: Collection[str], kind: str, *, required: bool
+) -> str:
+    """Read the name of a unit of SimBench's grid; empty if it is absent or unknown."""
     allowed = f"{kind} of {simbench.REFERENCE}, such as {min(names)!r}"
     text = row.text(key, allowed, default=None if required else "")
     if text and text not in names:

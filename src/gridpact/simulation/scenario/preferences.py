@@ -1,4 +1,4 @@
-"""From whom members would rather buy."""
+"""Members' preferences for local and green sellers."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ AREA_MAX = 200
 
 
 def read_wish(agents: TableReader) -> tuple[int, int]:
-    """Read what members want who do not say otherwise: whether near, whether green."""
+    """Read the default preference of all members, as (near, green) flags."""
     return agents.choice("prefers", PREFERS, default="any")
 
 
 def read_preference(row: TableReader, usual: tuple[int, int]) -> Preference:
-    """Read the area and the wish of one participant."""
+    """Read the area and seller preference of one participant."""
     allowed = f"a name of up to {AREA_MAX} printable ASCII characters"
     area = row.text("area", allowed, default="")
     if not area.isascii() or not area.isprintable() or len(area) > AREA_MAX:
         row.problem("area", f"{area!r} is not {allowed}, which the ledger holds; rename it")
-    own = next(word for word, wish in PREFERS.items() if wish == usual)
-    near, green = row.choice("prefers", PREFERS, default=own)
+    default = next(word for word, flags in PREFERS.items() if flags == usual)
+    near, green = row.choice("prefers", PREFERS, default=default)
     if near and not area and row.has("prefers") and not row.faulty("area", "prefers"):
         row.problem("prefers", "near energy needs to know where: name the participant's area")
     return Preference(area, near, green)

@@ -1,6 +1,6 @@
-"""The [profiles] table of a scenario file: where load and generation come from, and how to read it.
+"""The [profiles] table of a scenario file: the source and format of load and generation data.
 
-What the keys mean is `docs/meter-files.md`.
+`docs/meter-files.md` explains the keys.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ PUBLISHED = {
         month_first=False,
     ),
 }
-"""Data sets whose publishers have decided everything."""
+"""Published data sets with a fixed format."""
 COLUMN_KEYS = (
     "meter_column",
     "value_column",
@@ -73,7 +73,7 @@ COLUMN_KEYS = (
 )
 TEXT_KEYS = ("delimiter", "decimal")
 FORM_KEYS = ("time_column", "dates", "unit", "values", "label", *TEXT_KEYS, *COLUMN_KEYS)
-"""How a file is written, where its format leaves that open."""
+"""Keys that describe a file's format, for layouts that do not fix it."""
 POLICY_KEYS = ("split", "gaps", "duplicates", "absurd", "highest_w")
 FILE_KEYS = ("file", "format", "time_zone", *FORM_KEYS, *POLICY_KEYS)
 DELIMITERS = {",": ",", ";": ";", "|": "|", "tab": "\t"}
@@ -86,11 +86,11 @@ GAPS = ("refuse", "substitute", "leave")
 REFUSE_OR_SUBSTITUTE = {"refuse": False, "substitute": True}
 DEFAULT_VALUE, DEFAULT_IMPORT, DEFAULT_EXPORT = "energy_wh", "import_wh", "export_wh"
 ENDINGS = {".csv", ".txt", ".tsv", ".xlsx", ".xls", ".ods", ".parquet"}
-"""Files of a folder that are read."""
+"""Suffixes of the files that are read from a folder."""
 
 
 def files_in(folder: Path) -> list[Path]:
-    """List the meter files of a folder by name, without those of programs that have one open."""
+    """List a folder's meter files by name, skipping hidden files and editors' lock files."""
     return sorted(
         file
         for file in folder.iterdir()
@@ -99,28 +99,29 @@ def files_in(folder: Path) -> list[Path]:
 
 
 def listed(paths: Sequence[Path], besides: Path | None = None) -> list[Path]:
-    """Put the files of folders in their place.
+    """Replace each folder in `paths` by its meter files.
 
     Args:
-        besides: file that may lie among them and is none, such as the member table.
+        besides: a file to exclude because it is not a meter file, such as the member table.
+
     Raises:
         InputError: a folder has no meter files.
     """
-    found: list[Path] = []
+    expanded: list[Path] = []
     for path in paths:
         if not path.is_dir():
-            found.append(path)
+            expanded.append(path)
             continue
         files = [file for file in files_in(path) if not (besides and file.samefile(besides))]
         if not files:
             message = f"has no meter files; allowed: {', '.join(sorted(ENDINGS))}; check the path"
             raise InputError([Problem(str(path), message)])
-        found += files
-    return found
+        expanded += files
+    return expanded
 
 
 def read_zone(table: TableReader, default: str | None) -> str:
-    """Read the name of a time zone; UTC when it is wrong."""
+    """Read the name of a time zone; return UTC if it is invalid."""
     key = "time_zone"
     text = table.text(key, "an IANA name or an offset such as '+01:00'", default=default)
     try:
@@ -135,14 +136,17 @@ def read_zone(table: TableReader, default: str | None) -> str:
 def read_profile_source(
     table: TableReader, folder: Path, time_zone: str
 ) -> tuple[ProfileSource, list[MeterTable] | None]:
-    """Read the source, and its files where members name their columns; paths are in `folder`."""
+    """Read the profile source, and open its files if members refer to their columns.
+
+    Paths are relative to `folder`.
+    """
     kind = table.choice(
         "source",
         {word: word for word in (SIMBENCH, CSV, PARQUET)},
         default=CSV if table.has("file") else None,
     )
     if table.faulty("source"):
-        # Which of the other keys belong here is not known either.
+        # Without a valid source, it is unknown which other keys apply, so accept them all.
         for key in FILE_KEYS:
             table.has(key)
         kind = SIMBENCH
@@ -151,7 +155,7 @@ def read_profile_source(
     if kind == SIMBENCH:
         table.finish()
         return ProfileSource((), "", "", ProfileUnit.RELATIVE), None
-    files = _files(table, folder)
+    files = _expand_files(table, folder)
     layouts = LAYOUTS if kind == CSV else {word: LAYOUTS[word] for word in ("wide", "long")}
     layout = table.choice("format", layouts, default="wide")
     if layout in PUBLISHED:
@@ -161,10 +165,12 @@ def read_profile_source(
             PUBLISHED[layout],
             files=files,
             time_zone=read_zone(table, PUBLISHED[layout].time_zone),
-            policy=_policy(table),
+            policy=_read_data_policy(table),
         )
     else:
-        source = _own(table, files, time_zone, parquet=kind == PARQUET, layout=layout)
+        source = _read_custom_source(
+            table, files, time_zone, parquet=kind == PARQUET, layout=layout
+        )
     tables = []
     try:
         tables = [open_table(file, source.delimiter, landmarks_of(source)) for file in files]
@@ -178,8 +184,8 @@ def read_profile_source(
     return source, tables if known else None
 
 
-def _files(table: TableReader, folder: Path) -> tuple[Path, ...]:
-    """List the files that a path, folder, pattern or list of them means, in the order of names."""
+def _expand_files(table: TableReader, folder: Path) -> tuple[Path, ...]:
+    """Expand a path, folder, glob pattern or list of these into files, sorted by name."""
     files: dict[Path, None] = {}
     allowed = "a path relative to the scenario file, or a list of paths"
     named = table.text("file", allowed, joined="\0")
@@ -189,22 +195,22 @@ def _files(table: TableReader, folder: Path) -> tuple[Path, ...]:
             if not text:
                 raise ValueError("no path has a zero character")
             if path.is_dir():
-                found = files_in(path)
+                matches = files_in(path)
             elif any(sign in text for sign in "*?["):
-                found = sorted(map(Path, glob(str(path), recursive=True)))  # noqa: PTH207
+                matches = sorted(map(Path, glob(str(path), recursive=True)))  # noqa: PTH207
             else:
-                found = [path]
+                matches = [path]
         except (OSError, ValueError) as error:
             table.problem("file", f"{shown(text)} cannot be read: {error}; check the path")
             continue
-        if not found:
+        if not matches:
             message = f"{shown(text)} matches no file in {folder.resolve()}; check the path"
             table.problem("file", message)
-        files |= dict.fromkeys(found)
+        files |= dict.fromkeys(matches)
     return tuple(files)
 
 
-def _own(
+def _read_custom_source(
     table: TableReader,
     files: tuple[Path, ...],
     time_zone: str,
@@ -212,7 +218,7 @@ def _own(
     parquet: bool,
     layout: ProfileLayout,
 ) -> ProfileSource:
-    """Files whose form the scenario describes, as far as they do not tell it themselves."""
+    """Read the format of custom files; settings that are absent are detected from the files."""
     long = layout is ProfileLayout.LONG
     if not long:
         table.refuse(COLUMN_KEYS, 'it belongs to format = "long"')
@@ -233,13 +239,17 @@ def _own(
         if long
         else None,
         label=table.choice("label", LABELS, default="start") if table.has("label") else None,
-        delimiter=_told(table, "delimiter", table.choice("delimiter", DELIMITERS, default=",")),
-        decimal=_told(table, "decimal", table.choice("decimal", DECIMALS, default=".")),
+        delimiter=_explicit_separator(
+            table, "delimiter", table.choice("delimiter", DELIMITERS, default=",")
+        ),
+        decimal=_explicit_separator(
+            table, "decimal", table.choice("decimal", DECIMALS, default=".")
+        ),
         month_first=table.choice("dates", DATES, default="day_first")
         if table.has("dates")
         else None,
         total=table.choice("values", VALUES, default="interval"),
-        policy=_policy(table),
+        policy=_read_data_policy(table),
     )
     if source.delimiter and source.delimiter == source.decimal:
         table.problem(
@@ -250,13 +260,13 @@ def _own(
     return source
 
 
-def _told(table: TableReader, key: str, sign: str) -> str | None:
-    """Return a sign that the scenario names; None when the file is to tell."""
+def _explicit_separator(table: TableReader, key: str, sign: str) -> str | None:
+    """Return a separator that the scenario sets, or None if it is to be detected."""
     return sign if table.has(key) and not table.faulty(key) else None
 
 
 def _with_values(table: TableReader, source: ProfileSource, file: MeterTable) -> ProfileSource:
-    """Add the value columns of a long file; note columns that are not there."""
+    """Add the value columns of a long-format file, and report missing columns."""
     if source.time_column and source.layout is not ProfileLayout.AUSGRID:
         times = [source.time_column]
         if file.place_of(source.time_column) < 0:
@@ -303,7 +313,7 @@ def _with_values(table: TableReader, source: ProfileSource, file: MeterTable) ->
     return replace(source, long=replace(source.long, values=values))
 
 
-def _policy(table: TableReader) -> DataPolicy:
+def _read_data_policy(table: TableReader) -> DataPolicy:
     highest_w = table.integer("highest_w", 0, QUANTITY_MAX, default=0)
     gaps = table.choice("gaps", {name: name for name in GAPS}, default="refuse")
     return DataPolicy(

@@ -1,4 +1,4 @@
-"""Scenario to gross energies per member and slot, with the history that forecasts need."""
+"""Loading of gross energies per member and slot, with the history that forecasts need."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 
 def load_profiles(scenario: Scenario) -> Profiles:
-    """Gross load and PV of all members, from `season_days` before the first day to the last slot.
+    """Load all members' gross load and PV, from `season_days` before the run to its last slot.
 
     Rows follow the order of the scenario's members.
 
@@ -52,11 +52,11 @@ def load_profiles(scenario: Scenario) -> Profiles:
     """
     source = scenario.profiles
     if isinstance(source, Profiles):
-        return _first_of(source, scenario.days)
+        return _truncate_days(source, scenario.days)
     return _from_files(scenario, source) if source.files else _from_simbench(scenario)
 
 
-def _first_of(profiles: Profiles, days: int) -> Profiles:
+def _truncate_days(profiles: Profiles, days: int) -> Profiles:
     if days > len(profiles.days):
         message = f"{days} is more than the data hold; allowed: 1..{len(profiles.days)}"
         raise InputError([Problem("days", message)])
@@ -76,14 +76,14 @@ def _first_of(profiles: Profiles, days: int) -> Profiles:
 
 
 def simbench_problems(scenario: Scenario) -> list[Problem]:
-    """Say why the profiles of the built-in network do not hold the scenario's days with history."""
+    """Return the problems if the built-in profiles do not cover the run and its history."""
     return coverage_problems(scenario, simbench.START_S, simbench.END_S, simbench.INTERVAL_S)
 
 
 def coverage_problems(
     scenario: Scenario, start_s: int, end_s: int, interval_s: int
 ) -> list[Problem]:
-    """Say why profiles of this span and interval do not hold the scenario's days with history."""
+    """Return the problems if profiles of this span and interval do not cover run and history."""
     zone = parse_zone(scenario.time_zone)
     season_days = _season_days(scenario)
     needed_s = midnight_s(scenario.first_day - timedelta(days=season_days), zone)
@@ -98,7 +98,7 @@ def coverage_problems(
     if not (isinstance(source, ProfileSource) and source.policy.split_evenly):
         midnights = [*(midnight for midnight, _ in bounds), last_s, needed_s]
         of_file = isinstance(source, ProfileSource) and bool(source.files)
-        problem = _cut_interval(scenario, midnights, start_s, interval_s, of_file=of_file)
+        problem = _check_alignment(scenario, midnights, start_s, interval_s, of_file=of_file)
         if problem is not None:
             return [problem]
     if start_s <= needed_s and last_s <= end_s:
@@ -114,7 +114,7 @@ def coverage_problems(
     ]
 
 
-def _cut_interval(
+def _check_alignment(
     scenario: Scenario,
     midnights: Sequence[int],
     start_s: int,
@@ -122,7 +122,7 @@ def _cut_interval(
     *,
     of_file: bool,
 ) -> Problem | None:
-    """Name the first midnight inside an interval; other slots begin with one if midnights do."""
+    """Report the first midnight inside a profile interval; if there is none, all slots align."""
     inside = [midnight for midnight in midnights if (midnight - start_s) % interval_s]
     if not inside:
         return None
@@ -148,7 +148,7 @@ def _season_days(scenario: Scenario) -> int:
 
 
 def _remedy(scenario: Scenario, season_days: int, start_s: int, end_s: int) -> str:
-    """Say which first day, and how many days, profiles of this span allow."""
+    """Suggest a first day and a number of days that profiles of this span cover."""
     earliest, day_after = _whole_days(scenario, season_days, start_s, end_s)
     days = (day_after - earliest).days
     if days >= scenario.days:
@@ -167,9 +167,9 @@ def _remedy(scenario: Scenario, season_days: int, start_s: int, end_s: int) -> s
 def _whole_days(
     scenario: Scenario, season_days: int, start_s: int, end_s: int
 ) -> tuple[date, date]:
-    """Return the first day with so many days of history in the span, and the day after its last.
+    """Return the first day with enough history in the span, and the day after the last full one.
 
-    The second comes first when the span has no such day.
+    If the span has no such day, the second date is not after the first.
     """
     zone = parse_zone(scenario.time_zone)
     season = timedelta(days=season_days)
@@ -185,7 +185,7 @@ def _whole_days(
 
 
 def _slots(scenario: Scenario, look_back_days: int = 0) -> tuple[tuple[Slot, ...], ...]:
-    """Slots of the traded days and those of history, a row for each day."""
+    """Return the slots of the history and the traded days, grouped by day."""
     before = _season_days(scenario) + look_back_days
     return slots_of_days(
         scenario.first_day - timedelta(days=before),
@@ -247,7 +247,7 @@ def _from_files(scenario: Scenario, source: ProfileSource) -> Profiles:
         _rows(series.quality, loads, 0, slots), _rows(series.quality, plants, 0, slots)
     )
     load_wh, pv_wh = (_rows(series.wh, columns, 0, slots) for columns in (loads, plants))
-    # Who has said the unit means it.
+    # An explicit unit is trusted, so skip the check for implausibly small values.
     small = "" if source.unit is not None else thousandth(load_wh, pv_wh, len(days))
     profiles = _profiles(
         scenario,
@@ -268,7 +268,7 @@ def _from_files(scenario: Scenario, source: ProfileSource) -> Profiles:
 
 
 def _periods(scenario: Scenario) -> dict[str, tuple[int, int]]:
-    """For each series of the members when they take part, in seconds UTC."""
+    """Return the membership period of each member's series, in Unix seconds."""
     zone = parse_zone(scenario.time_zone)
     periods: dict[str, tuple[int, int]] = {}
     for member in scenario.members:
@@ -282,7 +282,7 @@ def _periods(scenario: Scenario) -> dict[str, tuple[int, int]]:
 def _rows(
     series: Mapping[str, NDArray[np.integer[Any]]], columns: Sequence[str], first: int, last: int
 ) -> IntArray:
-    """One row per column name, zeros where the name is empty."""
+    """Stack the named series as rows, with zeros for an empty name."""
     rows = np.zeros((len(columns), last - first), dtype=np.int64)
     for row, column in zip(rows, columns, strict=True):
         if column:

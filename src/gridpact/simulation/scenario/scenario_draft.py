@@ -1,4 +1,4 @@
-"""A scenario file for meter files: it shares by a key, so that every day of them is billed."""
+"""A generated scenario file for meter files. It uses energy sharing, so every day is billed."""
 
 from __future__ import annotations
 
@@ -21,26 +21,26 @@ if TYPE_CHECKING:
 
 KEYS = ("load", "pv", "import", "export")
 TARIFF = ("retail = 0.32", "feed_in = 0.08", "network_fee = 0.05")
-"""Prices to begin with, in EUR per kWh: meter files tell none."""
+"""Placeholder prices in EUR per kWh, because meter files contain none."""
 HISTORY_DAYS = 7
-"""What forecasts of an auction need before the first day."""
+"""Days of history that an auction's forecasts need before the first day."""
 
 
 @dataclass(frozen=True, slots=True)
 class Draft:
-    """What a scenario file will say."""
+    """The content of a scenario file that is being generated."""
 
     files: Sequence[FoundFile]
     members: Members
     form: Mapping[str, str]
-    """Keys of [profiles] that were chosen or asked for."""
+    """Keys of [profiles] that were detected or given by the user."""
     time_zone: str
     first: date
     days: int
     stays: Mapping[str, tuple[date | None, date | None]]
     """First and last day of members whose readings begin later or end earlier than others."""
     idle: Container[str] = ()
-    """Members that fed nothing in."""
+    """Members without any feed-in."""
 
     def toml(self, folder: Path | None) -> str:
         """Write the file, with paths relative to a folder, or absolute ones."""
@@ -48,9 +48,9 @@ class Draft:
         slot_s = max(900, interval_s)
         lines = [
             "version = 1",
-            f"name = {_quoted(id_of(folder.resolve().name) if folder else 'trial')}",
+            f"name = {_quote(id_of(folder.resolve().name) if folder else 'trial')}",
             'currency = "EUR"',
-            f"time_zone = {_quoted(self.time_zone)}",
+            f"time_zone = {_quote(self.time_zone)}",
             f"first_day = {self.first}",
             f"days = {self.days}",
             *([f"slot_length_s = {slot_s}"] if slot_s != 900 else []),
@@ -63,12 +63,12 @@ class Draft:
         form = {**self.form, **self._long()}
         if slot_s % interval_s:
             form["split"] = "even"
-        lines += [f"{key} = {_quoted(value)}" for key, value in form.items()]
+        lines += [f"{key} = {_quote(value)}" for key, value in form.items()]
         for home, keys in self.members.items():
-            lines.append(f"\n[[participant]]\nid = {_quoted(home)}")
+            lines.append(f"\n[[participant]]\nid = {_quote(home)}")
             label = next(iter(keys.values()))[0].home
             if label and label.replace(" ", "-") != home == id_of(label):
-                lines.append(f"label = {_quoted(label)}")
+                lines.append(f"label = {_quote(label)}")
             for key in sorted(keys, key=KEYS.index):
                 names = [series.name for series in keys[key]]
                 value = names[0] if len(names) == 1 else names
@@ -80,7 +80,7 @@ class Draft:
         return "\n".join([*lines, ""])
 
     def _technology(self, keys: Mapping[str, Sequence[Found]]) -> list[str]:
-        """Say what generates where only the energy that was fed in is known."""
+        """Return the `technology` line for a member of which only the export is known."""
         if "export" not in keys or "pv" in keys:
             return []
         zone = parse_zone(self.time_zone)
@@ -89,7 +89,7 @@ class Draft:
         return ['# technology = "wind-onshore"  # certificates need to know what generates there']
 
     def _auction(self) -> list[str]:
-        """Say in comments how to trade by auction instead."""
+        """Return comments that explain how to switch to an auction."""
         if self.days < 2:
             return []
         history = HISTORY_DAYS if self.days > HISTORY_DAYS else 1
@@ -103,7 +103,7 @@ class Draft:
         ]
 
     def _long(self) -> dict[str, str]:
-        """Name the columns of a long file."""
+        """Return the keys that name the columns of a long-format file."""
         first = self.files[0]
         if not first.meter_column:
             return {}
@@ -112,7 +112,7 @@ class Draft:
         return {"format": "long", "meter_column": first.meter_column, **columns}
 
     def _paths(self, folder: Path | None) -> str:
-        """Write the value of `file`: a path, a pattern where it means the same files, or a list."""
+        """Return the value of `file`: one path, an equivalent glob pattern, or a list."""
         paths = [file.table.path.resolve() for file in self.files]
         texts = [
             str(path)
@@ -121,11 +121,11 @@ class Draft:
             for path in paths
         ]
         if len(texts) == 1:
-            return _quoted(texts[0])
+            return _quote(texts[0])
         if set(paths) == set(paths[0].parent.glob(f"*{paths[0].suffix}")):
-            return _quoted((Path(texts[0]).parent / f"*{paths[0].suffix}").as_posix())
+            return _quote((Path(texts[0]).parent / f"*{paths[0].suffix}").as_posix())
         return json.dumps(texts, ensure_ascii=False)
 
 
-def _quoted(text: str) -> str:
+def _quote(text: str) -> str:
     return json.dumps(text, ensure_ascii=False)

@@ -1,7 +1,7 @@
-"""The SimBench grid that ships with the package: who is connected where, and a year of profiles.
+"""The bundled SimBench grid: its loads and plants, their buses, and a year of profiles.
 
-Origin, units and licence are in `data/lv_rural2/README.md` and `NOTICE`. Nothing here needs the
-`simbench` package.
+Origin, units and licence are in `data/lv_rural2/README.md` and `NOTICE`. The `simbench` package is
+not needed.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 REFERENCE = "simbench:1-LV-rural2--0-sw"
-"""How scenarios name this network."""
+"""Reference by which scenarios select this network."""
 START_S = 1451602800
 """2016-01-01 00:00 in Germany: first instant of the profiles."""
 INTERVAL_S = 900
@@ -42,13 +42,13 @@ class GridUnit:
     name: str
     bus: str
     nominal_w: int
-    """What a profile value of one means."""
+    """Power that corresponds to a profile value of one."""
     profile: str
     """Column of the profiles."""
 
 
 def folder() -> Traversable:
-    """Where the package keeps the grid."""
+    """Return the package folder that holds the grid."""
     return resources.files("gridpact").joinpath("data", "lv_rural2")
 
 
@@ -66,27 +66,28 @@ def grid_generators() -> dict[str, GridUnit]:
 
 @cache
 def feeder_of_bus() -> dict[str, str]:
-    """For each bus of low voltage the first line on the way to it from the transformer."""
+    """Map each low-voltage bus to the first line on its path from the transformer."""
     lines: dict[str, list[tuple[str, str]]] = {}
     for row in _table("lines.csv"):
         for here, there in ((row["from_bus"], row["to_bus"]), (row["to_bus"], row["from_bus"])):
             lines.setdefault(here, []).append((row["line"], there))
     begin = _table("transformers.csv")[0]["lv_bus"]
     feeders = {begin: ""}
-    waiting = [begin]
-    for bus in waiting:
+    queue = [begin]
+    for bus in queue:
         for line, there in lines[bus]:
             if there not in feeders:
                 feeders[there] = feeders[bus] or line
-                waiting.append(there)
+                queue.append(there)
     return feeders
 
 
 def owner_of_generator() -> dict[str, str]:
-    """For each PV plant the load behind whose meter it is.
+    """Map each PV plant to the load behind whose meter it is installed.
 
-    SimBench places plants at buses and does not say whose they are. Ours: the household (profile
-    H0) with the smallest number at the plant's bus. In this grid every plant's bus has one.
+    SimBench places plants at buses without naming an owner. Ours: the owner is the household
+    (profile H0) with the lowest number at the plant's bus. In this grid, every plant's bus has a
+    household.
     """
     owners: dict[str, str] = {}
     for plant in grid_generators().values():

@@ -1,6 +1,7 @@
-"""Meter files that nobody has described yet to a scenario that has been tried, and what was found.
+"""Inspection of unknown meter files, producing a validated scenario and a list of findings.
 
-What files cannot tell is asked for: no policy about faults is chosen here.
+The user is asked for anything that the files do not reveal; no policy for faulty data is chosen
+here.
 """
 
 from __future__ import annotations
@@ -23,12 +24,12 @@ from gridpact.simulation.scenario.loader import DAYS_MAX, load_scenario
 from gridpact.simulation.scenario.profiles import load_profiles
 from gridpact.simulation.scenario.scenario_draft import TARIFF, Draft
 from gridpact.simulation.scenario.survey_report import (
-    described,
-    followers,
-    joined_files,
-    shortened,
-    sums_of,
-    what_was_chosen,
+    describe_assumptions,
+    describe_file,
+    describe_joined_files,
+    describe_partial_members,
+    describe_totals,
+    truncate_lines,
 )
 
 if TYPE_CHECKING:
@@ -44,16 +45,16 @@ _SET = re.compile(r'\b(?:set )?profiles\.(\w+) = "([^"]+)"(?: or "([^"]+)")?')
 
 @dataclass(frozen=True, slots=True)
 class Survey:
-    """What some files were taken for."""
+    """The result of inspecting a set of meter files."""
 
     scenario: str
-    """A scenario file."""
+    """Text of the generated scenario file."""
     findings: tuple[str, ...]
-    """What was found out, a line each."""
+    """The findings, one per line."""
     about_files: tuple[str, ...]
-    """The first of them, which say how the files were read and not who takes part."""
+    """The leading findings, which describe the files rather than the members."""
     profiles: Profiles
-    """What the scenario reads."""
+    """The profiles that the scenario loads."""
 
 
 def survey(
@@ -63,20 +64,21 @@ def survey(
     keys: Mapping[str, str],
     meter_of: Callable[[str], str] = unnamed,
 ) -> Survey:
-    """Look at files and write a scenario for them, which has been tried.
+    """Inspect meter files and generate a scenario that is verified to load them.
 
     Args:
-        folder: where the scenario will be; its paths are relative to it.
-        keys: of [profiles], where the files do not tell.
-        meter_of: tells which known meter a column's name means, "" for none.
+        folder: future location of the scenario, to which its paths are relative.
+        keys: keys of [profiles] for settings that cannot be detected.
+        meter_of: maps a column name to a known meter, or to "" if there is none.
+
     Raises:
-        InputError: a file is no meter file, or something has to be asked.
+        InputError: a file is not a meter file, or the user must supply a setting.
     """
     zone = parse_zone(time_zone)
-    of_files = parse_zone(keys.get("time_zone", time_zone))
-    found, copies = without_copies(_looked(files, of_files, meter_of))
-    groups = groups_of(found)
-    if "duplicates" not in keys and (problems := disagreements(groups, of_files)):
+    file_zone = parse_zone(keys.get("time_zone", time_zone))
+    detected, copies = without_copies(_inspect_files(files, file_zone, meter_of))
+    groups = groups_of(detected)
+    if "duplicates" not in keys and (problems := disagreements(groups, file_zone)):
         raise InputError(problems)
     members = members_of(groups, zone)
     form, reasons = dict(keys), []
@@ -84,39 +86,41 @@ def survey(
         form["values"] = "total"
         reasons.append("I chose: values = total, because the numbers never fall: registers")
     total = form.get("values") == "total"
-    # A register's reading ends an interval, and the last one begins none.
+    # A register reading marks the end of an interval, so the last reading starts no new one.
     total = total and form.get("gaps") not in {"substitute", "leave"}
-    end_s = max(file.end_s - file.interval_s * total for file in found)
-    if _whole_days(0, end_s, time_zone) != _whole_days(0, max(f.end_s for f in found), time_zone):
+    end_s = max(file.end_s - file.interval_s * total for file in detected)
+    if _whole_days(0, end_s, time_zone) != _whole_days(
+        0, max(f.end_s for f in detected), time_zone
+    ):
         reasons.append(
             "The last day is left out, as the registers' reading at its end is missing; to have it "
             "estimated add --set gaps=substitute"
         )
-    first, after = _whole_days(min(file.start_s for file in found), end_s, time_zone)
+    first, after = _whole_days(min(file.start_s for file in detected), end_s, time_zone)
     days = min((after - first).days, DAYS_MAX)
     if days < 1:
         message = f"hold no whole day in {time_zone}; give files that go from midnight to midnight"
         raise InputError([Problem("--from", message)])
     after = first + timedelta(days=days)
-    stays = _stays(members, first, after, time_zone)
-    draft = Draft(found, members, form, time_zone, first, days, stays)
-    draft, profiles, clock = _tried(draft)
+    stays = _find_membership_periods(members, first, after, time_zone)
+    draft = Draft(detected, members, form, time_zone, first, days, stays)
+    draft, profiles, clock = _try_draft(draft)
     if "unit" not in keys:
         _check_unit(draft, profiles)
     about_files = (
-        *shortened([described(file, profiles.remarks) for file in found]),
+        *truncate_lines([describe_file(file, profiles.remarks) for file in detected]),
         *copies,
-        *shortened([line for file in found for line in file.left_out]),
+        *truncate_lines([line for file in detected for line in file.left_out]),
         f"{number_of(days, 'day', 'days')}, {first} to {after - timedelta(days=1)}, in {time_zone}",
-        *joined_files(groups),
+        *describe_joined_files(groups),
         *reasons,
         *clock,
     )
     findings = (
         *about_files,
-        *sums_of(members, profiles),
-        *followers(members, stays),
-        *what_was_chosen(members, profiles, zone),
+        *describe_totals(members, profiles),
+        *describe_partial_members(members, stays),
+        *describe_assumptions(members, profiles, zone),
         *map(asked, profiles.remarks),
         (
             f"I chose: {', '.join(TARIFF)} EUR per kWh, as meter files tell no prices; "
@@ -129,7 +133,7 @@ def survey(
 
 
 def asked(message: str) -> str:
-    """Say with an option what a message would have set in a scenario that is not there yet.
+    """Rewrite a message's advice on scenario keys as `--set` options, for use before one exists.
 
     >>> asked('add them, or set profiles.gaps = "substitute"')
     'add them, or add --set gaps=substitute'
@@ -145,24 +149,28 @@ def asked(message: str) -> str:
     return re.sub(r"\bprofiles\.(\w+)", r"--set \1=...", _SET.sub(option, message))
 
 
-def _looked(files: Sequence[Path], zone: tzinfo, meter_of: Callable[[str], str]) -> list[FoundFile]:
-    """Look at all files before anything wrong is told."""
-    found, problems = [], []
+def _inspect_files(
+    files: Sequence[Path], zone: tzinfo, meter_of: Callable[[str], str]
+) -> list[FoundFile]:
+    """Inspect all files, collecting the problems of all of them before raising."""
+    detected, problems = [], []
     for path in files:
         try:
-            found.append(look(path, zone, meter_of))
+            detected.append(look(path, zone, meter_of))
         except InputError as error:
-            problems += [Problem(each.where, asked(each.message)) for each in error.problems]
+            problems += [
+                Problem(problem.where, asked(problem.message)) for problem in error.problems
+            ]
     if problems:
         raise InputError(problems)
-    return found
+    return detected
 
 
-def _tried(draft: Draft) -> tuple[Draft, Profiles, list[str]]:
-    """Read the files by a draft; where clocks do not fit, by one with standard time all year.
+def _try_draft(draft: Draft) -> tuple[Draft, Profiles, list[str]]:
+    """Load the files with a draft; if the times do not fit, retry with standard time all year.
 
     Returns:
-        the draft that holds, what it reads, and why it is another one.
+        The draft that worked, its profiles, and the reason if it differs from the given one.
     """
     try:
         return draft, _read(draft), []
@@ -184,21 +192,24 @@ def _tried(draft: Draft) -> tuple[Draft, Profiles, list[str]]:
 
 
 def _check_unit(draft: Draft, profiles: Profiles) -> None:
-    """Ask for the unit where the one that the files tell makes every home use next to nothing."""
+    """Ask for the unit if the detected one gives every home an implausibly small consumption."""
     message = thousandth(profiles.load_wh, profiles.pv_wh, draft.days)
     curves = (
-        one.curve for keys in draft.members.values() for some in keys.values() for one in some
+        series.curve
+        for keys in draft.members.values()
+        for group in keys.values()
+        for series in group
     )
     if not message or not any(curve.numbers.any() for curve in curves):
         return
     larger = replace(draft, form={**draft.form, "unit": "kwh"})
-    sums = "; ".join(sums_of(draft.members, _read(larger)))
+    sums = "; ".join(describe_totals(draft.members, _read(larger)))
     message = f"{asked(message)}, which makes it: {sums}. Else add --set unit=wh"
     raise InputError([Problem("--from", message)])
 
 
 def _read(draft: Draft) -> Profiles:
-    """Load the profiles of a scenario that is not yet where it will be."""
+    """Load the profiles of a draft through a temporary scenario file."""
     with tempfile.TemporaryDirectory() as aside:
         path = Path(aside) / "scenario.toml"
         path.write_text(draft.toml(None), encoding="utf-8")
@@ -206,9 +217,12 @@ def _read(draft: Draft) -> Profiles:
 
 
 def _only_rises(members: Members) -> bool:
-    """Tell whether all series that count anything are registers that were never reset."""
+    """Return whether all non-constant series are cumulative registers without a reset."""
     curves = [
-        one.curve.numbers for keys in members.values() for some in keys.values() for one in some
+        series.curve.numbers
+        for keys in members.values()
+        for group in keys.values()
+        for series in group
     ]
     counting = [numbers for numbers in curves if len(numbers) and numbers.max() > numbers.min()]
     return bool(counting) and all(register_in(numbers) == 0 for numbers in counting)
@@ -223,16 +237,19 @@ def _whole_days(start_s: int, end_s: int, time_zone: str) -> tuple[date, date]:
     return first, datetime.fromtimestamp(end_s, zone).date()
 
 
-def _stays(
+def _find_membership_periods(
     members: Members, first: date, after: date, time_zone: str
 ) -> dict[str, tuple[date | None, date | None]]:
     """Find members whose readings begin or end a day or more inside the days of the others."""
     stays = {}
     for id_, keys in members.items():
-        series = [one for some in keys.values() for one in some if len(one.curve.times_s)]
+        series = [entry for group in keys.values() for entry in group if len(entry.curve.times_s)]
         if not series:
             continue
-        start_s, end_s = min(one.start_s for one in series), max(one.end_s for one in series)
+        start_s, end_s = (
+            min(entry.start_s for entry in series),
+            max(entry.end_s for entry in series),
+        )
         joined, left = _whole_days(start_s, end_s, time_zone)
         late, early = joined > first + timedelta(days=1), left < after - timedelta(days=1)
         if (late or early) and joined < left:

@@ -1,4 +1,4 @@
-"""What `init` says about meter files: how they are written, and what each member took and gave."""
+"""The report of `init` on meter files: their format, and each member's import and export."""
 
 from __future__ import annotations
 
@@ -22,38 +22,40 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.member_detection import Found, Members
 
 LINES_MAX = 12
-"""Of one kind; the rest is counted."""
+"""Maximum number of lines of one kind; further lines are only counted."""
 
 
-def described(file: FoundFile, remarks: Sequence[str]) -> str:
-    """Describe one file in a line; `remarks` of reading it name the unit that it does not tell."""
+def describe_file(file: FoundFile, remarks: Sequence[str]) -> str:
+    """Describe a file in one line; `remarks` give the unit if it was inferred from magnitude."""
     ends = "ends" if file.label is IntervalLabel.END else "starts"
     unit = unit_in(file.values) or unit_in(file.table.told)
-    by_size = [one for one in UNITS if taken_as(file.name, one) in remarks]
-    told = unit.name.lower() if unit else "unit as you say"
+    by_size = [candidate for candidate in UNITS if taken_as(file.name, candidate) in remarks]
+    unit_text = unit.name.lower() if unit else "unit as you say"
     if by_size:
-        told = f"{by_size[0].name.lower()} by size"
-    whose = f"{len(file.curves)} series"
+        unit_text = f"{by_size[0].name.lower()} by size"
+    series_count = f"{len(file.curves)} series"
     return (
         f"{file.name}: {file.table.form}; times in {file.time_column!r} are the {ends} "
-        f"of {file.interval_s // 60} minutes; {told}; {whose}"
+        f"of {file.interval_s // 60} minutes; {unit_text}; {series_count}"
     )
 
 
-def joined_files(groups: Sequence[Group]) -> list[str]:
-    """Say which files were taken for one home, though neither columns nor equal names tell."""
+def describe_joined_files(groups: Sequence[Group]) -> list[str]:
+    """Report files that were assigned to one home without matching columns or names."""
     lines = []
     for group in groups:
         files = sorted(group.files, key=lambda file: file.start_s)
-        for one, other in pairwise(files):
-            unnamed = not all(map(home_in, (*one.curves, *other.curves)))
-            if unnamed and plain_name(one) != plain_name(other):
-                lines.append(f"{other.name} goes on after {one.name}: I took both for one home")
-    return shortened(lines)
+        for previous, following in pairwise(files):
+            unnamed = not all(map(home_in, (*previous.curves, *following.curves)))
+            if unnamed and plain_name(previous) != plain_name(following):
+                lines.append(
+                    f"{following.name} goes on after {previous.name}: I took both for one home"
+                )
+    return truncate_lines(lines)
 
 
-def sums_of(members: Members, profiles: Profiles) -> list[str]:
-    """Say of each member what it took and fed in over all days."""
+def describe_totals(members: Members, profiles: Profiles) -> list[str]:
+    """Report each member's total consumption and generation."""
     lines = []
     for id_, keys, load_wh, pv_wh in zip(
         members, members.values(), profiles.load_wh, profiles.pv_wh, strict=True
@@ -61,7 +63,7 @@ def sums_of(members: Members, profiles: Profiles) -> list[str]:
         verbs = ("took", "fed in") if _registers(keys) else ("used", "generated")
         sums = (_kwh(int(load_wh.sum())), _kwh(int(pv_wh.sum())))
         lines.append(f"{id_}: {verbs[0]} {sums[0]}, {verbs[1]} {sums[1]}")
-    return shortened(lines)
+    return truncate_lines(lines)
 
 
 def _registers(keys: Iterable[str]) -> bool:
@@ -72,33 +74,35 @@ def _kwh(wh: int) -> str:
     return f"{wh / 1000:,.1f} kWh" if wh else "nothing"
 
 
-def shortened(lines: Sequence[str]) -> list[str]:
+def truncate_lines(lines: Sequence[str]) -> list[str]:
     """Keep the first lines and count the rest."""
     rest = len(lines) - LINES_MAX
     return [*lines[:LINES_MAX], *([f"and {rest} more"] if rest > 0 else [])]
 
 
-def followers(members: Members, stays: Mapping[str, tuple[date | None, date | None]]) -> list[str]:
-    """Say who counts for some days only, and ask whether two of them are one home."""
+def describe_partial_members(
+    members: Members, stays: Mapping[str, tuple[date | None, date | None]]
+) -> list[str]:
+    """Report members with partial data, and ask whether consecutive ones are the same home."""
     lines = []
     for id_, (joined, left) in stays.items():
         span = [f"from {joined}"] * bool(joined) + [f"to {left}"] * bool(left)
         lines.append(f"{id_} has readings {' '.join(span)} only, and is billed for these days")
     spans = {}
     for id_ in stays:
-        series = [one for some in members[id_].values() for one in some]
-        spans[id_] = min(one.start_s for one in series), max(one.end_s for one in series)
-    for (one, (_, end_s)), (other, (start_s, _)) in permutations(spans.items(), 2):
+        series = [entry for group in members[id_].values() for entry in group]
+        spans[id_] = min(entry.start_s for entry in series), max(entry.end_s for entry in series)
+    for (entry, (_, end_s)), (other, (start_s, _)) in permutations(spans.items(), 2):
         if abs(start_s - end_s) <= 3600:
             lines.append(
-                f"{other} begins where {one} ends. Same home? Give both the same name, and files "
-                f"a date behind it, such as {one}-2025-06.csv"
+                f"{other} begins where {entry} ends. Same home? Give both the same name, and files "
+                f"a date behind it, such as {entry}-2025-06.csv"
             )
-    return shortened(lines)
+    return truncate_lines(lines)
 
 
-def what_was_chosen(members: Members, profiles: Profiles, zone: tzinfo) -> list[str]:
-    """Say what names left open, and how to have it the other way."""
+def describe_assumptions(members: Members, profiles: Profiles, zone: tzinfo) -> list[str]:
+    """Report assumptions about ambiguous column names, and how to override them."""
     lines = []
     gross = [id_ for id_, keys in members.items() if not _registers(keys)]
     if gross:
@@ -122,11 +126,11 @@ def what_was_chosen(members: Members, profiles: Profiles, zone: tzinfo) -> list[
         for key in ("load", "import")
         if key in keys and is_sun(keys[key][0].curve, zone)
     ]
-    return shortened(lines)
+    return truncate_lines(lines)
 
 
 def _column(keys: Mapping[str, Sequence[Found]]) -> str:
-    """Return the column with what a member fed in; empty without one."""
+    """Return a member's export column, or an empty string if it has none."""
     return keys["export"][0].column if "export" in keys else ""
 
 

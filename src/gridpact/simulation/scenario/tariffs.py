@@ -1,4 +1,4 @@
-"""Tariffs: the table of a scenario file, and the prices that hold in one slot.
+"""The [tariff] table of a scenario file, and the prices that apply in each slot.
 
 Windows follow the wall clock of the scenario's time zone.
 """
@@ -29,20 +29,20 @@ HIGHEST_PRICES = {
     ),
     **dict.fromkeys(("DKK", "NOK", "SEK"), 20),
 }
-"""What a kWh never costs in currencies that people also count in hundredths; no others are here,
-as 30 JPY, 70 HUF and 8 INR are usual prices."""
+"""Highest plausible price per kWh, for currencies whose prices are often quoted in hundredths.
+Others are not listed, because 30 JPY, 70 HUF and 8 INR are normal prices."""
 PRICE_KEYS = ("feed_in_micro_per_kwh", "retail_micro_per_kwh")
 
 
 def prices_of(scenario: Scenario, profiles: Profiles) -> list[SlotPrices]:
-    """Prices of every traded slot: those that come with the profiles, else the tariff's."""
+    """Return the prices of every traded slot, from the profiles if present or else the tariff."""
     if profiles.prices:
         return list(profiles.prices)
     return [slot_prices(scenario.tariff, scenario.time_zone, slot) for slot in profiles.slots]
 
 
 def slot_prices(tariff: Tariff, time_zone: str, slot: Slot) -> SlotPrices:
-    """Prices of a slot: those of the last window that holds at its start, else the base prices.
+    """Return the prices of the last window that covers a slot's start, or else the base prices.
 
     A window from 02:00 to 03:00 does not occur on the day that skips this hour, and lasts two
     hours on the day that has it twice. A window that passes midnight belongs to the day on which
@@ -55,7 +55,7 @@ def slot_prices(tariff: Tariff, time_zone: str, slot: Slot) -> SlotPrices:
     minute = start.hour * 60 + start.minute
     prices: Tariff | TariffWindow = tariff
     for window in tariff.windows:
-        if _holds(window, start.weekday(), minute):
+        if _covers(window, start.weekday(), minute):
             prices = window
     return SlotPrices(
         retail_micro_per_kwh=prices.retail_micro_per_kwh,
@@ -64,7 +64,7 @@ def slot_prices(tariff: Tariff, time_zone: str, slot: Slot) -> SlotPrices:
     )
 
 
-def _holds(window: TariffWindow, weekday: int, minute: int) -> bool:
+def _covers(window: TariffWindow, weekday: int, minute: int) -> bool:
     if window.from_minute < window.to_minute:
         return weekday in window.days and window.from_minute <= minute < window.to_minute
     return (weekday in window.days and minute >= window.from_minute) or (
@@ -80,19 +80,19 @@ def read_tariff(
     currency: str = "",
     any_prices: bool = False,
 ) -> Tariff:
-    """Read the [tariff] table with its windows; problems are noted in the reader.
+    """Read the [tariff] table with its windows, recording problems in the reader.
 
     Args:
-        region: where the network fee is booked.
-        slot_length_s: windows must begin and end with a slot.
-        currency: of the prices, which tells cents from whole units.
-        any_prices: whether it is enough that members have room to trade at some time.
+        region: the region to which the network fee is booked.
+        slot_length_s: slot length; windows must start and end on slot boundaries.
+        currency: currency of the prices, used to detect prices given in cents.
+        any_prices: whether it suffices that trading is worthwhile at some time of the week.
     """
     base = Tariff(
         region=region,
-        retail_micro_per_kwh=_price(table, "retail_micro_per_kwh"),
-        feed_in_micro_per_kwh=_price(table, "feed_in_micro_per_kwh", low=-QUANTITY_MAX),
-        network_fee_micro_per_kwh=_price(table, "network_fee_micro_per_kwh"),
+        retail_micro_per_kwh=_read_price(table, "retail_micro_per_kwh"),
+        feed_in_micro_per_kwh=_read_price(table, "feed_in_micro_per_kwh", low=-QUANTITY_MAX),
+        network_fee_micro_per_kwh=_read_price(table, "network_fee_micro_per_kwh"),
         windows=(),
     )
     _check_unit(table, base.retail_micro_per_kwh)
@@ -101,13 +101,13 @@ def read_tariff(
     rows: list[tuple[TableReader, Tariff | TariffWindow]] = [(table, base)]
     windows = []
     for row in table.tables("window"):
-        windows.append(_window(row, base, slot_length_s))
-        # What a window leaves out is the base price, of which this has been said.
+        windows.append(_read_window(row, base, slot_length_s))
+        # A window inherits omitted prices from the base, which has already been reported.
         if in_cents or _check_cents(row, windows[-1], currency):
             continue
         if not row.faulty(*PRICE_KEYS):
             rows.append((row, windows[-1]))
-    tight = [(row, prices) for row, prices in rows if not _leaves_room(base, prices)]
+    tight = [(row, prices) for row, prices in rows if not _allows_trading(base, prices)]
     if known and (not any_prices or len(tight) == len(rows)):
         for row, prices in tight:
             _note_no_room(row, base, prices)
@@ -115,19 +115,19 @@ def read_tariff(
     return replace(base, windows=tuple(windows))
 
 
-def _price(table: TableReader, key: str, default: int | None = None, *, low: int = 0) -> int:
+def _read_price(table: TableReader, key: str, default: int | None = None, *, low: int = 0) -> int:
     remedy = "give micro-currency per kWh: 0.32 per kWh is 320000"
     return table.integer(key, low, QUANTITY_MAX, default=default, remedy=remedy)
 
 
-def _leaves_room(base: Tariff, prices: Tariff | TariffWindow) -> bool:
-    """Tell whether a price above feed-in costs less than retail with the fee."""
+def _allows_trading(base: Tariff, prices: Tariff | TariffWindow) -> bool:
+    """Return whether feed-in is below retail minus the network fee, so that trading pays."""
     highest = prices.retail_micro_per_kwh - base.network_fee_micro_per_kwh
     return prices.feed_in_micro_per_kwh < highest
 
 
 def _check_unit(table: TableReader, retail_micro_per_kwh: int) -> None:
-    """Cents, or whole units of currency, given as micro-currency."""
+    """Reject a retail price that looks like cents or whole units given as micro-currency."""
     if 0 < retail_micro_per_kwh < LOWEST_RETAIL_MICRO_PER_KWH:
         table.problem(
             "retail_micro_per_kwh",
@@ -138,9 +138,9 @@ def _check_unit(table: TableReader, retail_micro_per_kwh: int) -> None:
 
 
 def _check_cents(table: TableReader, prices: Tariff | TariffWindow, currency: str) -> bool:
-    """Refuse prices that can only be hundredths of the currency, and tell whether any is."""
+    """Reject prices so high that they must be in cents, and return whether there were any."""
     highest = HIGHEST_PRICES.get(currency)
-    found = False
+    in_cents = False
     for key in (*PRICE_KEYS, "network_fee_micro_per_kwh"):
         price = getattr(prices, key, 0) / MICRO_PER_CURRENCY
         if highest is None or price <= highest or not table.has(key) or table.faulty(key):
@@ -150,8 +150,8 @@ def _check_cents(table: TableReader, prices: Tariff | TariffWindow, currency: st
             name,
             f"{name} is {price:g} {currency} per kWh. Did you mean cents? Write {price / 100:g}",
         )
-        found = True
-    return found
+        in_cents = True
+    return in_cents
 
 
 def _note_no_room(table: TableReader, base: Tariff, prices: Tariff | TariffWindow) -> None:
@@ -171,15 +171,15 @@ def _note_no_room(table: TableReader, base: Tariff, prices: Tariff | TariffWindo
     )
 
 
-def _window(row: TableReader, base: Tariff, slot_length_s: int) -> TariffWindow:
+def _read_window(row: TableReader, base: Tariff, slot_length_s: int) -> TariffWindow:
     if not any(row.has(key) for key in PRICE_KEYS):
         row.problem(PRICE_KEYS[1], f"is missing; give it, or {PRICE_KEYS[0]}, or both")
     window = TariffWindow(
         days=read_days(row),
-        from_minute=_minute(row, "from", slot_length_s) % MINUTES_PER_DAY,
-        to_minute=_minute(row, "to", slot_length_s) or MINUTES_PER_DAY,
-        retail_micro_per_kwh=_price(row, "retail_micro_per_kwh", base.retail_micro_per_kwh),
-        feed_in_micro_per_kwh=_price(
+        from_minute=_read_slot_minute(row, "from", slot_length_s) % MINUTES_PER_DAY,
+        to_minute=_read_slot_minute(row, "to", slot_length_s) or MINUTES_PER_DAY,
+        retail_micro_per_kwh=_read_price(row, "retail_micro_per_kwh", base.retail_micro_per_kwh),
+        feed_in_micro_per_kwh=_read_price(
             row, "feed_in_micro_per_kwh", base.feed_in_micro_per_kwh, low=-QUANTITY_MAX
         ),
     )
@@ -188,8 +188,8 @@ def _window(row: TableReader, base: Tariff, slot_length_s: int) -> TariffWindow:
     return window
 
 
-def _minute(row: TableReader, key: str, slot_length_s: int) -> int:
-    """Minute of the day, at the start of a slot."""
+def _read_slot_minute(row: TableReader, key: str, slot_length_s: int) -> int:
+    """Read a minute of the day that must fall on a slot boundary."""
     minute = read_minute(row, key)
     if minute * SECONDS_PER_MINUTE % slot_length_s:
         row.problem(

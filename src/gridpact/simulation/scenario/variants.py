@@ -1,4 +1,4 @@
-"""Every combination of other values for some fields of a scenario, checked before any is run."""
+"""Parameter sweeps: all combinations of field overrides, validated before any of them runs."""
 
 from __future__ import annotations
 
@@ -31,23 +31,24 @@ Changes = dict[str, object]
 
 @dataclass(frozen=True, slots=True)
 class Variant:
-    """One combination."""
+    """One combination of overrides."""
 
     changes: Changes
     inputs_sha256: str
-    """Hash of what results follow from: scenario, profiles, versions of gridpact and plug-ins."""
+    """Hash of all inputs: the scenario, its profiles, and the gridpact and plug-in versions."""
 
     def __str__(self) -> str:
         return ", ".join(f"{field} = {shown(value)}" for field, value in self.changes.items())
 
 
 def read_variant(file: Path, content: Mapping[str, Any], changes: Changes) -> Scenario:
-    """Read a scenario with other values for some fields.
+    """Read a scenario with some fields overridden.
 
-    A name as value of `market` puts the members into that market, whatever the file says of theirs.
+    A market name as the value of `market` moves the members to that market, regardless of the
+    file's market settings.
 
     Raises:
-        InputError: everything that is wrong with it.
+        InputError: the scenario is invalid; all problems are listed.
     """
     market, others = _split(changes)
     scenario = load_scenario(file, with_changes(content, others))
@@ -55,7 +56,7 @@ def read_variant(file: Path, content: Mapping[str, Any], changes: Changes) -> Sc
 
 
 def _split(changes: Changes) -> tuple[str, Changes]:
-    """Return the market to put members into, empty to leave them, and changes of the file.
+    """Split overrides into the target market (empty to keep it) and the file overrides.
 
     Raises:
         InputError: there is no such market.
@@ -74,58 +75,59 @@ def read_variants(
     """Read a scenario and its profiles with every combination of the values in `grid`.
 
     Args:
-        file: of the scenario; files that it names lie relative to it.
-        content: what it holds.
-        grid: values by field.
+        file: the scenario file, which is the base of relative paths.
+        content: the parsed content of the file.
+        grid: the values to try for each field.
+
     Raises:
-        InputError: everything that is wrong, each with the values that it comes with.
+        InputError: all problems, each with the overrides that cause it.
     """
     if not 1 <= (size := prod(map(len, grid.values()))) <= VARIANTS_MAX:
         message = f"gives {size:,} combinations; allowed: 1 to {VARIANTS_MAX:,}; change the values"
         raise InputError([Problem("vary", message)])
-    found = []
+    variants = []
     sources: dict[str, tuple[str, ...]] = {}
-    wrong: dict[Problem, list[Changes]] = {}
+    failures: dict[Problem, list[Changes]] = {}
     for values in product(*grid.values()):
         changes = dict(zip(grid, values, strict=True))
-        blamed = changes
+        relevant = changes
         try:
             scenario = read_variant(file, content, changes)
-            # Reading profiles takes longest, and most fields do not change them.
-            blamed = {field: changes[field] for field in changes if _chooses_data(field)}
-            chosen = repr(blamed)
-            if chosen not in sources:
-                sources[chosen] = ()
-                sources[chosen] = load_profiles(scenario).sources
+            # Loading profiles is the slowest step, and most fields do not affect them.
+            relevant = {field: changes[field] for field in changes if _affects_profiles(field)}
+            cache_key = repr(relevant)
+            if cache_key not in sources:
+                sources[cache_key] = ()
+                sources[cache_key] = load_profiles(scenario).sources
         except InputError as error:
             for problem in error.problems:
-                wrong.setdefault(problem, []).append(blamed)
+                failures.setdefault(problem, []).append(relevant)
             continue
         market, others = _split(changes)
-        same = {"file": with_changes(content, others), "market": market}
-        found.append(Variant(changes, _hash(same, sources[chosen])))
-    if wrong:
-        several = {field for field, values in grid.items() if len(values) > 1}
-        raise InputError([_with_values(*each, several) for each in wrong.items()])
-    return found
+        inputs = {"file": with_changes(content, others), "market": market}
+        variants.append(Variant(changes, _hash(inputs, sources[cache_key])))
+    if failures:
+        swept = {field for field, values in grid.items() if len(values) > 1}
+        raise InputError([_with_values(*failure, swept) for failure in failures.items()])
+    return variants
 
 
-def _chooses_data(field: str) -> bool:
-    """Whether a field may decide what is read; `market` does, as some markets need no history."""
+def _affects_profiles(field: str) -> bool:
+    """Return whether a field affects the profiles; `market` does, as some need no history."""
     return field.partition(".")[0].partition("[")[0] in DATA_ROOTS | {"market"}
 
 
 def _hash(content: Mapping[str, Any], sources: Sequence[str]) -> str:
     plain = json.dumps(content, default=str)
-    # 1 and 1.0 mean the same, and a file may list its keys in any order.
-    same = json.dumps(json.loads(plain, parse_int=float), sort_keys=True)
+    # Normalize, so that 1 equals 1.0 and the order of keys does not matter.
+    canonical = json.dumps(json.loads(plain, parse_int=float), sort_keys=True)
     return hashlib.sha256(
-        "\n".join((__version__, *versions(), same, *sources)).encode()
+        "\n".join((__version__, *versions(), canonical, *sources)).encode()
     ).hexdigest()
 
 
 def _with_values(problem: Problem, runs: Sequence[Changes], several: set[str]) -> Problem:
-    """Add to a problem the values that all runs with it share, unless it names their field."""
+    """Add the overrides common to all failing runs to a problem, except for its own field."""
     shared = [
         f"{field} = {shown(value)}"
         for field, value in runs[0].items()

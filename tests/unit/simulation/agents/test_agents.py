@@ -1,4 +1,4 @@
-"""Goal: agents forecast from the past only, and quote the same whoever else takes part."""
+"""Agents forecast only from the past, and their quotes do not depend on other participants."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def test_forecast_is_the_net_energy_some_days_before() -> None:
     assert seasonal_path(past, 24, [2, 1, 2], 5, 1).tolist() == [[-5], [-1029], [5]]
 
 
-def test_forecast_sees_nothing_of_the_slot_or_after() -> None:
+def test_forecast_does_not_use_the_slot_or_later_data() -> None:
     past = profiles(history=48, slots=24)
     hidden = replace(past, load_wh=past.load_wh.copy(), pv_wh=past.pv_wh.copy())
     hidden.load_wh[:, 48 + 5 :] = 10**9
@@ -80,7 +80,9 @@ def test_forecast_sees_nothing_of_the_slot_or_after() -> None:
 @pytest.mark.parametrize(
     ("season_days", "index"), [([3, 1, 1], 5), ([0, 1, 1], 5), ([1, 1, 1], 24), ([1, 1, 1], -1)]
 )
-def test_forecast_from_nowhere_is_a_bug(season_days: list[int], index: int) -> None:
+def test_forecast_outside_the_history_raises_invariant_error(
+    season_days: list[int], index: int
+) -> None:
     with pytest.raises(InvariantError):
         seasonal_path(profiles(history=48, slots=24), 24, season_days, index, 1)
 
@@ -97,21 +99,21 @@ def test_truthful_quote_is_the_outside_option() -> None:
     assert bid.price_micro_per_kwh == bid.limit_micro_per_kwh == BUYER
 
 
-def test_nothing_expected_nothing_sent() -> None:
+def test_zero_expected_energy_gives_no_quote() -> None:
     assert quotes([member("a"), member("b")], [0, 0], PRICES, SLOT, seed=1) == []
 
 
-def test_quotes_come_by_id() -> None:
+def test_quotes_are_sorted_by_id() -> None:
     members = [member(name) for name in ("c", "a", "b")]
     ids = [quote.participant_id for quote in quotes(members, [1, -1, 2], PRICES, SLOT, seed=1)]
     assert ids == ["a", "b", "c"]
 
 
-def test_a_known_quote_stays_as_it_is() -> None:
-    """Noted once: a change here changes every golden result."""
+def test_known_quote_is_stable() -> None:
+    """A pinned value: any change here changes every golden result."""
     (quote,) = quotes([member("h0-a-017")], np.array([-93]), PRICES, SLOT, seed=20160609)
     assert quote == PlacedOrder("h0-a-017", Side.BID, 252_571, 93, BUYER, 1_465_422_532_951)
-    # by hand: 15 minutes before the slot begin at 1_465_422_300_000 ms
+    # The submission window opens 15 minutes before the slot, at 1_465_422_300_000 ms.
     assert SLOT.start_s * 1000 - 900_000 <= quote.submitted_ms < SLOT.start_s * 1000
 
 
@@ -120,7 +122,7 @@ def test_nobody_quotes_where_no_price_serves_both_sides() -> None:
     assert quotes([member("a")], [1], tight, SLOT, seed=1) == []
 
 
-def test_who_would_pay_for_feeding_in_asks_for_no_less_than_nothing() -> None:
+def test_negative_feed_in_tariff_gives_a_limit_of_zero() -> None:
     costly = replace(PRICES, feed_in_micro_per_kwh=-20_000)
     (quote,) = quotes([member("a")], [1], costly, SLOT, seed=1)
     assert quote.limit_micro_per_kwh == 0 <= quote.price_micro_per_kwh
@@ -136,22 +138,22 @@ NETS = st.integers(-(2**31) + 1, 2**31 - 1)
     retail=st.integers(2, 2**31 - 1),
     data=st.data(),
 )
-def test_quotes_keep_to_the_band(
+def test_quotes_stay_within_the_band(
     nets: dict[str, int], seed: int, shade: int, retail: int, data: st.DataObject
 ) -> None:
     feed_in = data.draw(st.integers(0, retail - 1))
     fee = data.draw(st.integers(0, retail - feed_in - 1))
     prices = SlotPrices(retail, feed_in, fee)
     members = [member(name, shade=shade) for name in nets]
-    room = retail - fee - feed_in
-    found = quotes(members, list(nets.values()), prices, SLOT, seed)
-    assert {quote.participant_id for quote in found} == {name for name in nets if nets[name]}
-    for quote in found:
+    band = retail - fee - feed_in
+    orders = quotes(members, list(nets.values()), prices, SLOT, seed)
+    assert {quote.participant_id for quote in orders} == {name for name in nets if nets[name]}
+    for quote in orders:
         net = nets[quote.participant_id]
         limit = feed_in if net > 0 else retail - fee
         shaded = quote.price_micro_per_kwh - limit if net > 0 else limit - quote.price_micro_per_kwh
         assert quote.limit_micro_per_kwh == limit
-        assert 0 <= shaded * 100 <= room * shade
+        assert 0 <= shaded * 100 <= band * shade
         assert quote.energy_wh == abs(net)
         assert (SLOT.start_s - SLOT.length_s) * 1000 <= quote.submitted_ms < SLOT.start_s * 1000
 
@@ -165,14 +167,14 @@ def test_quotes_do_not_depend_on_the_others_or_on_order(
     names: list[str], random: object, seed: int
 ) -> None:
     members = [member(name) for name in names]
-    alone = [quote for one in members for quote in quotes([one], [7], PRICES, SLOT, seed)]
+    alone = [quote for quoter in members for quote in quotes([quoter], [7], PRICES, SLOT, seed)]
     shuffled = list(members)
     random.shuffle(shuffled)  # type: ignore[attr-defined]
     together = quotes(shuffled, [7] * len(members), PRICES, SLOT, seed)
     assert together == sorted(alone, key=lambda quote: quote.participant_id)
 
 
-def test_seed_member_and_slot_each_make_another_quote() -> None:
+def test_quote_depends_on_seed_member_and_slot() -> None:
     def price(name: str = "a", slot: Slot = SLOT, seed: int = 1) -> int:
         return quotes([member(name)], [7], PRICES, slot, seed)[0].price_micro_per_kwh
 
@@ -183,15 +185,15 @@ def test_seed_member_and_slot_each_make_another_quote() -> None:
 def test_shading_spreads_evenly() -> None:
     """Mean of 4,000 uniform shares of 0..25 %: 12.5 % of the band, +-0.5 % is 4.4 sigma."""
     members = [member(f"m{i}") for i in range(4000)]
-    found = quotes(members, [1] * len(members), PRICES, SLOT, seed=3)
-    mean = sum(quote.price_micro_per_kwh - SELLER for quote in found) / len(found)
+    orders = quotes(members, [1] * len(members), PRICES, SLOT, seed=3)
+    mean = sum(quote.price_micro_per_kwh - SELLER for quote in orders) / len(orders)
     assert abs(mean / (BUYER - SELLER) - 0.125) < 0.005
 
 
 def test_nearly_all_members_of_the_village_quote_in_every_slot() -> None:
     scenario = builtin_scenario()
     past = load_profiles(scenario)
-    season_days = [one.agent.season_days for one in scenario.members]
+    season_days = [entry.agent.season_days for entry in scenario.members]
     total = 0
     for index, slot in enumerate(past.slots):
         net_wh = seasonal_path(past, 96, season_days, index, 1)[:, 0]

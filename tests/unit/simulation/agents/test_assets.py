@@ -1,6 +1,7 @@
-"""Goal: wall-clock windows become the right instants, and every fault of a home is named at once.
+"""Wall-clock windows map to the right instants, and all problems of a home are reported at once.
 
-Each broken twin differs from the sound home in one thing; its message says what is allowed.
+Each invalid home differs from the valid one in a single field, and its message gives the allowed
+values.
 """
 
 from __future__ import annotations
@@ -49,17 +50,17 @@ T0 = SLOT.start_s
         (date(2024, 6, 5), (22 * 60, 6 * 60), "2024-06-05 20:00Z to 2024-06-06 04:00Z"),
         (date(2024, 6, 5), (18 * 60, 24 * 60), "2024-06-05 16:00Z to 2024-06-05 22:00Z"),
         (date(2024, 6, 5), (0, 0), "2024-06-04 22:00Z to 2024-06-05 22:00Z"),
-        # the night of 23 hours: an hour less, and what begins in the gap begins at the jump
+        # The 23-hour day: a window is an hour shorter, and a start in the gap moves to its end.
         (date(2024, 3, 31), (0, 6 * 60), "2024-03-30 23:00Z to 2024-03-31 04:00Z"),
         (date(2024, 3, 31), (2 * 60 + 30, 4 * 60), "2024-03-31 01:00Z to 2024-03-31 02:00Z"),
-        # the night of 25 hours: an hour more; of a time that comes twice the first counts
+        # The 25-hour day: a window is an hour longer, and an ambiguous time means the first one.
         (date(2024, 10, 27), (0, 6 * 60), "2024-10-26 22:00Z to 2024-10-27 05:00Z"),
         (date(2024, 10, 27), (2 * 60, 4 * 60), "2024-10-27 00:00Z to 2024-10-27 03:00Z"),
     ],
 )
 def test_windows_follow_the_wall_clock(day: date, window: tuple[int, int], expected: str) -> None:
-    (found,) = DailyWindow(ALL_DAYS, *window).windows(day, 1, BERLIN)
-    assert str(found) == expected
+    (actual,) = DailyWindow(ALL_DAYS, *window).windows(day, 1, BERLIN)
+    assert str(actual) == expected
 
 
 def test_a_skipped_window_is_absent() -> None:
@@ -68,16 +69,16 @@ def test_a_skipped_window_is_absent() -> None:
     whole_day = DailyWindow(ALL_DAYS, 0, 1440).windows(
         date(2011, 12, 29), 3, ZoneInfo("Pacific/Apia")
     )
-    assert [(one.end_s - one.start_s) // 3600 for one in whole_day] == [24, 24]
+    assert [(window.end_s - window.start_s) // 3600 for window in whole_day] == [24, 24]
 
 
 def test_weekdays_are_those_on_which_a_window_begins() -> None:
     friday_night = DailyWindow(frozenset({4}), 22 * 60, 2 * 60)
-    found = friday_night.windows(date(2024, 6, 3), 14, BERLIN)
-    assert [datetime.fromtimestamp(one.start_s, UTC).day for one in found] == [7, 14]
+    windows = friday_night.windows(date(2024, 6, 3), 14, BERLIN)
+    assert [datetime.fromtimestamp(window.start_s, UTC).day for window in windows] == [7, 14]
 
 
-def test_room_counts_slot_by_slot() -> None:
+def test_window_capacity_is_rounded_per_slot() -> None:
     assert room_wh(Window(T0, T0 + 1800), 1_000, SLOT) == 500
     assert room_wh(Window(T0 + 100, T0 + 200), 3_600, SLOT) == 100
     assert room_wh(Window(T0 - 450, T0 + 450), 1_001, SLOT) == 125 + 125
@@ -92,12 +93,12 @@ def test_room_counts_slot_by_slot() -> None:
     st.integers(0, 6_000),
     st.integers(0, 9_999),
 )
-def test_room_in_slots_of_several_lengths(
+def test_window_capacity_with_mixed_slot_lengths(
     lengths_s: list[int], start_s: int, length_s: int, power_w: int
 ) -> None:
-    """Against all slots one by one; before and after those given they have the usual length."""
+    """Compare with a sum over single slots; all other slots have the default length."""
     starts = [0, *accumulate(lengths_s)]
-    slots = [Slot(*one) for one in zip(starts, lengths_s, strict=False)]
+    slots = [Slot(*pair) for pair in zip(starts, lengths_s, strict=False)]
     row = SlotRow(0, 600, tuple(slot for slot in slots if slot.length_s != 600))
     every = [Slot(start, 600) for start in range(-2_400, 0, 600)]
     every += [*slots, *(Slot(starts[-1] + 600 * i, 600) for i in range(25))]
@@ -110,7 +111,7 @@ def test_room_in_slots_of_several_lengths(
     assert row.until(inside.start_s, inside.end_s) == whole
 
 
-# What is wrong with a home
+# Validation of homes
 
 BATTERY = Battery(
     capacity_wh=5_000,
@@ -137,7 +138,7 @@ HOME = Home(
 )
 
 
-def test_a_sound_home_has_no_problems() -> None:
+def test_valid_home_has_no_problems() -> None:
     assert home_problems(HOME, SLOT) == []
 
 
@@ -242,7 +243,7 @@ def test_a_sound_home_has_no_problems() -> None:
         ),
     ],
 )
-def test_a_broken_twin_is_named(home: Home, where: str, words: str) -> None:
+def test_invalid_field_is_reported(home: Home, where: str, words: str) -> None:
     (problem,) = home_problems(home, SLOT)
     assert problem.where == where
     assert words in problem.message
@@ -264,7 +265,7 @@ def test_many_short_windows_are_one_problem() -> None:
     assert "(and 29 more like it)" in problem.message
 
 
-def test_a_plant_that_cannot_be() -> None:
+def test_invalid_plant_is_reported() -> None:
     plant = PvPlant(latitude_deg=51, longitude_deg=10, tilt_deg=35, azimuth_deg=180, peak_kw=5)
     assert plant_problems(plant) == []
     broken = replace(plant, latitude_deg=float("nan"), tilt_deg=91, peak_kw=-1)
@@ -275,5 +276,5 @@ def test_a_plant_that_cannot_be() -> None:
     ]
 
 
-def test_a_shortfall_speaks() -> None:
+def test_shortfall_formats_as_a_sentence() -> None:
     assert str(Shortfall("anna", "car", T0, 12)) == "anna: car is 12 Wh short at 2016-06-08 22:00Z"

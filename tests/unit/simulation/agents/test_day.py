@@ -1,6 +1,6 @@
-"""Goal: the loop of docs/agents.md runs as it stands there, over days of 23 and 25 hours.
+"""The loop in docs/agents.md works as documented, including on days of 23 and 25 hours.
 
-Three homes of the built-in village with everything a home can have; half of each order trades.
+The tests use three homes of the built-in village with every device type; half of each order trades.
 """
 
 from __future__ import annotations
@@ -60,7 +60,9 @@ def home_of(planning: Planning, first_day: date, days: int) -> Home:
                 charge_permille=900,
                 discharge_w=3_000,
                 discharge_permille=900,
-                stays=tuple(Stay(one.start_s, one.end_s, 20_000, 32_000) for one in at_night),
+                stays=tuple(
+                    Stay(window.start_s, window.end_s, 20_000, 32_000) for window in at_night
+                ),
             ),
         ),
         export_max_w=8_000,
@@ -105,10 +107,10 @@ def test_three_days_around_a_change_of_clocks(
 ) -> None:
     delivered = run(planning, first_day, 3)
     assert len(delivered) == slots
-    # each load ran once a day, and nothing fell short but the battery of a dark day
+    # Each load ran once a day, and only the battery on a dark day may have a shortfall.
     assert sum(slot.deferrable_wh for slot in delivered) == 3 * 5_200
-    assert {one.asset for slot in delivered for one in slot.shortfalls} <= {"battery"}
-    # two nights end within the run: 12 kWh in the cells each, and what the third night brought
+    assert {shortfall.asset for slot in delivered for shortfall in slot.shortfalls} <= {"battery"}
+    # Two nights end within the run, each adding 12 kWh to the cells; the third adds more.
     gained_uwh = sum(slot.vehicle_change_uwh for slot in delivered)
     assert gained_uwh >= 2 * 12_000 * 900 * 1000
     assert all(slot.net_wh <= 2_000 for slot in delivered)
@@ -118,6 +120,6 @@ def test_three_days_around_a_change_of_clocks(
     )
 
 
-def test_the_same_day_twice_is_the_same() -> None:
+def test_simulation_is_deterministic() -> None:
     first_day = date(2016, 6, 9)
     assert run(Planning.OPTIMISED, first_day, 1) == run(Planning.OPTIMISED, first_day, 1)

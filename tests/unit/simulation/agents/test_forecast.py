@@ -1,4 +1,4 @@
-"""Goal: the baseline repeats what was known, and errors are what their definitions say."""
+"""The seasonal naive forecast repeats past values, and error metrics match their definitions."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def counted(history: int, slots: int) -> Profiles:
     )
 
 
-def test_a_path_repeats_what_is_known_before_its_first_slot() -> None:
+def test_path_repeats_values_from_before_its_first_slot() -> None:
     """From slot 5 on (column 53) with 24 slots a day: the 25th looks back two days, not one."""
     path = seasonal_path(counted(48, 24), 24, [1, 2], 5, 30)
     assert (-path[0, :24]).tolist() == list(range(29, 53))
@@ -42,7 +42,7 @@ def test_a_path_repeats_what_is_known_before_its_first_slot() -> None:
 
 
 @given(st.integers(0, 23), st.integers(1, 48), st.sampled_from([[1, 1], [2, 1]]))
-def test_a_path_sees_nothing_from_its_first_slot_on(
+def test_path_does_not_use_data_from_its_first_slot_on(
     first: int, slots: int, season_days: list[int]
 ) -> None:
     past = counted(72, 24)
@@ -54,7 +54,7 @@ def test_a_path_sees_nothing_from_its_first_slot_on(
     assert (expected[:, :1] == seasonal_path(past, 24, season_days, first, 1)).all()
 
 
-def test_a_path_from_beyond_the_history_is_a_bug() -> None:
+def test_path_beyond_the_history_raises_invariant_error() -> None:
     with pytest.raises(InvariantError):
         seasonal_path(counted(24, 24), 24, [2, 1], 0, 1)
     with pytest.raises(InvariantError):
@@ -76,8 +76,8 @@ def by_the_clock(first_day: date, length_s: int, season_days: int) -> Profiles:
 
 @pytest.mark.parametrize("change", [date(2024, 3, 31), date(2024, 10, 27)])
 @pytest.mark.parametrize("season_days", [1, 2, 7])
-def test_the_same_time_is_that_of_the_wall_clock(change: date, season_days: int) -> None:
-    """Only the hour that the clocks skip has nothing to repeat: the one after it stands in."""
+def test_slots_are_matched_by_wall_clock_time(change: date, season_days: int) -> None:
+    """Only the skipped hour has no earlier value; the following hour is used in its place."""
     past = by_the_clock(change - timedelta(days=1), 900, season_days)
     for first in (0, 96, 192, 300):
         slots = len(past.slots) - first
@@ -88,18 +88,18 @@ def test_the_same_time_is_that_of_the_wall_clock(change: date, season_days: int)
 
 
 @pytest.mark.parametrize("change", [date(2024, 3, 31), date(2024, 10, 27)])
-def test_longer_and_shorter_slots_have_as_much_more_and_less(change: date) -> None:
+def test_energy_scales_with_slot_length(change: date) -> None:
     past = by_the_clock(change, 86_400, 1)
     hours = 23 if change.month == 3 else 25
     assert past.load_wh.tolist() == [[24_000, 1000 * hours, 24_000, 24_000, 24_000, 24_000]]
     for first in range(5):
-        came_wh = past.load_wh[0, 1 + first]
-        assert seasonal_path(past, 1, [1], first, 1).tolist() == [[-came_wh]]
+        actual_wh = past.load_wh[0, 1 + first]
+        assert seasonal_path(past, 1, [1], first, 1).tolist() == [[-actual_wh]]
     assert seasonal_path(past, 1, [1], 0, 3).tolist() == [[-1000 * hours, -24_000, -24_000]]
 
 
 def test_errors_by_hand() -> None:
-    """Off by +10, -20, 0, 0; naive off by 20, 20, 0, 0."""
+    """The forecast errors are +10, -20, 0, 0; the naive errors have magnitudes 20, 20, 0, 0."""
     metered = np.array([[100, 100], [-50, 0]])
     errors = forecast_errors(
         metered,
@@ -116,7 +116,7 @@ def test_errors_by_hand() -> None:
     assert errors.below[0.1] == 0.5
 
 
-def test_skill_against_a_perfect_baseline_is_no_number() -> None:
+def test_skill_against_a_perfect_baseline_is_nan() -> None:
     metered = np.array([1, 2])
     assert np.isnan(forecast_errors(metered, metered + 1, metered).skill)
 

@@ -1,6 +1,7 @@
-"""Goal: a learned forecast is better than repeating last week, and never sees what comes.
+"""The learned forecast beats the seasonal naive one and never uses future data.
 
-The made-up members have habits: load by hour and weekday, sun by the day's weather, which lasts.
+The synthetic members have loads that depend on hour and weekday, and PV that depends on the day's
+weather.
 """
 
 from __future__ import annotations
@@ -25,17 +26,17 @@ PER_DAY = 24
 
 
 def habits(members: int = 6, history_days: int = 28, days: int = 10, seed: int = 5) -> Profiles:
-    chance = np.random.default_rng(seed)
+    rng = np.random.default_rng(seed)
     columns = (history_days + days) * PER_DAY
     hour = np.arange(columns) % 24
     day = np.arange(columns) // 24
     weekend = (day % 7 >= 5)[np.newaxis]
-    size = chance.uniform(200, 900, (members, 1))
+    size = rng.uniform(200, 900, (members, 1))
     load = size * (0.4 + 0.6 * np.exp(-(((hour - 19) / 3) ** 2))) * np.where(weekend, 1.4, 1.0)
-    load = load * chance.lognormal(0, 0.3, (members, columns))
-    weather = chance.uniform(0.2, 1.0, day[-1] + 1)[day]
+    load = load * rng.lognormal(0, 0.3, (members, columns))
+    weather = rng.uniform(0.2, 1.0, day[-1] + 1)[day]
     sun = np.maximum(0, np.sin((hour - 6) / 12 * np.pi)) * weather
-    pv = size * chance.choice([0.0, 3.0], (members, 1)) * sun
+    pv = size * rng.choice([0.0, 3.0], (members, 1)) * sun
     return Profiles(
         slots=tuple(Slot(START_S + i * 3600, 3600) for i in range(days * PER_DAY)),
         days=tuple((first, first + PER_DAY) for first in range(0, days * PER_DAY, PER_DAY)),
@@ -47,7 +48,7 @@ def habits(members: int = 6, history_days: int = 28, days: int = 10, seed: int =
 
 
 def learned(past: Profiles, seed: int = 1) -> LearnedForecast:
-    """Little to learn from and few trees: quick, and enough where only sameness counts."""
+    """Return a small, fast model for tests that only compare forecasts for equality."""
     return LearnedForecast(past, BERLIN, seed, rows_max=2_000, rounds=8)
 
 
@@ -56,19 +57,19 @@ def same(one: LearnedForecast, two: LearnedForecast, first: int, slots: int) -> 
     return all((a.quantiles()[q] == b.quantiles()[q]).all() for q in a.quantiles())
 
 
-def test_it_is_better_than_last_week_and_knows_its_spread() -> None:
+def test_forecast_beats_the_weekly_baseline_and_has_plausible_quantiles() -> None:
     past = habits()
     forecast = LearnedForecast(past, BERLIN, seed=1)
-    found = {"metered": [], "naive": [], 0.1: [], 0.5: [], 0.9: []}
+    series = {"metered": [], "naive": [], 0.1: [], 0.5: [], 0.9: []}
     for first, end in past.days:
         band = forecast.path(first, end - first)
         assert band.learned
         columns = slice(past.history + first, past.history + end)
-        found["metered"].append(past.pv_wh[:, columns] - past.load_wh[:, columns])
-        found["naive"].append(seasonal_path(past, PER_DAY, [7] * 6, first, end - first))
+        series["metered"].append(past.pv_wh[:, columns] - past.load_wh[:, columns])
+        series["naive"].append(seasonal_path(past, PER_DAY, [7] * 6, first, end - first))
         for share, values in band.quantiles().items():
-            found[share].append(values)
-    metered, naive, low, middle, high = (np.concatenate(rows, axis=1) for rows in found.values())
+            series[share].append(values)
+    metered, naive, low, middle, high = (np.concatenate(rows, axis=1) for rows in series.values())
     errors = forecast_errors(metered, middle, naive, {0.1: low, 0.5: middle, 0.9: high})
     assert errors.skill > 0.15  # measured: 0.28
     assert (low <= middle).all()
@@ -78,8 +79,8 @@ def test_it_is_better_than_last_week_and_knows_its_spread() -> None:
     assert errors.pinball_wh[0.5] == pytest.approx(errors.mae_wh / 2)
 
 
-def test_nothing_from_the_first_slot_on_is_seen() -> None:
-    """All that comes is replaced, to the largest numbers there are: no forecast moves."""
+def test_forecast_does_not_use_data_from_the_first_slot_on() -> None:
+    """Replacing all future data by extreme values changes no forecast."""
     past = habits()
     for first in (0, 3 * PER_DAY, 3 * PER_DAY + 7):
         hidden = replace(past, load_wh=past.load_wh.copy(), pv_wh=past.pv_wh.copy())
@@ -88,15 +89,15 @@ def test_nothing_from_the_first_slot_on_is_seen() -> None:
         assert same(learned(past), learned(hidden), first, 30)
 
 
-def test_what_lies_before_is_seen() -> None:
+def test_forecast_depends_on_past_data() -> None:
     past = habits()
     other = replace(past, load_wh=past.load_wh.copy())
     other.load_wh[:, past.history - PER_DAY : past.history] += 500
     assert not same(learned(past), learned(other), 0, PER_DAY)
 
 
-def test_what_was_asked_before_makes_no_difference() -> None:
-    """Above all a model that has seen later days must not answer for an earlier one."""
+def test_forecast_does_not_depend_on_earlier_calls() -> None:
+    """In particular, a model trained on later days must not be used for an earlier day."""
     past = habits()
     asked = learned(past)
     for first in (8 * PER_DAY, 0, 5 * PER_DAY):
@@ -105,7 +106,7 @@ def test_what_was_asked_before_makes_no_difference() -> None:
         assert same(asked, learned(past), first, PER_DAY)
 
 
-def test_the_seed_decides() -> None:
+def test_forecast_depends_on_the_seed() -> None:
     past = habits()
     assert same(learned(past, seed=2**63 - 1), learned(past, seed=2**63 - 1), 0, PER_DAY)
     assert not same(learned(past, seed=1), learned(past, seed=2), 0, PER_DAY)
@@ -123,7 +124,7 @@ def test_days_of_23_and_25_hours_and_beyond_the_end(slots: int) -> None:
     assert band.middle_wh.shape == (6, slots)
 
 
-def test_a_short_history_is_repeated_and_said_so() -> None:
+def test_short_history_falls_back_to_the_naive_forecast() -> None:
     for history_days, back in ((1, 1), (7, 7), (13, 7)):
         past = habits(history_days=history_days, days=3)
         band = learned(past).path(0, 25)
@@ -132,7 +133,7 @@ def test_a_short_history_is_repeated_and_said_so() -> None:
         assert band.low_wh is band.high_wh
 
 
-def test_learning_begins_when_there_is_enough() -> None:
+def test_training_starts_once_the_history_is_long_enough() -> None:
     forecast = learned(habits(history_days=7, days=16))
     assert [forecast.path(day * PER_DAY, PER_DAY).learned for day in (0, 6, 7, 13, 14)] == [
         False,
@@ -143,7 +144,7 @@ def test_learning_begins_when_there_is_enough() -> None:
     ]
 
 
-def test_a_horizon_that_cannot_be_is_a_bug() -> None:
+def test_invalid_horizon_raises_invariant_error() -> None:
     forecast = learned(habits())
     for first, slots in ((-1, 24), (240, 24), (0, 0), (0, 73)):
         with pytest.raises(InvariantError):
@@ -173,11 +174,11 @@ def test_days_on_which_clocks_change_are_no_worse(length_s: int, off: float) -> 
     for first, end in past.days:
         band = forecast.path(first, end - first)
         assert band.learned
-        came_wh = past.load_wh[:, past.history + first : past.history + end]
-        assert (np.abs(band.middle_wh + came_wh) <= off * came_wh + 1).all()
+        actual_wh = past.load_wh[:, past.history + first : past.history + end]
+        assert (np.abs(band.middle_wh + actual_wh) <= off * actual_wh + 1).all()
 
 
-def test_without_scikit_learn_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_scikit_learn_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "sklearn.ensemble", None)
     with pytest.raises(InputError, match=r"\.\[agents\]"):
         learned(habits())

@@ -1,4 +1,4 @@
-"""Goal: placing loads is really cheapest. Every choice is held against trying all of them."""
+"""Load scheduling is optimal: every choice is compared with exhaustive search."""
 
 from __future__ import annotations
 
@@ -49,27 +49,27 @@ def test_limits_only_while_the_window_lasts() -> None:
 
 
 @given(st.data())
-def test_interruptible_loads_cost_as_little_as_can_be(data: st.DataObject) -> None:
+def test_interruptible_load_is_scheduled_at_minimum_cost(data: st.DataObject) -> None:
     slots = data.draw(st.integers(1, 4))
     at = data.draw(markets(slots))
     energies = st.lists(st.integers(-3, 4), min_size=slots, max_size=slots)
-    net, limits = data.draw(energies), [abs(one) for one in data.draw(energies)]
+    net, limits = data.draw(energies), [abs(value) for value in data.draw(energies)]
     due = data.draw(st.integers(0, sum(limits)))
     most = data.draw(st.integers(due, sum(limits)))
     early = data.draw(st.integers(0, 9))
     used = fill_cheapest(net, at, limits, due_wh=due, most_wh=most, early_micro_per_kwh=early)
     assert due <= sum(used) <= most
-    assert all(0 <= one <= limit for one, limit in zip(used, limits, strict=True))
-    found = cost_of(net, used, at) - early * sum(used)
+    assert all(0 <= value <= limit for value, limit in zip(used, limits, strict=True))
+    cost = cost_of(net, used, at) - early * sum(used)
     best = min(
-        cost_of(net, list(tried), at) - early * sum(tried)
-        for tried in product(*(range(limit + 1) for limit in limits))
-        if due <= sum(tried) <= most
+        cost_of(net, list(candidate), at) - early * sum(candidate)
+        for candidate in product(*(range(limit + 1) for limit in limits))
+        if due <= sum(candidate) <= most
     )
-    assert found == best
+    assert cost == best
 
 
-def test_without_room_it_uses_what_it_can() -> None:
+def test_load_uses_all_capacity_when_it_cannot_fit() -> None:
     at = [SlotMarket(5, 1, None)] * 2
     options = {"due_wh": 10, "most_wh": 10, "early_micro_per_kwh": 0}
     assert fill_cheapest([0, 0], at, [3, 2], **options) == [3, 2]
@@ -94,36 +94,37 @@ def test_a_run_starts_where_it_costs_least(data: st.DataObject) -> None:
     used = best_run(
         net, at, limits, energy_wh=energy, full_wh=full, started=False, later_nano=later
     )
-    tried = []
+    candidates = []
     for start, end in combinations(range(slots + 1), 2):
         before = sum(full[start : end - 1])
         if before < energy <= before + full[end - 1] and limits[start:end] == full[start:end]:
             shape = [*full[start : end - 1], energy - before]
-            tried.append([0] * start + shape + [0] * (slots - end))
+            candidates.append([0] * start + shape + [0] * (slots - end))
     now = min(
-        (cost_of(net, one, at) - cost_of(net, [0] * slots, at) for one in tried), default=None
+        (cost_of(net, schedule, at) - cost_of(net, [0] * slots, at) for schedule in candidates),
+        default=None,
     )
     if now is None:
         assert used == (None if later is None else [0] * slots)
     elif later is not None and later < now:
         assert used == [0] * slots
     else:
-        assert used in tried
+        assert used in candidates
         assert cost_of(net, used, at) - cost_of(net, [0] * slots, at) == now
 
 
-def test_a_run_that_has_started_goes_on() -> None:
+def test_started_run_continues() -> None:
     at = [SlotMarket(9, 1, None), SlotMarket(2, 1, None), SlotMarket(2, 1, None)]
     options = {"full_wh": [2, 2, 2], "started": True, "later_nano": None}
     assert best_run([0, 0, 0], at, [2, 2, 2], energy_wh=3, **options) == [2, 1, 0]
     assert best_run([0, 0, 0], at, [2, 2, 2], energy_wh=9, **options) == [2, 2, 2]
     assert best_run([0, 0, 0], at, [0, 2, 2], energy_wh=3, **options) is None
-    options["later_nano"] = 0  # free, but it cannot wait any more
+    options["later_nano"] = 0  # Running later would be free, but a started load cannot wait.
     assert best_run([0, 0, 0], at, [2, 2, 2], energy_wh=3, **options) == [2, 1, 0]
 
 
 @given(st.data())
-def test_a_flexible_load_bends_to_the_cheapest_energy(data: st.DataObject) -> None:
+def test_flexible_load_minimizes_cost_plus_disutility(data: st.DataObject) -> None:
     low, nominal, high = sorted(data.draw(st.lists(st.integers(0, 200), min_size=3, max_size=3)))
     load = FlexibleLoad("pump", low * 4, nominal * 4, high * 4, data.draw(st.integers(1, 10**7)))
     net = data.draw(st.integers(-100, 300))
@@ -136,7 +137,7 @@ def test_a_flexible_load_bends_to_the_cheapest_energy(data: st.DataObject) -> No
 
     energy, pico = choose_flexible_wh(load, 900, net, market)
     assert low <= energy <= high
-    assert cost(energy) == min(cost(one) for one in range(low, high + 1))
+    assert cost(energy) == min(cost(candidate) for candidate in range(low, high + 1))
     assert pico == disutility_pico(load, 900, energy - nominal)
 
 
@@ -152,10 +153,10 @@ def test_rounded_energies_are_brought_back_between_their_limits(data: st.DataObj
     values = [limit + data.draw(st.integers(-6, 2)) for limit in limits]
     low = data.draw(st.integers(0, sum(limits)))
     high = data.draw(st.integers(low, sum(limits)))
-    kept = list(values)
+    original = list(values)
     repair_rounding(values, limits, low, high)
     assert low <= sum(values) <= high
     assert all(0 <= value <= limit for value, limit in zip(values, limits, strict=True))
-    fits = all(0 <= one <= limit for one, limit in zip(kept, limits, strict=True))
-    if fits and low <= sum(kept) <= high:
-        assert values == kept
+    fits = all(0 <= initial <= limit for initial, limit in zip(original, limits, strict=True))
+    if fits and low <= sum(original) <= high:
+        assert values == original

@@ -1,8 +1,9 @@
-"""Goal: the linear programme's plan is optimal, and stays so in whole Wh where it can.
+"""The LP plan is optimal, and stays optimal after rounding to whole Wh where possible.
 
-Method: horizons small enough to try every choice in whole Wh through the same exact cost. Without
-losses corners of the programme are whole, so both must agree to the unit; with losses fractions
-may only be better, and rounding may cost no more than it can move.
+The horizons are small enough to evaluate every integer schedule with the exact cost. Without
+losses, the LP's vertices are integral, so both costs must be equal. With losses, the fractional
+optimum can only be cheaper, and rounding may add no more than the value of the energy that it
+moves.
 """
 
 from __future__ import annotations
@@ -60,7 +61,7 @@ def small_horizons(draw: st.DrawFn, efficiency: int) -> Horizon:
         )
     )
     due = [0] * slots
-    # Less than one charged Wh below the top no whole step meets what is due: not here.
+    # With losses, whole Wh steps cannot reach a target within one Wh of full, so avoid it.
     due[-1] = storage.level_uwh(draw(st.integers(0, most if efficiency == 1000 else most - 1)))
     export = draw(st.none() | st.integers(0, 3))
     return Horizon(
@@ -81,7 +82,7 @@ def small_horizons(draw: st.DrawFn, efficiency: int) -> Horizon:
 
 
 def cheapest(horizon: Horizon) -> int:
-    """The least cost of all choices in whole Wh."""
+    """Return the minimum cost over all integer schedules."""
     slots = range(len(horizon.base_wh))
     return min(
         horizon.outcome(Choice(), lambda _, wanted=wanted: wanted).cost_pico
@@ -91,7 +92,7 @@ def cheapest(horizon: Horizon) -> int:
 
 @FEW
 @given(small_horizons(1000))
-def test_without_losses_the_plan_is_the_best_of_all(horizon: Horizon) -> None:
+def test_lossless_plan_is_optimal(horizon: Horizon) -> None:
     best = cheapest(horizon)
     assert optimised(horizon, SOLVER).cost_pico == best
     assert SOLVER.solve(horizon).cost * 10**12 == pytest.approx(best, abs=1e3)
@@ -102,7 +103,7 @@ def test_without_losses_the_plan_is_the_best_of_all(horizon: Horizon) -> None:
 @FEW
 @given(small_horizons(900))
 def test_with_losses_fractions_are_at_least_as_good(horizon: Horizon) -> None:
-    """A whole Wh left over counts in the exact cost, its fractions only in the programme's."""
+    """The exact cost values only whole Wh of leftover energy; the LP also values fractions."""
     best = cheapest(horizon)
     linear = SOLVER.solve(horizon).cost * 10**12
     assert linear <= best + 1e3
@@ -113,10 +114,10 @@ def test_with_losses_fractions_are_at_least_as_good(horizon: Horizon) -> None:
 
 @FEW
 @given(small_horizons(1000), st.data())
-def test_loads_that_wait_are_placed_together_with_the_battery(
+def test_deferrable_loads_and_battery_are_optimized_jointly(
     horizon: Horizon, data: st.DataObject
 ) -> None:
-    """Where the grid may charge nothing has to be tidied, so the plan is the best of all."""
+    """With grid charging allowed, no re-solve is needed, so the plan is optimal."""
     slots = len(horizon.base_wh)
     limits = data.draw(st.lists(st.integers(0, 1), min_size=slots, max_size=slots))
     most = data.draw(st.integers(0, sum(limits)))
@@ -129,7 +130,7 @@ def test_loads_that_wait_are_placed_together_with_the_battery(
             Choice(loads_wh={load.key: list(used)}), lambda _, wanted=wanted: wanted
         ).cost_pico
         for used in product((0, 1), repeat=slots)
-        if all(one <= limit for one, limit in zip(used, limits, strict=True))
+        if all(energy <= limit for energy, limit in zip(used, limits, strict=True))
         and load.due_wh <= sum(used) <= load.most_wh
         for wanted in product((-2, -1, 0, 1, 2), repeat=slots)
     )
@@ -138,9 +139,7 @@ def test_loads_that_wait_are_placed_together_with_the_battery(
 
 @FEW
 @given(small_horizons(1000), st.data())
-def test_a_vehicle_that_gives_back_is_the_best_of_all(
-    horizon: Horizon, data: st.DataObject
-) -> None:
+def test_vehicle_to_home_plan_is_optimal(horizon: Horizon, data: st.DataObject) -> None:
     slots = len(horizon.base_wh)
     car = ElectricVehicle(
         name="car", capacity_wh=3, charge_w=1, charge_permille=1000, discharge_w=1, stays=()
@@ -192,8 +191,8 @@ def one_battery(base: list[int], prices: list[tuple[int, int]], **changes: objec
     return replace(horizon, **changes)
 
 
-def test_it_keeps_energy_for_the_dear_hour() -> None:
-    """1,000 Wh of sun, then two needs of 900 Wh: it covers the one at 0.38, not that at 0.32."""
+def test_battery_saves_energy_for_the_expensive_hour() -> None:
+    """1,000 Wh of PV precede two loads of 900 Wh; the battery covers the one at 0.38, not 0.32."""
     horizon = one_battery(
         [1_000, -900, -900], [(320_000, 80_000), (320_000, 80_000), (380_000, 80_000)]
     )
@@ -203,16 +202,16 @@ def test_it_keeps_energy_for_the_dear_hour() -> None:
     assert arbitrage(horizon, rule).battery.battery_wh == [1_000, 0, -900]
 
 
-def test_a_battery_does_not_charge_while_a_load_takes_from_outside() -> None:
-    """The tidied programme: 400 Wh of sun at a cheap hour, and a boiler that must run then."""
+def test_battery_does_not_charge_while_a_load_imports() -> None:
+    """This needs a re-solve: 400 Wh of PV in a cheap hour, when a boiler must also run."""
     boiler = WaitingLoad(("boiler", 0), [500, 0], 500, 500)
     horizon = one_battery([400, -900], [(90_000, 80_000), (400_000, 80_000)], loads=[boiler])
-    found = SOLVER.solve(horizon)
-    assert found.loads_wh[boiler.key].tolist() == pytest.approx([500, 0])
-    assert found.battery_wh.tolist() == pytest.approx([0, 0], abs=1e-6)
+    solution = SOLVER.solve(horizon)
+    assert solution.loads_wh[boiler.key].tolist() == pytest.approx([500, 0])
+    assert solution.battery_wh.tolist() == pytest.approx([0, 0], abs=1e-6)
 
 
-def test_what_is_due_but_out_of_reach_is_no_reason_to_fail() -> None:
+def test_unreachable_target_does_not_make_the_lp_infeasible() -> None:
     horizon = one_battery([100, -50], [(320_000, 80_000)] * 2)
     battery = horizon.battery
     assert battery is not None
@@ -220,29 +219,29 @@ def test_what_is_due_but_out_of_reach_is_no_reason_to_fail() -> None:
     assert optimised(horizon, SOLVER).battery.battery_wh == [100, 0]
 
 
-def test_an_unsolved_programme_says_so() -> None:
-    """A load whose slots hold more than its most is impossible: the solver's word is kept."""
+def test_infeasible_lp_reports_the_solver_status() -> None:
+    """A load whose due energy exceeds its maximum is infeasible."""
     impossible = WaitingLoad(("boiler", 0), [500, 500], 600, 100)
     horizon = one_battery([0, 0], [(320_000, 80_000)] * 2, loads=[impossible])
     with pytest.raises(PlanSolveError, match="Infeasible") as caught:
         SOLVER.solve(horizon)
     assert caught.value.status == "Infeasible"
-    # and the model it failed on goes on to work
+    # The cached model still works after the failure.
     possible = replace(horizon, loads=[replace(impossible, most_wh=600)])
     assert sum(SOLVER.solve(possible).loads_wh[impossible.key]) == pytest.approx(600)
 
 
-def test_without_highs_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_highs_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "highspy", None)
     with pytest.raises(InputError, match=r"\.\[agents\]"):
         LinearSolver()
 
 
-def test_ties_do_not_depend_on_what_was_solved_before() -> None:
-    """A flat day has many best plans; the same one is found whoever was solved before."""
-    chance = np.random.default_rng(4)
+def test_ties_do_not_depend_on_earlier_solves() -> None:
+    """Flat prices have many optimal plans; the same one is found in any order of solving."""
+    rng = np.random.default_rng(4)
     prices = [(320_000, 80_000)] * 96
-    homes = [one_battery(chance.integers(-500, 500, 96).tolist(), prices) for _ in range(12)]
+    homes = [one_battery(rng.integers(-500, 500, 96).tolist(), prices) for _ in range(12)]
     shared = LinearSolver()
     together = [shared.solve(home).battery_wh.tolist() for home in homes]
     again = [shared.solve(home).battery_wh.tolist() for home in homes[::-1]]

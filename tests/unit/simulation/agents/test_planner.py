@@ -1,6 +1,6 @@
-"""Goal: a home's day by hand: what it plans, what it does when things differ, what it says.
+"""Hand-computed days of one home: its plans, its response to forecast errors, and its messages.
 
-Slots are an hour and numbers round, so that every expectation can be checked in the head.
+Slots are one hour long and numbers are round, so that every expected value is easy to check.
 """
 
 from __future__ import annotations
@@ -64,11 +64,11 @@ def planned(
     return planner, plan
 
 
-# The rule
+# Self-consumption
 
 
 def test_self_consumption_by_hand() -> None:
-    """Stores 1,000 of 1,200 Wh for want of power, then covers needs until it is empty."""
+    """Charging power limits storage to 1,000 of 1,200 Wh; then the battery empties."""
     _, plan = planned(HOME, [1_200, 500, -900, -900])
     assert plan.battery_wh == (1_000, 500, -900, -600)
     assert plan.net_wh == (200, 0, 0, -300)
@@ -85,14 +85,14 @@ def test_a_home_without_assets_passes_its_forecast_on() -> None:
 
 
 def test_the_final_level_is_kept_from_the_start() -> None:
-    """500 Wh are due; the last surplus of 300 Wh brings part of it, so 200 Wh must stay."""
+    """The target is 500 Wh and the last surplus adds 300 Wh, so 200 Wh must be retained."""
     home = replace(HOME, battery=replace(BATTERY, stored_initial_wh=900, stored_final_wh=500))
     _, plan = planned(home, [-600, -600, 300], day_ends=(3,))
     assert plan.floor_uwh == (200 * 10**6, 200 * 10**6, 500 * 10**6)
     assert plan.battery_wh == (-600, -100, 300)
 
 
-def test_a_final_level_out_of_reach_is_named() -> None:
+def test_unreachable_final_level_is_reported() -> None:
     home = replace(HOME, battery=replace(BATTERY, stored_initial_wh=100, stored_final_wh=500))
     planner, plan = planned(home, [-600, 300], day_ends=(2,))
     assert plan.battery_wh == (0, 300)
@@ -101,7 +101,7 @@ def test_a_final_level_out_of_reach_is_named() -> None:
     assert str(short) == "anna: battery is 100 Wh short at 2016-06-09 00:00Z"
 
 
-def test_a_battery_that_may_charges_from_the_grid_for_its_final_level() -> None:
+def test_grid_charging_is_used_to_reach_the_final_level() -> None:
     home = replace(HOME, battery=replace(BATTERY, stored_final_wh=500, allow_grid_charging=True))
     planner, plan = planned(home, [-600, -100], day_ends=(2,))
     assert plan.battery_wh == (0, 500)
@@ -124,7 +124,7 @@ def test_surplus_above_the_export_limit_is_spilled_when_nobody_takes_it() -> Non
 # Plans
 
 
-def test_optimised_and_arbitrage_wait_for_the_dear_hour() -> None:
+def test_optimised_and_arbitrage_wait_for_the_expensive_hour() -> None:
     prices = PlanPrices((320_000, 320_000, 380_000), (80_000,) * 3, 0)
     for planning in (Planning.OPTIMISED, Planning.ARBITRAGE):
         _, plan = planned(replace(HOME, planning=planning), [900, -900, -900], prices)
@@ -132,7 +132,7 @@ def test_optimised_and_arbitrage_wait_for_the_dear_hour() -> None:
         assert plan.rule_cost_pico - plan.cost_pico == 1000 * 900 * 60_000
 
 
-def test_optimised_and_arbitrage_sell_where_it_brings_most() -> None:
+def test_optimised_and_arbitrage_sell_at_the_highest_price() -> None:
     prices = PlanPrices((300_000,) * 3, (80_000, 200_000, 100_000), 0)
     for planning in (Planning.OPTIMISED, Planning.ARBITRAGE):
         _, plan = planned(replace(HOME, planning=planning), [1_000, 0, 0], prices)
@@ -140,7 +140,7 @@ def test_optimised_and_arbitrage_sell_where_it_brings_most() -> None:
 
 
 def test_arbitrage_charges_from_the_grid_only_where_losses_leave_a_gain() -> None:
-    """At 80 % round trip 0.10 costs 0.125 when it comes out: enough below 0.13, not 0.12."""
+    """At 80 % round-trip efficiency, 0.10 becomes 0.125: profitable against 0.13, but not 0.12."""
     lossy = replace(BATTERY, charge_permille=800, allow_grid_charging=True)
     home = replace(HOME, planning=Planning.ARBITRAGE, battery=lossy)
     for dear, charged in ((130_000, 1_000), (120_000, 0)):
@@ -150,7 +150,7 @@ def test_arbitrage_charges_from_the_grid_only_where_losses_leave_a_gain() -> Non
 
 
 class Broken(LinearSolver):
-    """Fails, or answers nonsense."""
+    """A solver that fails or returns a given, bad solution."""
 
     def __init__(self, answer: list[float] | None) -> None:
         self.answer = answer
@@ -169,7 +169,7 @@ class Broken(LinearSolver):
         ([0.0, 0.0], PlanOutcome.RULE_CHEAPER, ""),
     ],
 )
-def test_a_failed_or_worse_programme_gives_way_to_the_rule(
+def test_failed_or_worse_lp_falls_back_to_self_consumption(
     answer: list[float] | None, outcome: PlanOutcome, reason: str
 ) -> None:
     home = replace(HOME, planning=Planning.OPTIMISED)
@@ -181,37 +181,37 @@ def test_a_failed_or_worse_programme_gives_way_to_the_rule(
     assert planner.deliver(at(0), 0, 500).net_wh == 0
 
 
-# What comes differently
+# Forecast errors and unmatched orders
 
 
 def delivered(
     *, unmatched: int = 0, load: int = 0, pv: int = 0, net: int, stored: int = 0
 ) -> HomeSlot:
-    """One slot of the rule that expected `net`, from a battery of 2 kWh that holds `stored`."""
+    """Deliver one self-consumption slot forecast as `net`, with `stored` Wh in a 2 kWh battery."""
     home = replace(HOME, battery=replace(BATTERY, stored_initial_wh=stored))
     planner, _ = planned(home, [net])
     return planner.deliver(at(0), load, pv, unmatched_wh=unmatched)
 
 
-def test_a_full_battery_makes_up_for_less_sun() -> None:
-    """It announced 500 Wh to sell; 300 Wh of sun come, so 200 Wh are drawn."""
+def test_full_battery_compensates_a_pv_shortfall() -> None:
+    """The home offered 500 Wh and PV yields 300 Wh, so the battery discharges 200 Wh."""
     slot = delivered(net=500, stored=2_000, pv=300)
     assert (slot.net_wh, slot.discharged_wh, slot.exported_battery_wh) == (500, 200, 200)
 
 
-def test_more_sun_than_announced_is_stored_first() -> None:
+def test_excess_pv_is_stored_first() -> None:
     slot = delivered(net=-300, pv=200)
     assert (slot.net_wh, slot.stored_wh) == (0, 200)
 
 
-def test_what_was_bought_does_not_go_into_the_battery() -> None:
-    """It bought 300 Wh and needs none: grid energy may not be stored, so nothing flows."""
+def test_purchased_energy_is_not_stored() -> None:
+    """The home bought 300 Wh but needs none; grid charging is not allowed, so nothing flows."""
     slot = delivered(net=-300, load=0, pv=0)
     assert (slot.net_wh, slot.charged_wh) == (0, 0)
 
 
-def test_what_was_not_sold_is_stored_as_far_as_there_is_room() -> None:
-    """Of 500 Wh announced 400 find no buyer; the battery takes them now that it has to."""
+def test_unsold_energy_is_stored_up_to_capacity() -> None:
+    """Of the 500 Wh offered, 400 Wh are unmatched and go into the battery."""
     prices = PlanPrices((300_000,) * 2, (200_000, 80_000), 0)
     planner = HomePlanner(replace(HOME, planning=Planning.OPTIMISED), FIRST)
     plan = planner.plan(at(0), 2, [500, 0], prices)
@@ -220,7 +220,7 @@ def test_what_was_not_sold_is_stored_as_far_as_there_is_room() -> None:
     assert (slot.stored_wh, slot.exported_pv_wh) == (400, 100)
 
 
-def test_a_discharge_to_sell_is_left_when_nobody_bought() -> None:
+def test_planned_discharge_is_reduced_by_the_unmatched_offer() -> None:
     prices = PlanPrices((300_000,), (200_000,), 0)
     home = replace(
         HOME, planning=Planning.OPTIMISED, battery=replace(BATTERY, stored_initial_wh=700)
@@ -232,7 +232,7 @@ def test_a_discharge_to_sell_is_left_when_nobody_bought() -> None:
         assert (slot.discharged_wh, slot.net_wh) == (drawn, drawn)
 
 
-def test_a_charge_from_the_grid_is_left_when_nobody_sold() -> None:
+def test_planned_grid_charging_is_reduced_by_the_unmatched_bid() -> None:
     prices = PlanPrices((100_000, 400_000), (0, 0), 0)
     home = replace(
         HOME, planning=Planning.OPTIMISED, battery=replace(BATTERY, allow_grid_charging=True)
@@ -243,8 +243,8 @@ def test_a_charge_from_the_grid_is_left_when_nobody_sold() -> None:
         assert planner.deliver(at(0), 100, 0, unmatched_wh=unmatched).charged_wh == charged
 
 
-def test_the_rule_decides_from_what_the_battery_holds() -> None:
-    """The plan foresaw an empty battery; after a sunny hour it covers the need all the same."""
+def test_self_consumption_uses_the_actual_state_of_charge() -> None:
+    """The plan expected an empty battery, but after a sunny hour the battery covers the load."""
     planner, plan = planned(HOME, [0, -400])
     assert plan.net_wh == (0, -400)
     planner.deliver(at(0), 0, 900)
@@ -252,10 +252,10 @@ def test_the_rule_decides_from_what_the_battery_holds() -> None:
     assert planner.deliver(at(1), 400, 0).discharged_wh == 400
 
 
-# Loads that wait
+# Deferrable and flexible loads
 
 
-def test_a_boiler_takes_the_sun_and_a_washer_runs_in_one_piece() -> None:
+def test_boiler_follows_pv_and_washer_runs_without_interruption() -> None:
     home = Home(
         participant_id="anna",
         deferrable=(
@@ -270,7 +270,7 @@ def test_a_boiler_takes_the_sun_and_a_washer_runs_in_one_piece() -> None:
     assert total == 2_400
 
 
-def test_a_run_goes_on_after_another_plan() -> None:
+def test_started_run_continues_after_replanning() -> None:
     home = Home(
         participant_id="anna",
         deferrable=(DeferrableLoad("washer", 900, 500, False, (window(0, 6),)),),
@@ -278,13 +278,13 @@ def test_a_run_goes_on_after_another_plan() -> None:
     planner, plan = planned(home, [500, 500, 0, 0, 0, 0])
     assert plan.deferrable_wh["washer", at(0)] == (500, 400, 0, 0, 0, 0)
     planner.deliver(at(0), 0, 500)
-    # now the sun is said to come later: what runs, runs
+    # The new forecast has PV later, but the started load must continue.
     again = planner.plan(at(1), 5, [0, 0, 0, 900, 900], flat(5))
     assert again.deferrable_wh["washer", at(0)] == (400, 0, 0, 0, 0)
 
 
 def test_a_window_beyond_the_horizon_waits_for_a_better_price() -> None:
-    """Now it costs the buying price; later is worth half-way, and there is room for it."""
+    """Running now costs the buying price; running later is valued lower and still fits."""
     loads = (
         DeferrableLoad("boiler", 600, 1_000, True, (window(0, 9),)),
         DeferrableLoad("washer", 600, 300, False, (window(0, 9),)),
@@ -297,8 +297,8 @@ def test_a_window_beyond_the_horizon_waits_for_a_better_price() -> None:
     assert plan.deferrable_wh["boiler", at(0)] == (0, 200, 200)
 
 
-def test_what_was_over_before_the_run_is_left_out() -> None:
-    """Windows and stays that end with or before the first slot's start owe nothing."""
+def test_windows_and_stays_ending_before_the_run_are_ignored() -> None:
+    """Windows and stays that end by the start of the first slot cause no shortfall."""
     loads = tuple(
         DeferrableLoad(f"load-{end}", 500, 1_000, True, (window(-9, end),)) for end in (-3, 0)
     )
@@ -309,7 +309,7 @@ def test_what_was_over_before_the_run_is_left_out() -> None:
         assert planner.deliver(at(0), 0, 0).shortfalls == ()
 
 
-def test_a_load_that_cannot_be_served_any_more_is_named() -> None:
+def test_load_that_no_longer_fits_is_reported() -> None:
     """The run begins in the middle of its window."""
     load = DeferrableLoad("boiler", 3_000, 1_000, True, (window(-2, 2),))
     home = Home(participant_id="anna", deferrable=(load,))
@@ -319,8 +319,8 @@ def test_a_load_that_cannot_be_served_any_more_is_named() -> None:
     assert (short.asset, short.missing_wh, short.due_s) == ("boiler", 1_000, at(2))
 
 
-def test_a_flexible_load_bends_when_energy_is_dear() -> None:
-    """a = 0.2 per kW^2 h: at 0.32 it gives up 0.8 kW, at 0.08 (own sun) 0.2 kW."""
+def test_flexible_load_is_reduced_when_energy_is_expensive() -> None:
+    """With a = 0.2 per kW^2 h, the load drops by 0.8 kW at 0.32 and by 0.2 kW at 0.08 (own PV)."""
     load = FlexibleLoad("heat", 500, 2_000, 2_500, 200_000)
     planner, plan = planned(Home(participant_id="anna", flexible=(load,)), [0, 3_000])
     assert plan.flexible_wh == (1_200, 1_800)
@@ -342,8 +342,8 @@ def car(first: int, end: int, arrival: int, needed: int, **more: int) -> Electri
 
 
 @pytest.mark.parametrize("planning", Planning)
-def test_a_vehicle_leaves_with_what_it_needs(planning: Planning) -> None:
-    """1,600 Wh in the cells are 2,000 Wh at the wiring; 1,500 Wh of sun come first."""
+def test_vehicle_reaches_its_departure_target(planning: Planning) -> None:
+    """1,600 Wh in the cells need 2,000 Wh at the terminals; 1,500 Wh of PV are used first."""
     home = Home(participant_id="anna", planning=planning, vehicles=(car(1, 5, 400, 2_000),))
     planner, plan = planned(home, [900, 900, 600, 0, 0, 0])
     assert sum(plan.vehicle_wh["car", at(1)]) == 2_000
@@ -354,7 +354,7 @@ def test_a_vehicle_leaves_with_what_it_needs(planning: Planning) -> None:
     assert all(slot.shortfalls == () for slot in slots)
 
 
-def test_a_vehicle_that_came_before_the_run_is_named_when_it_leaves_short() -> None:
+def test_vehicle_that_arrived_before_the_run_reports_its_shortfall() -> None:
     home = Home(participant_id="anna", vehicles=(car(-9, 2, 0, 4_000),))
     planner, _ = planned(home, [0, 0, 0])
     planner.deliver(at(0), 0, 0)
@@ -363,8 +363,8 @@ def test_a_vehicle_that_came_before_the_run_is_named_when_it_leaves_short() -> N
     assert planner.deliver(at(2), 0, 0).vehicle_charged_wh == 0
 
 
-def test_a_stay_over_the_end_of_the_horizon_keeps_what_can_still_be_done_later() -> None:
-    """4,000 Wh at the wiring, five hours left after the horizon's three: nothing is due yet."""
+def test_stay_beyond_the_horizon_defers_charging() -> None:
+    """The vehicle needs 4,000 Wh and has five hours after the horizon, so nothing is due yet."""
     home = Home(participant_id="anna", vehicles=(car(0, 8, 0, 3_200),))
     planner, plan = planned(home, [0, 0, 0])
     assert plan.vehicle_wh["car", at(0)] == (0, 0, 0)
@@ -374,7 +374,7 @@ def test_a_stay_over_the_end_of_the_horizon_keeps_what_can_still_be_done_later()
     assert sum(again.vehicle_wh["car", at(0)]) == 4_000
 
 
-def test_vehicle_to_home_covers_the_dear_hour_and_never_exports() -> None:
+def test_vehicle_to_home_covers_the_expensive_hour_and_never_exports() -> None:
     vehicle = car(0, 4, 5_000, 4_000, discharge_w=1_000, discharge_permille=800)
     home = Home(participant_id="anna", planning=Planning.OPTIMISED, vehicles=(vehicle,))
     prices = PlanPrices((100_000, 500_000, 100_000, 100_000), (90_000, 400_000, 90_000, 0), 0)
@@ -389,10 +389,10 @@ def test_vehicle_to_home_covers_the_dear_hour_and_never_exports() -> None:
     assert min(planned(off, [-100, -600, -100, -100], prices)[1].vehicle_wh["car", at(0)]) >= 0
 
 
-# What is wrong
+# Invalid input
 
 
-def test_a_forecast_of_the_wrong_length_is_named_and_the_last_plan_holds() -> None:
+def test_forecast_of_the_wrong_length_is_rejected_and_the_last_plan_holds() -> None:
     planner, plan = planned(HOME, [500, -500])
     with pytest.raises(InputError) as caught:
         planner.plan(at(0), 3, [1, 2], flat(2), (4,))
@@ -429,14 +429,14 @@ def test_prices_and_forecasts_out_of_range_are_named_together() -> None:
     ]
 
 
-def test_a_broken_home_is_refused_with_all_its_problems() -> None:
+def test_invalid_home_is_rejected_with_all_its_problems() -> None:
     broken = replace(HOME, battery=replace(BATTERY, stored_initial_wh=2_001, charge_w=-1))
     with pytest.raises(InputError) as caught:
         HomePlanner(broken, FIRST)
     assert len(caught.value.problems) == 2
 
 
-def test_a_slot_beyond_the_plan_is_a_bug() -> None:
+def test_slot_beyond_the_plan_raises_invariant_error() -> None:
     with pytest.raises(InvariantError, match="not the next one of a plan"):
         HomePlanner(HOME, FIRST).deliver(at(0), 0, 0)
 
@@ -446,10 +446,10 @@ def test_a_slot_beyond_the_plan_is_a_bug() -> None:
 
 def test_expected_prices_stay_between_the_tariffs() -> None:
     day = [SlotPrices(320_000, 80_000, 50_000)] * 4
-    found = expected_prices(day, [-1, 10_000, 150_000, 400_000])
-    assert found.buy_micro_per_kwh == (320_000, 130_000, 200_000, 320_000)
-    assert found.sell_micro_per_kwh == (80_000, 80_000, 150_000, 270_000)
-    assert found.leftover_micro_per_kwh == 200_000
+    prices = expected_prices(day, [-1, 10_000, 150_000, 400_000])
+    assert prices.buy_micro_per_kwh == (320_000, 130_000, 200_000, 320_000)
+    assert prices.sell_micro_per_kwh == (80_000, 80_000, 150_000, 270_000)
+    assert prices.leftover_micro_per_kwh == 200_000
 
 
 # Speed
@@ -460,7 +460,7 @@ def village(planning: Planning) -> list[tuple[HomePlanner, list[int], list[int]]
     scenario = builtin_scenario()
     past = load_profiles(scenario)
     solver = LinearSolver()
-    found = []
+    homes = []
     for row, member in enumerate(scenario.members[:40]):
         battery = replace(
             BATTERY,
@@ -477,10 +477,10 @@ def village(planning: Planning) -> list[tuple[HomePlanner, list[int], list[int]]
         home = Home(participant_id=member.participant_id, planning=planning, battery=battery)
         planner = HomePlanner(home, past.slots[0], solver)
         sun = past.pv_wh[row % 8 : row % 8 + 1].max(axis=0) + past.pv_wh.max(axis=0) // 20
-        found.append(
+        homes.append(
             (planner, past.load_wh[row, past.history :].tolist(), sun[past.history :].tolist())
         )
-    return found
+    return homes
 
 
 @pytest.mark.parametrize("planning", [Planning.SELF_CONSUMPTION, Planning.ARBITRAGE])
@@ -491,11 +491,11 @@ def test_rule_based_plans_are_delivered_when_the_forecast_is_exact(planning: Pla
     tariffs = [slot_prices(scenario.tariff, scenario.time_zone, slot) for slot in past.slots]
     prices = expected_prices(tariffs, [150_000] * 96)
     for planner, load, sun in homes:
-        net = [one - other for one, other in zip(sun, load, strict=True)]
+        net = [pv_wh - load_wh for pv_wh, load_wh in zip(sun, load, strict=True)]
         planner.plan(past.slots[0].start_s, 96, net, prices, (96,))
-        for slot, used, made in zip(past.slots, load, sun, strict=True):
+        for slot, used, generated in zip(past.slots, load, sun, strict=True):
             expected_wh = planner.expected_net_wh(slot.start_s)
-            assert planner.deliver(slot.start_s, used, made).net_wh == expected_wh
+            assert planner.deliver(slot.start_s, used, generated).net_wh == expected_wh
 
 
 def test_optimised_plans_of_the_village_cost_no_more_than_the_rule() -> None:
@@ -504,7 +504,7 @@ def test_optimised_plans_of_the_village_cost_no_more_than_the_rule() -> None:
     tariffs = [slot_prices(scenario.tariff, scenario.time_zone, slot) for slot in past.slots]
     prices = expected_prices(tariffs, [150_000 + 100 * n for n in range(96)])
     for planner, load, sun in village(Planning.OPTIMISED):
-        net = [one - other for one, other in zip(sun, load, strict=True)]
+        net = [pv_wh - load_wh for pv_wh, load_wh in zip(sun, load, strict=True)]
         plan = planner.plan(past.slots[0].start_s, 96, net, prices, (96,))
         assert plan.outcome is not PlanOutcome.SOLVER_FAILED
         assert plan.cost_pico <= plan.rule_cost_pico

@@ -1,4 +1,4 @@
-"""Goal: random quotes fill the band, adaptive ones learn from their own results alone."""
+"""Random quotes cover the price band, and adaptive quotes learn only from their own results."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def member(name: str, quoting: Quoting | str, shade: int = 0) -> Member:
 
 
 @pytest.mark.parametrize("kept", [0.25, 1_500_000, -1, None])
-def test_what_another_package_quotes_has_to_be_a_part_of_the_band(
+def test_plugin_quote_outside_the_band_is_rejected(
     kept: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("gridpact.simulation.agents.quoting.load", lambda _: lambda *_: kept)
@@ -58,7 +58,9 @@ def test_what_another_package_quotes_has_to_be_a_part_of_the_band(
 def test_random_quotes_fill_the_band_evenly() -> None:
     """Mean of 4,000 uniform prices: the middle of the band, +-2 % is 4.4 sigma."""
     members = [member(f"m{i}", Quoting.RANDOM) for i in range(4000)]
-    prices = [one.price_micro_per_kwh for one in quotes(members, [1] * 4000, PRICES, SLOT, seed=3)]
+    prices = [
+        quote.price_micro_per_kwh for quote in quotes(members, [1] * 4000, PRICES, SLOT, seed=3)
+    ]
     assert min(prices) < SELLER + 500
     assert max(prices) > BUYER - 500
     assert all(SELLER <= price <= BUYER for price in prices)
@@ -87,11 +89,11 @@ def test_an_adaptive_quote_is_its_shade() -> None:
 
 def test_shades_of_others_do_not_matter() -> None:
     both = [member("a", Quoting.ADAPTIVE, 60), member("b", Quoting.TRUTHFUL)]
-    found = quotes(both, [5, 5], PRICES, SLOT, seed=1, shades={"b": 900_000})
-    assert [one.price_micro_per_kwh for one in found] == [SELLER + 57_000, SELLER]
+    orders = quotes(both, [5, 5], PRICES, SLOT, seed=1, shades={"b": 900_000})
+    assert [quote.price_micro_per_kwh for quote in orders] == [SELLER + 57_000, SELLER]
 
 
-def test_success_dares_more_and_failure_less() -> None:
+def test_shade_rises_after_fills_and_falls_after_misses() -> None:
     assert first_shade(25) == 125_000
     assert next_shade(125_000, 25, 80, 80) == 145_000
     assert next_shade(125_000, 25, 80, 0) == 105_000
@@ -100,13 +102,13 @@ def test_success_dares_more_and_failure_less() -> None:
     assert next_shade(125_000, 25, 0, 0) == 125_000
 
 
-def test_a_shade_stays_between_nothing_and_its_most() -> None:
+def test_shade_stays_between_zero_and_its_maximum() -> None:
     assert adapted_shade(25, [(1, 1)] * 50) == 250_000
     assert adapted_shade(25, [(1, 0)] * 50) == 0
     assert adapted_shade(0, [(1, 1)] * 5) == 0
 
 
-def test_more_traded_than_ordered_is_a_bug() -> None:
+def test_trading_more_than_ordered_raises_invariant_error() -> None:
     with pytest.raises(InvariantError, match="9 of 8 Wh"):
         next_shade(0, 25, 8, 9)
 
@@ -127,5 +129,5 @@ def test_the_shade_is_a_function_of_its_own_past(most: int, results: list[tuple[
         assert abs(shade - before) <= 20_000
         assert shade >= before or 2 * traded < ordered or shade == most * 10_000
     assert adapted_shade(most, results) == shade
-    # what is scaled is the same result
+    # Scaling all quantities does not change the result.
     assert adapted_shade(most, [(3 * a, 3 * b) for a, b in results]) == shade

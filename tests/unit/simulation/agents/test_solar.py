@@ -1,4 +1,4 @@
-"""Goal: generation follows sun and weather, on UTC instants, and bad weather data is named."""
+"""PV generation follows solar position and weather in UTC, and invalid weather is reported."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def test_the_simple_model() -> None:
     assert pv_simple(20.0, 0.18, np.array([0.8]), 1800).tolist() == [1440]
 
 
-def test_the_simple_model_names_everything_that_is_wrong() -> None:
+def test_simple_model_reports_all_problems() -> None:
     with pytest.raises(InputError) as caught:
         pv_simple(-1.0, 1.5, np.array([0.1, float("nan"), -3.0]), 900)
     assert [problem.where for problem in caught.value.problems] == [
@@ -58,18 +58,18 @@ def test_east_peaks_before_west() -> None:
     assert abs(int(east.sum()) - int(west.sum())) < 0.1 * east.sum()
 
 
-def test_the_south_has_its_summer_in_december() -> None:
+def test_southern_hemisphere_has_summer_in_december() -> None:
     sydney = replace(PLANT, latitude_deg=-33.9, longitude_deg=151.2, azimuth_deg=0.0)
     assert pv_energy_wh(sydney, day(DECEMBER_S)).sum() > pv_energy_wh(sydney, day(JUNE_S)).sum()
 
 
-def test_slots_of_an_hour_hold_what_their_quarters_hold() -> None:
+def test_hourly_slots_equal_the_sum_of_their_quarters() -> None:
     quarters = pv_energy_wh(PLANT, day(JUNE_S)).reshape(24, 4).sum(axis=1)
     hours = pv_energy_wh(PLANT, day(JUNE_S, 3600))
     assert np.abs(quarters - hours).max() <= 2  # each quarter is rounded
 
 
-def test_measured_radiation_scales_and_heat_costs() -> None:
+def test_output_scales_with_irradiance_and_falls_with_temperature() -> None:
     ghi = np.full(96, 0.0)
     ghi[30:60] = 500.0
     cool, hot = (
@@ -83,7 +83,7 @@ def test_measured_radiation_scales_and_heat_costs() -> None:
 
 
 def test_days_of_23_and_25_hours_need_no_care() -> None:
-    """Instants are instants: the slots of Berlin's short day are the middle of two UTC days."""
+    """The slots of Berlin's 23-hour day give the same output as within a longer range."""
     start_s = 1_711_839_600  # 2024-03-31 00:00 in Berlin, 92 quarter hours long
     short = [Slot(start_s + i * 900, 900) for i in range(92)]
     around = [Slot(start_s - 3_600 + i * 900, 900) for i in range(100)]
@@ -110,17 +110,17 @@ def test_bad_plant_and_weather_are_named_together() -> None:
     ]
 
 
-def test_without_pvlib_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_pvlib_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "pvlib", None)
     with pytest.raises(InputError, match=r"\.\[agents\]"):
         pv_energy_wh(PLANT, day(JUNE_S))
 
 
-def test_slots_of_several_lengths_are_computed_each_by_its_own() -> None:
+def test_slots_of_different_lengths_are_computed_independently() -> None:
     quarters = day(JUNE_S)
     mixed = [*quarters[:40], Slot(quarters[40].start_s, 3600), *quarters[44:]]
     ghi = np.linspace(100, 900, len(mixed))
-    found = pv_energy_wh(PLANT, mixed, ghi_w_per_m2=ghi)
-    assert found[40] == pv_energy_wh(PLANT, [mixed[40]], ghi_w_per_m2=ghi[40:41])
+    energy_wh = pv_energy_wh(PLANT, mixed, ghi_w_per_m2=ghi)
+    assert energy_wh[40] == pv_energy_wh(PLANT, [mixed[40]], ghi_w_per_m2=ghi[40:41])
     after = pv_energy_wh(PLANT, mixed[41:], ghi_w_per_m2=ghi[41:])
-    assert found[41:].tolist() == after.tolist()
+    assert energy_wh[41:].tolist() == after.tolist()

@@ -1,4 +1,4 @@
-"""Goal: a battery's slot by hand, with every limit that can bind and every loss accounted for."""
+"""Hand-computed battery steps, covering every limit and every loss."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ STORAGE = storage_of(BATTERY, 900)
 
 
 def test_limits_by_hand() -> None:
-    """2 kW and 3 kW for a quarter of an hour; 0.9 x 0.8 comes back; levels times 0.8."""
+    """2 kW and 3 kW for 15 minutes; round-trip efficiency is 0.9 x 0.8; levels scale by 0.8."""
     assert Storage(500, 750, 720_000, 400 * WH, 3_600 * WH, 3_600 * WH, 3_600 * WH, 800_000) == (
         STORAGE
     )
@@ -75,8 +75,8 @@ def test_a_full_battery_takes_whole_wh_only() -> None:
 def test_self_discharge_takes_from_above_the_minimum_and_rounds_against_the_battery() -> None:
     """1 % per hour, a quarter of an hour, on 400 Wh above the minimum: 1 Wh; half a uWh is lost."""
     leaky = storage_of(replace(BATTERY, self_discharge_ppm_per_hour=10_000), 900)
-    taken = step(leaky, 800 * WH, 0)
-    assert (taken.stored_uwh, taken.self_discharge_uwh) == (799 * WH, WH)
+    result = step(leaky, 800 * WH, 0)
+    assert (result.stored_uwh, result.self_discharge_uwh) == (799 * WH, WH)
     assert step(leaky, 400 * WH + 1, 0) == Step(0, 0, 400 * WH, 1, 0)
     assert step(leaky, 400 * WH, 0).self_discharge_uwh == 0
 
@@ -88,19 +88,19 @@ def test_self_discharge_of_everything_in_one_slot_stops_at_the_minimum() -> None
 
 
 @pytest.mark.parametrize("stored_uwh", [399 * WH, 3_601 * WH])
-def test_a_state_outside_the_limits_is_a_bug(stored_uwh: int) -> None:
+def test_state_outside_the_limits_raises_invariant_error(stored_uwh: int) -> None:
     with pytest.raises(InvariantError, match="outside"):
         step(STORAGE, stored_uwh, 0)
 
 
-def test_a_path_is_a_row_of_steps() -> None:
-    taken = path([STORAGE] * 3, 800 * WH, [100, -200, 0], charge_limit_wh=[50, 0, 0])
-    assert taken.battery_wh == [50, -200, 0]
-    assert taken.stored_uwh == [836 * WH, 636 * WH, 636 * WH]
+def test_path_is_a_sequence_of_steps() -> None:
+    trajectory = path([STORAGE] * 3, 800 * WH, [100, -200, 0], charge_limit_wh=[50, 0, 0])
+    assert trajectory.battery_wh == [50, -200, 0]
+    assert trajectory.stored_uwh == [836 * WH, 636 * WH, 636 * WH]
 
 
 def test_floors_by_hand() -> None:
-    """Due 1,000 Wh after four slots that can charge 0, 100, 0, 500: 360 + 72 Wh come in time."""
+    """The target is 1,000 Wh; slots that can charge 0, 100, 0 and 500 Wh add 72 + 360 Wh."""
     assert floors_uwh([STORAGE] * 4, [0, 100, 0, 900], [0, 0, 0, 1_000 * WH]) == [
         568 * WH,
         640 * WH,
@@ -111,19 +111,19 @@ def test_floors_by_hand() -> None:
 
 
 def test_floors_of_two_days() -> None:
-    """What is due after the first day holds there, whatever the second day could still charge."""
+    """The first day's target applies regardless of how much the second day could charge."""
     floors = floors_uwh([STORAGE] * 3, [500, 500, 500], [0, 900 * WH, 600 * WH])
     assert floors == [540 * WH, 900 * WH, 600 * WH]
 
 
 def test_a_missing_part_of_a_wh_is_no_shortfall() -> None:
-    """Steps of whole Wh cannot always meet the last part; from one charged Wh on it counts."""
+    """Whole Wh steps may miss a target slightly; a shortfall starts at one charged Wh."""
     assert missing_cell_wh(STORAGE, 1_000 * WH - 719_999, 1_000 * WH) == 0
     assert missing_cell_wh(STORAGE, 1_000 * WH - 720_000, 1_000 * WH) == 1
     assert missing_cell_wh(STORAGE, 920 * WH, 1_000 * WH) == 100
 
 
-def test_a_vehicle_is_a_battery_that_holds_what_it_has() -> None:
+def test_vehicle_is_a_battery_without_self_discharge() -> None:
     car = ElectricVehicle(
         name="car", capacity_wh=50_000, charge_w=11_000, charge_permille=900, stays=()
     )

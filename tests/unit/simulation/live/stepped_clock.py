@@ -1,4 +1,4 @@
-"""A market clock that a test moves by hand: no test waits for real seconds."""
+"""A market clock that tests advance manually, so that no test waits for real time."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from gridpact.simulation.live import LiveMarket
 
 
 class SteppedClock:
-    """Stands still until `go_to`."""
+    """A clock that advances only when `go_to` is called."""
 
     speed = 0
 
@@ -23,28 +23,28 @@ class SteppedClock:
         self._changed = asyncio.Condition()
 
     async def until(self, time_s: int) -> None:
-        """See `MarketClock`."""
+        """Wait until the test has advanced the clock to `time_s`."""
         async with self._changed:
             self._awaited_s = time_s
             self._changed.notify_all()
             await self._changed.wait_for(lambda: self.now_s >= time_s)
 
     async def go_to(self, time_s: int) -> None:
-        """Let the market do all that is due by then."""
+        """Advance the clock and wait until the market has done everything that is due."""
         async with self._changed:
             self.now_s = time_s
             self._changed.notify_all()
             await self._changed.wait_for(lambda: self._awaited_s > time_s)
 
     async def end(self) -> None:
-        """Let the market wait for nothing any more."""
+        """Advance the clock so far that the market never waits again."""
         async with self._changed:
             self.now_s = 2**40
             self._changed.notify_all()
 
 
 Clocks = asyncio.Queue[SteppedClock]
-"""Of a market, each from the moment at which it is made."""
+"""The clocks of a market, queued as they are created."""
 
 
 def live(

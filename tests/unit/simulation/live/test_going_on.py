@@ -1,8 +1,8 @@
-"""A market that was stopped, or killed, goes on as if nothing had happened.
+"""A market that was stopped or killed resumes as if it had never been interrupted.
 
-Method: the market root after the last day is that of the batch run, which was never interrupted.
-Quotes follow what earlier slots traded, so a trader that forgot something ends elsewhere; a broken
-twin that reads today's state instead of that of then shows it.
+The market root after the last day must equal that of the batch run. Quotes depend on earlier
+trades, so a trader that loses state ends with a different root. A mutant that reads the current
+state in place of the historical state confirms this.
 """
 
 from __future__ import annotations
@@ -29,14 +29,16 @@ from gridpact.simulation.live.recovery import ResumedEngine
 
 HOUR_S = 3600
 STOPPED_AFTER_S = 36 * HOUR_S
-"""At noon of the second day."""
+"""Noon of the second day."""
 
 
 def two_days(folder: Path) -> Scenario:
-    """Two days of members whose quotes follow what they traded before."""
+    """Return a two-day scenario whose members quote adaptively."""
     scenario = scenario_in(folder, first_day=date(2024, 3, 8), days=2)
     agent = AgentPolicy(season_days=2, quoting=Quoting.ADAPTIVE, shade_max_percent=60)
-    return replace(scenario, members=tuple(replace(one, agent=agent) for one in scenario.members))
+    return replace(
+        scenario, members=tuple(replace(member, agent=agent) for member in scenario.members)
+    )
 
 
 async def until_stopped(market: LiveMarket, clocks: Clocks) -> None:
@@ -58,7 +60,7 @@ def root_after(folder: Path) -> str:
     return report.market_state_root
 
 
-def test_a_stopped_market_ends_where_the_batch_run_does(tmp_path: Path) -> None:
+def test_stopped_market_ends_with_the_root_of_the_batch_run(tmp_path: Path) -> None:
     scenario = two_days(tmp_path)
     expected = run(scenario, tmp_path / "batch").result.ledger.market_state_root
     live(tmp_path / "live", scenario, until_stopped)
@@ -66,7 +68,7 @@ def test_a_stopped_market_ends_where_the_batch_run_does(tmp_path: Path) -> None:
     assert root_after(tmp_path / "live") == expected
 
 
-def test_broken_twin_that_reads_the_present_ends_elsewhere(
+def test_mutant_that_reads_the_current_state_ends_with_another_root(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     scenario = two_days(tmp_path)
@@ -105,7 +107,7 @@ live(folder / "live", two_days(folder), watch)
 """
 
 
-def test_a_killed_market_leaves_a_good_ledger_and_goes_on(tmp_path: Path) -> None:
+def test_killed_market_leaves_a_valid_ledger_and_resumes(tmp_path: Path) -> None:
     done = subprocess.run(
         [sys.executable, "-c", KILLED, str(tmp_path)], check=False, timeout=HANG_S
     )
@@ -117,14 +119,14 @@ def test_a_killed_market_leaves_a_good_ledger_and_goes_on(tmp_path: Path) -> Non
     assert root_after(tmp_path / "live") == expected
 
 
-def test_a_damaged_journal_is_named(tmp_path: Path) -> None:
+def test_damaged_journal_is_reported(tmp_path: Path) -> None:
     (tmp_path / "live").mkdir()
     (tmp_path / "live" / "journal.jsonl").write_text('{"type":"limits"}\n', encoding="utf-8")
     with pytest.raises(StoreError, match=r"journal\.jsonl:1: is damaged"):
         live(tmp_path / "live", two_days(tmp_path), until_stopped)
 
 
-def test_an_unfinished_note_gives_way_to_the_next(tmp_path: Path) -> None:
+def test_partial_journal_entry_is_replaced_by_the_next(tmp_path: Path) -> None:
     journal = Journal(tmp_path / "journal.jsonl")
     first, second = (Limited(from_s, "ada", (None, 90_000)) for from_s in (900, 1800))
     journal.write(first)
@@ -138,7 +140,7 @@ def test_an_unfinished_note_gives_way_to_the_next(tmp_path: Path) -> None:
 def test_limits_outlast_a_crash_between_two_runs(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The old ledger is put aside, and the process ends before the new run's journal is there."""
+    """The process dies after archiving the old ledger, but before writing the new journal."""
     limits = StandingLimits(None, 90_000)
 
     async def crash(market: LiveMarket, clocks: Clocks) -> None:
@@ -162,7 +164,7 @@ def test_limits_outlast_a_crash_between_two_runs(
     live(tmp_path / "live", two_days(tmp_path), look)
 
 
-def test_a_folder_begins_anew_when_asked_and_never_for_another_market(tmp_path: Path) -> None:
+def test_folder_of_another_market_is_rejected_until_put_aside(tmp_path: Path) -> None:
     scenario = two_days(tmp_path)
     live(tmp_path / "live", scenario, until_stopped)
     with pytest.raises(InputError, match="holds the ledger of another market"):

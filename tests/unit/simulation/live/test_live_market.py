@@ -1,4 +1,4 @@
-"""A live market on a clock that tests move: what it shows when, and that it is the batch run."""
+"""A live market on a stepped clock: its views over time, and its equality with a batch run."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def test_state_and_bills_are_those_of_the_batch_run(tmp_path: Path) -> None:
         clock = await clocks.get()
         await clock.go_to(clock.now_s + 5 * HOUR_S)
         await clock.end()
-        await clocks.get()  # the data end with this day, so the market begins with it again
+        await clocks.get()  # The data end with this day, so the market restarts at it.
         for bill in batch.bills:
             ((day, money),) = market.member(bill.participant_id).earlier
             corrected_nano = notes.get(bill.participant_id, 0)
@@ -82,7 +82,7 @@ def test_slots_before_the_clock_runs_are_traded_at_once(tmp_path: Path) -> None:
     live(tmp_path / "live", scenario, watch, begins_s=begins_s)
 
 
-def test_meters_that_report_by_the_day_are_refused(tmp_path: Path) -> None:
+def test_daily_reporting_is_rejected(tmp_path: Path) -> None:
     scenario = scenario_in(tmp_path, metering=MeteringPolicy(Reporting.METERING_OPERATOR))
     with pytest.raises(InputError, match="allowed while it runs: 'meter'"):
         live(tmp_path / "live", scenario, lambda *_: asyncio.sleep(0))
@@ -98,7 +98,7 @@ def test_the_next_ledger_begins_with_the_next_date(tmp_path: Path) -> None:
         genesis = market.engine.genesis_hash
         await clock.go_to(start_s + 25 * HOUR_S)
         assert (market.now().day, len(market.now().slots)) == ("2024-03-08", 2)
-        assert market.engine.genesis_hash == genesis  # devices need nothing new
+        assert market.engine.genesis_hash == genesis  # Devices need no new configuration.
         home = market.member("home-1")
         assert home.limits == limits
         assert [day for day, _ in home.earlier] == ["2024-03-07"]

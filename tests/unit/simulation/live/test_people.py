@@ -26,7 +26,7 @@ SUNNY = 11 * HOUR_S
 # Limits
 
 
-def test_limits_count_from_the_next_open_gate(tmp_path: Path) -> None:
+def test_limits_apply_from_the_next_open_gate(tmp_path: Path) -> None:
     async def watch(market: LiveMarket, clocks: Clocks) -> None:
         clock = await clocks.get()
         noon_s = clock.now_s + SUNNY
@@ -49,7 +49,7 @@ def test_limits_count_from_the_next_open_gate(tmp_path: Path) -> None:
     live(tmp_path / "live", scenario_in(tmp_path), watch)
 
 
-def test_refused_limits_name_the_allowed_range_and_change_nothing(tmp_path: Path) -> None:
+def test_rejected_limits_name_the_allowed_range_and_change_nothing(tmp_path: Path) -> None:
     async def watch(market: LiveMarket, clocks: Clocks) -> None:
         await clocks.get()
         assert market.price_range == (80_000, 280_000)
@@ -78,7 +78,7 @@ def test_markets_without_orders_have_no_limits(tmp_path: Path) -> None:
 
 
 async def send(market: LiveMarket, start_s: int, nonce: int, taken_wh: int) -> Verdict:
-    """Report a slot as the device of home-0 does."""
+    """Submit a reading as the device of home-0."""
     wallet = Wallet(SimulatedKeys(7), market.engine.genesis_hash)
     wallet.resume("home-0.meter", nonce - 1)
     body = ReportReading(market.scenario.market_id, start_s, "home-0", "home-0.meter")
@@ -91,13 +91,13 @@ async def send(market: LiveMarket, start_s: int, nonce: int, taken_wh: int) -> V
 
 
 def credited_nano(folder: Path, name: str) -> int:
-    """What corrections changed about the one bill of a member."""
+    """Return the total correction of a member's only bill."""
     store = LedgerStore.open(folder, writable=False)
     try:
         values = {key: entry.value for key, entry in store.entries()}
     finally:
         store.close()
-    (note,) = (one for key, one in values.items() if key.startswith(f"credit/{name}/"))
+    (note,) = (value for key, value in values.items() if key.startswith(f"credit/{name}/"))
     assert isinstance(note, CreditNote)
     return note.change.total_nano
 
@@ -167,14 +167,16 @@ def test_the_simulated_meter_counts_until_a_device_reports(tmp_path: Path) -> No
     live(tmp_path / "live", scenario_in(tmp_path), watch)
 
 
-def test_late_readings_of_before_a_device_came_still_count(tmp_path: Path) -> None:
-    """The device's key signs for itself now, so that they come from the metering operator."""
+def test_late_readings_from_before_a_device_connected_still_count(tmp_path: Path) -> None:
+    """The device now owns the meter's key, so the metering operator submits these readings."""
 
     async def watch(market: LiveMarket, clocks: Clocks) -> None:
         clock, start_s, nonce = await with_device(market, clocks)
         assert await send(market, start_s, nonce, 1234) == Verdict.ACCEPTED
         await clock.end()
-        ended = [asyncio.ensure_future(one) for one in (clocks.get(), market.until_stopped())]
+        ended = [
+            asyncio.ensure_future(awaitable) for awaitable in (clocks.get(), market.until_stopped())
+        ]
         await asyncio.wait(ended, return_when=asyncio.FIRST_COMPLETED)
         assert market.now().problem == ""
         assert credited_nano(tmp_path / "live" / "before", "home-0") != 0
@@ -190,12 +192,12 @@ def test_registers_only_rise_and_agree_with_the_bills(tmp_path: Path) -> None:
     async def watch(market: LiveMarket, clocks: Clocks) -> None:
         clock = await clocks.get()
         start_s = clock.now_s
-        shown = []
+        readings = []
         for minute in range(0, 14 * 60, 17):
             await clock.go_to(start_s + minute * MINUTE_S)
-            shown.append(market.registers("home-1"))
-        assert all(one.import_wh <= other.import_wh for one, other in pairwise(shown))
-        assert all(one.export_wh <= other.export_wh for one, other in pairwise(shown))
+            readings.append(market.registers("home-1"))
+        assert all(earlier.import_wh <= later.import_wh for earlier, later in pairwise(readings))
+        assert all(earlier.export_wh <= later.export_wh for earlier, later in pairwise(readings))
         await clock.go_to(start_s + 14 * HOUR_S)
         slots, last = market.member("home-1").slots, market.registers("home-1")
         assert last.import_wh == sum(slot.taken_wh for slot in slots) > 0

@@ -1,4 +1,4 @@
-"""Goal: a trace over two levels gives what one on one chain does, and each chain sees its share."""
+"""A two-level trace equals a single-chain trace, and each child chain receives its share."""
 
 from __future__ import annotations
 
@@ -34,12 +34,14 @@ def test_each_chain_packages_its_part_and_gets_its_share(tmp_path: Path) -> None
     assert done.load_t_per_h == pytest.approx(expected.load_t_per_h.sum(), rel=AGREEMENT_TOLERANCE)
     master = LedgerStore.open(tmp_path / "ledger", writable=False)
     with closing(master):
-        for place, name in enumerate(done.job.terms.substations):
+        for index, name in enumerate(done.job.terms.substations):
             slave = LedgerStore.open(tmp_path / "chains" / name / "ledger", writable=False)
             with closing(slave):
                 assert compare_anchors(slave, master) == (slave.height(), "")
-                (found,) = (e.value for _, e in slave.entries() if isinstance(e.value, Instruction))
-            assert found.package.data == done.job.packages[place]
-            assert found.share == done.job.shares[place]
+                (instruction,) = (
+                    e.value for _, e in slave.entries() if isinstance(e.value, Instruction)
+                )
+            assert instruction.package.data == done.job.packages[index]
+            assert instruction.share == done.job.shares[index]
             assert audit_ledger(tmp_path / "chains" / name / "ledger").ok
     assert audit_ledger(tmp_path / "ledger").ok

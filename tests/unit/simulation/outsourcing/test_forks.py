@@ -1,4 +1,4 @@
-"""Goal: who holds a second decision of a slave chain can have it held against the substation."""
+"""Anyone holding a conflicting commit of a child chain can report it against the substation."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SUBSTATION = Anchorer("substation", 1)
 
 
 def write(folder: Path, *members: str) -> Path:
-    """A ledger whose blocks two of three delegates have decided."""
+    """Write a ledger whose blocks were committed by two of three delegates."""
     bench = Bench()
     ledger = ReplicatedLedger(LedgerStore.create(folder, bench.genesis), "sdbft")
     for turn, name in enumerate(members):
@@ -40,7 +40,7 @@ def write(folder: Path, *members: str) -> Path:
     return folder
 
 
-def test_a_fork_is_reported_with_what_validators_signed(tmp_path: Path) -> None:
+def test_fork_is_reported_with_the_validators_signatures(tmp_path: Path) -> None:
     top, chain = tmp_path / "master", Bench().application.genesis_hash
     create_master(top, 1)
     anchor_ledger(top_of_another(tmp_path), top, SUBSTATION, None)
@@ -48,20 +48,22 @@ def test_a_fork_is_reported_with_what_validators_signed(tmp_path: Path) -> None:
     state = parent_chain._read_state(top)
     author, operator = (simulated_author(state, name, 1) for name in ("substation", "operator"))
     body = RegisterChain(chain, "village", "sdbft", known, 0, 0)
-    told = send(top, [Written(author, Kind.REGISTER_CHAIN, body, None), barrier(state, operator)])
-    assert told == [Verdict.ACCEPTED] * 2
+    verdicts = send(
+        top, [Written(author, Kind.REGISTER_CHAIN, body, None), barrier(state, operator)]
+    )
+    assert verdicts == [Verdict.ACCEPTED] * 2
 
     honest, other = write(tmp_path / "honest", "ann", "bob", "eve"), tmp_path / "other"
     assert anchor_ledger(honest, top, SUBSTATION, None).height == 2
     with pytest.raises(InputError, match="no fork to report"):
         report_fork(honest, top, Anchorer("operator", 1))
     assert report_fork(write(other, "ann", "joe", "eve"), top, Anchorer("operator", 1)) == 2
-    held = parent_chain._read_state(top)[chain_key(chain)].value
-    assert isinstance(held, SlaveChain)
-    assert held.fork_height == 2
+    entry = parent_chain._read_state(top)[chain_key(chain)].value
+    assert isinstance(entry, SlaveChain)
+    assert entry.fork_height == 2
 
 
 def top_of_another(folder: Path) -> Path:
-    """A second master chain, which is a ledger as well."""
+    """Create a second parent chain, to serve as an arbitrary ledger."""
     create_master(folder / "another", 2)
     return folder / "another"

@@ -1,4 +1,4 @@
-"""A job from packages to rates, with real processes, on a real ledger that an auditor replays."""
+"""Jobs from packages to rates, with real provider processes and an audited ledger."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ PATIENCE_S = 600.0
 
 
 def run(folder: Path, *behaviours: str, mode: TraceMode = TraceMode.DOUBLE) -> OutsourcedRun:
-    """A job; who is silent is given up after half a second, the others are waited for."""
-    silent = [f"cloud-{i}" for i, each in enumerate(behaviours, 1) if each == "silent"]
+    """Run and audit a job; silent providers time out after half a second."""
+    silent = [f"cloud-{i}" for i, kind in enumerate(behaviours, 1) if kind == "silent"]
     done = outsource_on_ledger(
         part_of_flow(FLOW, FACTORS),
         [
@@ -63,7 +63,7 @@ def run(folder: Path, *behaviours: str, mode: TraceMode = TraceMode.DOUBLE) -> O
 
 
 def assert_carbon(done: OutsourcedRun) -> None:
-    """The rates that were published are those that tracing finds."""
+    """Check that the published rates equal those of direct tracing."""
     expected = trace(FLOW, np.array([FACTORS]))
     assert done.load_t_per_h == pytest.approx(expected.load_t_per_h.sum(), rel=AGREEMENT_TOLERANCE)
     assert done.loss_t_per_h == pytest.approx(expected.loss_t_per_h.sum(), rel=AGREEMENT_TOLERANCE)
@@ -80,7 +80,7 @@ def share_of(station: str, folder: Path, seed: int = SEED) -> RatesFile:
     return msgspec.json.decode(data, type=RatesFile)
 
 
-def test_honest_ones_and_what_lies_beside_the_ledger(tmp_path: Path) -> None:
+def test_honest_providers_are_paid_and_files_match_their_hashes(tmp_path: Path) -> None:
     done = run(tmp_path, "honest", "honest")
     assert done.job.state is TraceState.DONE
     assert done.gained_nano == {"grid-company": -200, "cloud-1": 100, "cloud-2": 100}
@@ -101,7 +101,7 @@ def test_honest_ones_and_what_lies_beside_the_ledger(tmp_path: Path) -> None:
     assert sorted(whole.branches) == sorted(row for part in parts for row in part.branches)
 
 
-def test_a_lazy_one_pays_the_third(tmp_path: Path) -> None:
+def test_lazy_provider_pays_for_the_third(tmp_path: Path) -> None:
     done = run(tmp_path, "honest", "zeros", "honest")
     assert done.right == (True, False, True, False, True)
     gained = {"grid-company": -200, "cloud-1": 200, "cloud-2": -100, "cloud-3": 100}
@@ -110,7 +110,7 @@ def test_a_lazy_one_pays_the_third(tmp_path: Path) -> None:
     assert_carbon(done)
 
 
-def test_a_silent_one_is_replaced_when_market_time_has_passed(tmp_path: Path) -> None:
+def test_silent_provider_is_replaced_after_the_deadline(tmp_path: Path) -> None:
     done = run(tmp_path, "silent", "honest", "honest")
     assert [run.absent for run in done.job.runs] == [1, 0, 0]
     assert done.gained_nano["cloud-1"] == 0
@@ -129,7 +129,9 @@ def test_the_data_centre_decides_between_liars(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("behaviour", ["refuses", "crash"])
-def test_who_declines_or_dies_anchors_nothing(behaviour: str, tmp_path: Path) -> None:
+def test_provider_that_declines_or_crashes_records_no_result(
+    behaviour: str, tmp_path: Path
+) -> None:
     done = run(tmp_path, behaviour, "honest", "honest")
     assert [(run.absent, bool(run.result)) for run in done.job.runs] == [(1, 0), (0, 1), (0, 1)]
     assert not done.standings
@@ -143,7 +145,7 @@ def test_residual_mode(tmp_path: Path) -> None:
     assert_carbon(done)
 
 
-def test_what_cannot_be_traced_hires_nobody(tmp_path: Path) -> None:
+def test_untraceable_network_hires_no_provider(tmp_path: Path) -> None:
     bare = replace(FLOW, p_source_mw=0.0 * FLOW.p_source_mw)
     terms = JobTerms(TraceMode.DOUBLE, 100, 501, PATIENCE_S)
     with pytest.raises(InputError, match="inflow less outflow"):

@@ -1,4 +1,4 @@
-"""What substations package: all of the network, each its own part, and nobody else can read it."""
+"""Substation packages partition the network, and only their recipient can read them."""
 
 from __future__ import annotations
 
@@ -30,15 +30,15 @@ KEYS = SimulatedKeys(1)
 
 
 def built_in() -> GridPart:
-    """A village with its loads and plants, and what its sources emit."""
+    """Return a village network with its loads, plants and source intensities."""
     network = load_network("simbench:1-LV-rural2--0-sw", Path())
     sources = solve_nominal(network).network.source_ids
-    return GridPart(network, {name: 0.1 * place for place, name in enumerate(sources)})
+    return GridPart(network, {name: 0.1 * index for index, name in enumerate(sources)})
 
 
 @given(st.integers(0, 200), st.integers(1, 9))
 def test_all_packages_together_are_the_flow(seed: int, count: int) -> None:
-    """In another order, so elements are compared by their ids, and by what tracing finds."""
+    """Merging changes the order, so elements are compared by ID and by tracing results."""
     flow = random_flow(seed, 12, 8, acyclic=True)
     network = flow.network
     factors = [Random(seed).random() for _ in network.source_ids]
@@ -56,13 +56,13 @@ def test_all_packages_together_are_the_flow(seed: int, count: int) -> None:
         before = dict(zip(getattr(network, ids), getattr(flow, powers)[0], strict=True))
         after = dict(zip(getattr(again.network, ids), getattr(again, powers)[0], strict=True))
         assert before == after
-    one, other = trace(flow, np.array([factors])), trace(again, np.array([intensity]))
-    loads = dict(zip(network.load_ids, one.load_t_per_h[0], strict=True))
-    for name, carbon in zip(again.network.load_ids, other.load_t_per_h[0], strict=True):
+    expected, actual = trace(flow, np.array([factors])), trace(again, np.array([intensity]))
+    loads = dict(zip(network.load_ids, expected.load_t_per_h[0], strict=True))
+    for name, carbon in zip(again.network.load_ids, actual.load_t_per_h[0], strict=True):
         assert carbon == pytest.approx(loads[name], rel=1e-9, abs=1e-12)
 
 
-def test_the_grid_company_solves_the_power_flow_of_encrypted_packages() -> None:
+def test_grid_operator_solves_the_power_flow_of_encrypted_packages() -> None:
     """Packages hold P and Q, resistance and reactance; none of them can be solved alone."""
     whole = built_in()
     parts = split(whole, 3)
@@ -84,12 +84,12 @@ def test_a_package_has_its_own_part_and_no_more() -> None:
     parts = split(whole, 3)
     for part in parts:
         assert isinstance(part, GridPart)
-        held = set(part.buses)
+        buses = set(part.buses)
         network = part.network
-        assert held.issuperset(load.bus for load in network.loads)
-        assert held.issuperset(line.from_bus for line in network.lines)
+        assert buses.issuperset(load.bus for load in network.loads)
+        assert buses.issuperset(line.from_bus for line in network.lines)
         assert {name.removeprefix("generation:") for name in part.t_per_mwh} <= {
-            *held,
+            *buses,
             *(grid.external_grid_id for grid in network.external_grids),
         }
     assert sorted(bus for part in parts for bus in part.buses) == sorted(whole.buses)

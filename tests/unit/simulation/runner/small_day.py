@@ -1,4 +1,4 @@
-"""Four homes on a feeder of three buses: a day that fits into a second, built without files."""
+"""Four homes on a three-bus feeder: a small scenario whose day runs in about a second."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ FEEDER = {
     "external_grids.csv": "external_grid,bus\ngrid,main\n",
 }
 BUSES = ("near", "far", "near", "far")
-"""Of home-0 to home-3; homes 1 and 3 have the sun and sit at the far end."""
+"""Buses of home-0 to home-3; homes 1 and 3 have PV and are at the far end."""
 
 
 @dataclass(frozen=True)
 class Village:
-    """A scenario with what its run came to."""
+    """A scenario with the result of its run."""
 
     scenario: Scenario
     folder: Path
@@ -46,13 +46,13 @@ class Village:
 
 
 def scenario_in(folder: Path, **changes: object) -> Scenario:
-    """The small scenario with fields of the test's choosing."""
+    """Return the small scenario with the given fields replaced."""
     folder.mkdir(parents=True, exist_ok=True)
     return replace(load_scenario(write_scenario(folder)), **changes)  # type: ignore[arg-type]
 
 
 def with_feeder(scenario: Scenario, folder: Path, *, ampere: float, r: float = 0.2) -> Scenario:
-    """The scenario on a feeder whose far line carries this much."""
+    """Put the scenario on a feeder whose far line has the given current rating."""
     network = folder / "feeder"
     network.mkdir()
     for name, text in FEEDER.items():
@@ -64,12 +64,12 @@ def with_feeder(scenario: Scenario, folder: Path, *, ampere: float, r: float = 0
 
 
 def run(scenario: Scenario, folder: Path) -> Village:
-    """Run it into a new folder."""
+    """Run a scenario with its ledger in `folder`."""
     return Village(scenario, folder, run_scenario(scenario, folder / "ledger"))
 
 
 GENERATION, IMPORT, SUPPLIER = 41_000, 400_000, 300_000
-"""mg/kWh of members' plants, of the grid by power flow, of the grid by contract."""
+"""Intensities in mg/kWh: members' plants, location-based imports, market-based supply."""
 BATTERY = Battery(
     capacity_wh=4_000,
     charge_w=2_000,
@@ -85,7 +85,7 @@ STORING = HomePattern(planning=Planning.SELF_CONSUMPTION, battery=BATTERY)
 
 
 def traced(folder: Path, rules: CarbonRules | None = None, imports: int = IMPORT) -> Scenario:
-    """The small scenario on its feeder, with carbon and a battery in a home without sun."""
+    """Return the small scenario on its feeder, with carbon tracing and a battery in home-1."""
     scenario = with_feeder(scenario_in(folder), folder, ampere=200)
     members = list(scenario.members)
     members[1] = replace(members[1], home=STORING)

@@ -1,4 +1,4 @@
-"""Carbon cycles of two whole days: in the run, on the ledger, in a proof that needs neither."""
+"""Allowance cycles over two simulated days: run results, ledger state and offline proofs."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def village(tmp_path_factory: pytest.TempPathFactory) -> Village:
     return two_days(tmp_path_factory.mktemp("trading"), TRADING)
 
 
-def test_members_trade_and_surrender_what_was_traced(village: Village) -> None:
+def test_members_trade_and_surrender_allowances_for_traced_emissions(village: Village) -> None:
     result = village.result
     assert result.carbon is not None
     first, second = result.allowances
@@ -56,9 +56,9 @@ def test_members_trade_and_surrender_what_was_traced(village: Village) -> None:
     for statement in result.carbon.statements:
         used_g[statement.day == second.first_day] += statement.statement.load_ug / 10**6
     for cycle, grams in zip((first, second), used_g, strict=True):
-        came = cycle.allocated + cycle.carried
-        assert came == cycle.surrendered + cycle.cancelled + cycle.lapsed + cycle.banked
-        # Each member's rest of less than a gram counts later.
+        available = cycle.allocated + cycle.carried
+        assert available == cycle.surrendered + cycle.cancelled + cycle.lapsed + cycle.banked
+        # Each member's remainder below one gram is carried to a later cycle.
         assert abs(cycle.surrendered + cycle.missing - grams) <= 2 * cycle.members
     assert (first.allocated, first.carried, second.carried) == (12_800, 0, first.banked)
     assert first.traded > 0
@@ -69,16 +69,16 @@ def test_members_trade_and_surrender_what_was_traced(village: Village) -> None:
     assert json.loads(json.dumps(run_json(result, None)))["allowances"][0]["due"] == first.due
 
 
-def test_what_is_owed_from_one_cycle_to_the_next_is_counted_once(tmp_path: Path) -> None:
+def test_debt_carried_to_the_next_cycle_is_counted_once(tmp_path: Path) -> None:
     scarce = replace(TRADING, per_member_day=1_000, later=LaterAllocation.EQUAL, rate=0)
     result = two_days(tmp_path, scarce).result
     first, second = result.allowances
     assert second.owed == first.missing > 0 == first.owed
-    emitted_g = sum(each.emitted_ug for each in result.allowance_statements) // 10**6
+    emitted_g = sum(statement.emitted_ug for statement in result.allowance_statements) // 10**6
     due = first.due + second.due - second.owed
     assert emitted_g - 8 <= due <= emitted_g
-    words = allowances_sentence(result)
-    assert words.startswith(f"{due:,} due in 2 carbon cycles, {second.missing:,} missing")
+    sentence = allowances_sentence(result)
+    assert sentence.startswith(f"{due:,} due in 2 carbon cycles, {second.missing:,} missing")
 
 
 def test_a_statement_is_proved_and_verified_offline(village: Village, tmp_path: Path) -> None:
@@ -103,7 +103,7 @@ def test_a_statement_is_proved_and_verified_offline(village: Village, tmp_path: 
     assert (verified(other).code, verified(other).json["ok"]) == (1, False)
 
 
-def test_the_command_lists_cycles_and_refuses_what_is_not_there(village: Village) -> None:
+def test_command_lists_cycles_and_rejects_unknown_members(village: Village) -> None:
     listed = call("allowances", village.folder)
     assert listed.code == 0
     assert [line.split()[:2] for line in listed.out.splitlines()[1:]] == [
@@ -116,27 +116,27 @@ def test_the_command_lists_cycles_and_refuses_what_is_not_there(village: Village
     assert "name its --member" in call("allowances", village.folder, "-o", "x").err
 
 
-def test_the_command_says_what_a_member_owes_now(village: Village) -> None:
-    """In the second cycle all have a tenth less than they emitted in the first."""
+def test_command_shows_the_current_debt_of_a_member(village: Village) -> None:
+    """In the second cycle, every member gets 10 % less than it emitted in the first."""
     last = village.result.allowances[-1].cycle
     short = next(
-        each for each in village.result.allowance_statements if each.cycle == last and each.missing
+        statement
+        for statement in village.result.allowance_statements
+        if statement.cycle == last and statement.missing
     )
     shown = call("allowances", village.folder, "--member", short.participant_id).out
     assert shown.splitlines()[-1].split() == ["owed", "from", "before", str(short.missing)]
 
 
-def test_a_member_gets_its_allowances_with_its_data(village: Village) -> None:
+def test_member_data_export_includes_allowances(village: Village) -> None:
     exported = export_participant(village.ledger, "home-0")["allowances"]
     assert isinstance(exported, list)
     kinds = [entry["key"].partition("/")[0] for entry in exported]
     assert kinds.count("allowance-statement") == 2
 
 
-def test_an_audit_finds_allowances_that_vanished(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """A broken twin: what was banked is in no cycle. The last barriers move no slot."""
+def test_audit_detects_missing_allowances(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Mutant: banked allowances are not carried over. The last barriers move no slot."""
     monkeypatch.setattr(cycle_close, "_carry_over", lambda *_: None)
     scenario = replace(traced(tmp_path), allowances=TRADING)
     violations = audit_ledger(run(scenario, tmp_path).ledger).violations
@@ -144,7 +144,7 @@ def test_an_audit_finds_allowances_that_vanished(
     assert all("allowances of trading" in text for text in violations)
 
 
-def test_personal_accounts_move_money_between_members_alone(tmp_path: Path) -> None:
+def test_personal_accounts_move_money_only_between_members(tmp_path: Path) -> None:
     village = two_days(tmp_path, PERSONAL)
     for cycle in village.result.allowances:
         assert cycle.traded == cycle.banked == 0
@@ -152,24 +152,26 @@ def test_personal_accounts_move_money_between_members_alone(tmp_path: Path) -> N
     assert village.result.money_residual_nano == 0
 
 
-def test_reports_say_what_allowances_cost(village: Village) -> None:
+def test_reports_show_the_cost_of_allowances(village: Village) -> None:
     result = village.result
     section = allowances_section(result)
     assert section is not None
     assert allowances_sentence(result) in section.html
     assert facts_of(result)["Allowances"] == allowances_sentence(result)
     statements = result.allowance_statements
-    assert sum(each.paid_nano for each in statements) == 0
-    assert sum(each.surrendered for each in statements) == sum(
+    assert sum(statement.paid_nano for statement in statements) == 0
+    assert sum(statement.surrendered for statement in statements) == sum(
         cycle.surrendered for cycle in result.allowances
     )
     rows = frame_of(result, table("allowance_statements")).to_dicts()
-    buyer = next(each for each in statements if each.paid_nano > 0)
+    buyer = next(statement for statement in statements if statement.paid_nano > 0)
     assert {"cycle": buyer.cycle, "participant": buyer.participant_id} in [
         {name: row[name] for name in ("cycle", "participant")} for row in rows
     ]
     cost_nano = sum(
-        each.cost_nano for each in statements if each.participant_id == buyer.participant_id
+        statement.cost_nano
+        for statement in statements
+        if statement.participant_id == buyer.participant_id
     )
     page = MemberPages(result).page(buyer.participant_id)
     assert f"Carbon allowances cost you {money_with_code(cost_nano, 'EUR')} besides" in page

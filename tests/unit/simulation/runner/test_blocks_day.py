@@ -1,4 +1,4 @@
-"""A day on which loads that can wait run on neighbours' energy, from profiles to the report."""
+"""A day in the block market, where deferrable loads run on neighbours' energy."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ WASHER = DeferrablePattern(
 
 @pytest.fixture(scope="module")
 def village(tmp_path_factory: pytest.TempPathFactory) -> Village:
-    """Every home has a washing machine, and a load that may pause and so is no block."""
+    """Every home has a washing machine, and an interruptible load, which is not bid as a block."""
     folder = tmp_path_factory.mktemp("blocks")
     scenario = scenario_in(folder, mechanism="blocks")
     pausing = replace(WASHER, name="boiler", interruptible=True)
@@ -68,11 +68,11 @@ def test_the_ledger_replays_and_the_report_is_written(village: Village, tmp_path
     write_report(village.result, tmp_path / "report.html")
     write_markdown(village.result, tmp_path / "report.md")
     assert "blocks accepted" in (tmp_path / "report.md").read_text(encoding="utf-8")
-    found = run_json(village.result, None)
-    assert len(found["blocks"]) == len(village.scenario.members)
+    summary = run_json(village.result, None)
+    assert len(summary["blocks"]) == len(village.scenario.members)
 
 
-def test_keys_without_meaning_are_refused(tmp_path: Path) -> None:
+def test_inapplicable_keys_are_rejected(tmp_path: Path) -> None:
     path = write_scenario(tmp_path)
     text = path.read_text("utf-8")
     path.write_text(f'{text}\n[market]\nmechanism = "blocks"\ntie = "time"\n', "utf-8")
@@ -80,7 +80,9 @@ def test_keys_without_meaning_are_refused(tmp_path: Path) -> None:
         load_scenario(path)
 
 
-def test_without_the_solver_nothing_begins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_solver_is_reported_before_the_run(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setitem(sys.modules, "highspy", None)
     scenario = scenario_in(tmp_path, mechanism="blocks")
     home = HomePattern(planning=Planning.SELF_CONSUMPTION, deferrable=(WASHER,))

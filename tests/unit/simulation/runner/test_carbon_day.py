@@ -1,4 +1,4 @@
-"""Carbon of a whole day on a small feeder: traced, allotted, audited, traced again, proved."""
+"""Carbon of a full day on a small feeder: tracing, allotment, audit, retracing and proofs."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def village(tmp_path_factory: pytest.TempPathFactory) -> Village:
 
 
 def carbon_of(village: Village) -> CarbonResult:
-    """The carbon, after everything that must hold for every run has been checked."""
+    """Check the invariants of every run, and return its carbon result."""
     carbon = village.result.carbon
     assert carbon is not None
     report = audit_ledger(village.ledger)
@@ -60,7 +60,7 @@ def all_of(carbon: CarbonResult) -> list[SlotCarbon]:
     return slots
 
 
-def test_all_that_is_emitted_is_used_lost_stored_or_exported(village: Village) -> None:
+def test_emissions_equal_consumption_losses_storage_and_exports(village: Village) -> None:
     slots = all_of(carbon_of(village))
     emitted = sum(slot.imported_ug + slot.generated_ug for slot in slots)
     stored = sum(slot.charged_ug - slot.discharged_ug for slot in slots)
@@ -74,7 +74,7 @@ def test_all_that_is_emitted_is_used_lost_stored_or_exported(village: Village) -
     )
 
 
-def test_a_feeder_with_little_load_exports_its_sun_with_its_carbon(tmp_path: Path) -> None:
+def test_lightly_loaded_feeder_exports_pv_with_its_carbon(tmp_path: Path) -> None:
     scenario = traced(tmp_path)
     sunny = tuple(replace(scenario.members[row], home=None) for row in (1, 3))
     slots = all_of(carbon_of(run(replace(scenario, members=sunny), tmp_path)))
@@ -85,7 +85,7 @@ def test_a_feeder_with_little_load_exports_its_sun_with_its_carbon(tmp_path: Pat
         assert slot.exported_ug == pytest.approx(GENERATION * slot.exported_wh, rel=2e-3)
 
 
-def test_energy_is_that_of_meters_and_homes(village: Village) -> None:
+def test_traced_energy_matches_meters_and_homes(village: Village) -> None:
     for slot, carbon in zip(village.result.slots, all_of(carbon_of(village)), strict=True):
         assert carbon.load_wh == slot.load_wh
         assert carbon.generated_wh == slot.pv_wh - slot.spilled_wh
@@ -95,7 +95,7 @@ def test_energy_is_that_of_meters_and_homes(village: Village) -> None:
         assert carbon.imported_wh - carbon.exported_wh == carbon.lost_wh - slot.metered_net_wh
 
 
-def test_without_sun_everybody_has_the_intensity_of_imports(village: Village) -> None:
+def test_without_pv_every_member_has_the_import_intensity(village: Village) -> None:
     dark = {
         slot.slot.start_s
         for slot, carbon in zip(village.result.slots, all_of(carbon_of(village)), strict=True)
@@ -103,57 +103,59 @@ def test_without_sun_everybody_has_the_intensity_of_imports(village: Village) ->
     }
     assert dark
     statements = carbon_of(village).statements
-    lines = [line for each in statements for line in each.lines if line.slot_start_s in dark]
+    lines = [
+        line for statement in statements for line in statement.lines if line.slot_start_s in dark
+    ]
     for line in lines:
         expected_ug = IMPORT * line.physical.load_wh
-        # imports are whole Wh, so an intensity is off by a Wh in all that is drawn
+        # Imports are rounded to whole Wh, so the intensity may be off by 1 Wh in the total load.
         assert line.physical.load_ug == pytest.approx(expected_ug, rel=2e-3)
     assert any(line.physical.load_ug for line in lines)
 
 
 def test_equal_factors_give_everybody_that_factor(tmp_path: Path) -> None:
-    """Metamorphic: wherever power flows the intensity is the one. Batteries' losses raise it."""
+    """Metamorphic test: one intensity everywhere. No battery is used, as losses raise it."""
     factor = 250_000
     scenario = traced(tmp_path, CarbonRules(factor, factor), factor)
     members = tuple(replace(member, home=None) for member in scenario.members)
-    for each in carbon_of(run(replace(scenario, members=members), tmp_path)).statements:
-        for line in each.lines:
+    for statement in carbon_of(run(replace(scenario, members=members), tmp_path)).statements:
+        for line in statement.lines:
             part = line.physical
             allowed = 2e-3 * factor * part.load_wh + factor
             assert part.load_ug == pytest.approx(factor * part.load_wh, abs=allowed)
             assert line.bought_ug == factor * line.bought_wh
 
 
-def test_a_battery_gives_back_what_it_took_and_no_more(village: Village) -> None:
+def test_battery_releases_no_more_carbon_than_it_stored(village: Village) -> None:
     carbon = carbon_of(village)
-    (stored,) = (each for each in carbon.statements if each.statement.charged_wh)
+    (stored,) = (statement for statement in carbon.statements if statement.statement.charged_wh)
     assert stored.participant_id == village.scenario.members[1].participant_id
-    held = 0
+    stored_ug = 0
     for line in stored.lines:
-        assert line.physical.discharged_ug <= held
-        held += line.physical.charged_ug - line.physical.discharged_ug
+        assert line.physical.discharged_ug <= stored_ug
+        stored_ug += line.physical.charged_ug - line.physical.discharged_ug
     assert stored.statement.discharged_ug > 0
-    assert carbon.held_ug == {stored.participant_id: held}
+    assert carbon.held_ug == {stored.participant_id: stored_ug}
 
 
-def test_contractual_carbon_is_that_of_the_bills(village: Village) -> None:
+def test_market_based_carbon_matches_the_bills(village: Village) -> None:
     bought = {bill.participant_id: bill.bill for bill in village.result.bills}
     statements = carbon_of(village).statements
-    assert {each.participant_id for each in statements} == set(bought)
-    for each in statements:
-        statement, bill = each.statement, bought[each.participant_id]
+    assert {result.participant_id for result in statements} == set(bought)
+    for result in statements:
+        statement, bill = result.statement, bought[result.participant_id]
         assert statement.supplied_wh == bill.grid_import_wh
         assert statement.supplied_ug == SUPPLIER * bill.grid_import_wh
         assert statement.bought_wh <= bill.bought_wh
         assert statement.bought_ug == GENERATION * statement.bought_wh
-        for line in each.lines:
-            taken = line.physical.load_wh + line.physical.charged_wh
-            given = line.physical.generated_wh + line.physical.discharged_wh
-            assert line.bought_wh + line.supplied_wh >= taken - given
-    assert sum(each.statement.bought_wh for each in statements) > 0
+        for line in result.lines:
+            demand_wh = line.physical.load_wh + line.physical.charged_wh
+            supply_wh = line.physical.generated_wh + line.physical.discharged_wh
+            assert line.bought_wh + line.supplied_wh >= demand_wh - supply_wh
+    assert sum(result.statement.bought_wh for result in statements) > 0
 
 
-def test_shares_of_use_sum_to_one_and_say_where_it_was_from(village: Village) -> None:
+def test_supply_shares_sum_to_one_and_identify_the_source(village: Village) -> None:
     mix = carbon_of(village).mix
     rest = 1.0 - mix.import_share - mix.storage_share
     assert (rest > -1e-6).all()
@@ -164,45 +166,45 @@ def test_shares_of_use_sum_to_one_and_say_where_it_was_from(village: Village) ->
 
 
 @pytest.mark.parametrize("reporting", list(Reporting))
-def test_late_readings_and_batches_leave_it_as_it_is(
+def test_late_and_batched_readings_give_the_same_carbon(
     village: Village, tmp_path: Path, reporting: Reporting
 ) -> None:
-    """Carbon waits for the last reading, so it does not matter when readings came."""
+    """Carbon is allotted after the last reading, so the timing of readings has no effect."""
     scenario = replace(
         traced(tmp_path), metering=MeteringPolicy(reporting=reporting, late_permille=300)
     )
     late = run(scenario, tmp_path)
     assert late.result.credits
-    found, expected = carbon_of(late), carbon_of(village)
-    assert found.slots == expected.slots
-    assert [each.statement.load_ug for each in found.statements] == [
-        each.statement.load_ug for each in expected.statements
+    actual, expected = carbon_of(late), carbon_of(village)
+    assert actual.slots == expected.slots
+    assert [result.statement.load_ug for result in actual.statements] == [
+        result.statement.load_ug for result in expected.statements
     ]
 
 
-def test_a_network_that_collapses_has_no_carbon_and_says_so(tmp_path: Path) -> None:
+def test_collapsed_slots_have_no_carbon_and_are_reported(tmp_path: Path) -> None:
     scenario = traced(tmp_path)
     thin = FEEDER["lines.csv"].format(ampere=0.2, r=2_000)
     (tmp_path / "feeder" / "lines.csv").write_text(thin, encoding="utf-8")
     village = run(scenario, tmp_path)
     carbon = carbon_of(village)
     pairs = zip(village.result.slots, carbon.slots, strict=True)
-    left = [slot for slot, found in pairs if found is None]
-    assert left
-    assert all(slot.grid is not None and slot.grid.vm_min_pu is None for slot in left)
-    assert len(carbon.untraced) == len(left)
+    untraced = [slot for slot, slot_carbon in pairs if slot_carbon is None]
+    assert untraced
+    assert all(slot.grid is not None and slot.grid.vm_min_pu is None for slot in untraced)
+    assert len(carbon.untraced) == len(untraced)
     assert set(carbon.untraced) <= set(village.result.remarks)
     write_report(village.result, tmp_path / "report.html")
-    assert f"{len(left)} slots could not be traced" in (tmp_path / "report.html").read_text()
+    assert f"{len(untraced)} slots could not be traced" in (tmp_path / "report.html").read_text()
 
 
-def test_a_day_without_a_policy_has_none(tmp_path: Path) -> None:
+def test_day_without_a_carbon_policy_has_no_carbon(tmp_path: Path) -> None:
     village = run(replace(traced(tmp_path), carbon=None), tmp_path)
     assert village.result.carbon is None
     assert run_json(village.result, None)["carbon"] is None
 
 
-def test_the_summary_has_both_kinds_apart(village: Village) -> None:
+def test_summary_separates_location_based_and_market_based_carbon(village: Village) -> None:
     carbon = run_json(village.result, None)["carbon"]
     assert isinstance(carbon, dict)
     assert carbon["residual_ug"] == 0
@@ -212,56 +214,58 @@ def test_the_summary_has_both_kinds_apart(village: Village) -> None:
     }
 
 
-# Traced again
+# Retracing
 
 
 def again(village: Village) -> Retraced:
     return retrace(village.ledger, village.scenario)
 
 
-def test_tracing_again_comes_to_the_same(village: Village) -> None:
-    found = again(village)
-    assert (found.violations, found.largest_ug) == ([], 0)
-    assert found.slots == len(village.result.slots)
+def test_retracing_gives_the_same_result(village: Village) -> None:
+    audit = again(village)
+    assert (audit.violations, audit.largest_ug) == ([], 0)
+    assert audit.slots == len(village.result.slots)
 
 
-def test_a_lie_that_balances_passes_the_audit_and_not_the_trace(
+def test_balanced_misallocation_passes_the_ledger_audit_but_fails_retracing(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The ledger proves books. That power flowed otherwise is seen by tracing again alone."""
+    """The ledger proves only that accounts balance; a false flow shows only in retracing."""
     true = SlotTracer.trace
 
     def lie(tracer: SlotTracer, *arguments: object) -> TracedSlot:
-        found = true(tracer, *arguments)  # type: ignore[arg-type]
-        one, other = found.members[0], found.members[2]
-        moved = one.load_ug // 10
+        result = true(tracer, *arguments)  # type: ignore[arg-type]
+        first, second = result.members[0], result.members[2]
+        moved = first.load_ug // 10
         members = [
-            msgspec.structs.replace(one, load_ug=one.load_ug - moved),
-            found.members[1],
-            msgspec.structs.replace(other, load_ug=other.load_ug + moved),
-            *found.members[3:],
+            msgspec.structs.replace(first, load_ug=first.load_ug - moved),
+            result.members[1],
+            msgspec.structs.replace(second, load_ug=second.load_ug + moved),
+            *result.members[3:],
         ]
-        return replace(found, members=members)
+        return replace(result, members=members)
 
     with monkeypatch.context() as patched:
         patched.setattr(SlotTracer, "trace", lie)
         village = run(traced(tmp_path), tmp_path)
     carbon_of(village)
-    found = again(village)
-    assert found.largest_ug > 0
-    assert any("home-0: load_ug is" in text for text in found.violations)
-    assert not any("home-1" in text or "all members" in text for text in found.violations)
+    result = again(village)
+    assert result.largest_ug > 0
+    assert any("home-0: load_ug is" in text for text in result.violations)
+    assert not any("home-1" in text or "all members" in text for text in result.violations)
 
 
-def test_a_lie_about_energy_is_named_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A Wh more lost and imported balances; no meter says otherwise."""
+def test_retracing_detects_misreported_energy(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """One extra Wh of both loss and import still balances, and contradicts no meter."""
     true = SlotTracer.trace
 
     def lie(tracer: SlotTracer, *arguments: object) -> TracedSlot:
-        found = true(tracer, *arguments)  # type: ignore[arg-type]
-        slot = found.slot
+        result = true(tracer, *arguments)  # type: ignore[arg-type]
+        slot = result.slot
         if not slot.imported_wh:
-            return found
+            return result
         padded = msgspec.structs.replace(
             slot,
             imported_wh=slot.imported_wh + 1,
@@ -269,7 +273,7 @@ def test_a_lie_about_energy_is_named_too(tmp_path: Path, monkeypatch: pytest.Mon
             imported_ug=slot.imported_ug + slot.import_mg_per_kwh,
             lost_ug=slot.lost_ug + slot.import_mg_per_kwh,
         )
-        return replace(found, slot=padded if padded.lost_wh > 0 else slot)
+        return replace(result, slot=padded if padded.lost_wh > 0 else slot)
 
     with monkeypatch.context() as patched:
         patched.setattr(SlotTracer, "trace", lie)
@@ -278,8 +282,8 @@ def test_a_lie_about_energy_is_named_too(tmp_path: Path, monkeypatch: pytest.Mon
     assert any("all members: lost_wh is" in text for text in again(village).violations)
 
 
-def test_iron_is_lost_with_its_carbon(tmp_path: Path) -> None:
-    """A shunt draws 1 kW: in each hour a kWh more is lost than lines lose."""
+def test_iron_losses_carry_carbon(tmp_path: Path) -> None:
+    """A shunt that draws 1 kW adds 1 kWh to the line losses of each hour."""
     scenario = traced(tmp_path)
     table = "shunt,bus,p_w\niron,far,1000\n"
     (tmp_path / "feeder" / "shunts.csv").write_text(table, encoding="utf-8")
@@ -289,7 +293,7 @@ def test_iron_is_lost_with_its_carbon(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("what", ["bus", "power factor", "network"])
-def test_another_network_is_named(village: Village, what: str) -> None:
+def test_retracing_detects_a_different_network(village: Village, what: str) -> None:
     scenario = village.scenario
     members, network = [*scenario.members], scenario.network
     assert network is not None
@@ -299,12 +303,12 @@ def test_another_network_is_named(village: Village, what: str) -> None:
         network = replace(network, power_factor_permille=900)
     else:
         network = replace(network, reference="csv:./feeder")
-    found = retrace(village.ledger, replace(scenario, members=tuple(members), network=network))
-    assert found.slots == 0
-    assert "another network, power factor, or members connected elsewhere" in found.violations[0]
+    audit = retrace(village.ledger, replace(scenario, members=tuple(members), network=network))
+    assert audit.slots == 0
+    assert "another network, power factor, or members connected elsewhere" in audit.violations[0]
 
 
-def test_a_hash_that_names_other_members_than_the_parts_is_no_excuse(
+def test_retracing_checks_members_even_if_the_connection_hash_matches(
     village: Village, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stated = connections_hash(village.scenario)
@@ -312,17 +316,17 @@ def test_a_hash_that_names_other_members_than_the_parts_is_no_excuse(
         "gridpact.simulation.runner.carbon_audit.connections_hash", lambda _: stated
     )
     fewer = replace(village.scenario, members=village.scenario.members[:3])
-    found = retrace(village.ledger, fewer)
-    assert found.slots == 0
-    assert "members connected elsewhere" in found.violations[0]
+    audit = retrace(village.ledger, fewer)
+    assert audit.slots == 0
+    assert "members connected elsewhere" in audit.violations[0]
 
 
-def test_a_scenario_without_carbon_traces_nothing_again(village: Village) -> None:
+def test_retracing_rejects_a_scenario_without_carbon(village: Village) -> None:
     with pytest.raises(InputError, match="no \\[network\\] or no \\[carbon\\]"):
         retrace(village.ledger, replace(village.scenario, carbon=None))
 
 
-# As a user has it
+# Command line and Python API
 
 
 @pytest.fixture(scope="module")
@@ -349,7 +353,7 @@ def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-def test_the_command_line_proves_and_traces_again(files: Path) -> None:
+def test_command_line_proves_and_retraces_carbon(files: Path) -> None:
     summary = json.loads((files / "out" / "run.json").read_text())
     root = summary["ledger"]["record_hash"]
     assert summary["carbon"]["residual_ug"] == 0
@@ -371,7 +375,7 @@ def test_the_command_line_proves_and_traces_again(files: Path) -> None:
     assert "carbon traced again in 24 slots, at most 0 ug apart" in words
 
 
-def test_a_factor_over_time_is_that_of_each_slot(files: Path) -> None:
+def test_time_varying_import_intensity_applies_per_slot(files: Path) -> None:
     import polars as pl
 
     slots = pl.read_parquet(files / "out" / "tables" / "carbon_slots.parquet")
@@ -387,7 +391,9 @@ def test_a_factor_over_time_is_that_of_each_slot(files: Path) -> None:
         (("--carbon", "home-1", "--bill", "home-1"), "found --bill, --carbon"),
     ],
 )
-def test_bad_questions_are_answered(files: Path, arguments: tuple[str, ...], said: str) -> None:
+def test_invalid_proof_requests_are_rejected(
+    files: Path, arguments: tuple[str, ...], said: str
+) -> None:
     done: Outcome = call("prove", files / "out", *arguments, "-o", files / "none.proof")
     assert done.code == 2
     assert said in done.err

@@ -1,4 +1,4 @@
-"""What the grid company makes of a day before it sends it: energies, storages, runs of slots."""
+"""The grid operator's preparation of carbon allotments: energies, storage and slot grouping."""
 
 from __future__ import annotations
 
@@ -39,19 +39,19 @@ from gridpact.simulation.runner.market_agents import Delivered
         ([*range(30), 31], [(0, 23), (24, 29), (31, 31)]),
     ],
 )
-def test_consecutive_slots_go_together_as_many_as_fit(
+def test_consecutive_slots_are_grouped_up_to_the_allotment_size(
     indices: list[int], runs: list[tuple[int, int]]
 ) -> None:
-    found = _group_consecutive(list(indices))
-    assert [(each[0], each[-1]) for each in found] == runs
-    assert [index for each in found for index in each] == list(indices)
+    groups = _group_consecutive(list(indices))
+    assert [(group[0], group[-1]) for group in groups] == runs
+    assert [index for group in groups for index in group] == list(indices)
 
 
-def test_so_many_slots_fit_an_envelope_whatever_their_sums_are() -> None:
+def test_largest_allotment_fits_in_an_envelope() -> None:
     keys = SimulatedKeys(7)
     bench = Bench(with_carbon(genesis_with(keys)), keys)
-    most = SlotCarbon(QUANTITY_MAX, *(INT64_MAX for _ in SlotCarbon.__struct_fields__[1:]))
-    sums = [most] * SLOTS_PER_ALLOTMENT
+    largest = SlotCarbon(QUANTITY_MAX, *(INT64_MAX for _ in SlotCarbon.__struct_fields__[1:]))
+    sums = [largest] * SLOTS_PER_ALLOTMENT
     bench.wallet.resume(OPERATOR, 2**40)
     raw, _ = bench.slot_carbon(*sums, first_s=FAR)
     assert isinstance(bench.application.readable(raw), Transaction)
@@ -62,10 +62,10 @@ def test_so_many_slots_fit_an_envelope_whatever_their_sums_are() -> None:
 
 
 def outbox(held_ug: int) -> CarbonRun:
-    """An outbox that has one member, whose storage holds this."""
-    made = object.__new__(CarbonRun)
-    made.held_ug = [held_ug]
-    return made
+    """Return a `CarbonRun` with one member, whose storage holds the given carbon."""
+    carbon_run = object.__new__(CarbonRun)
+    carbon_run.held_ug = [held_ug]
+    return carbon_run
 
 
 def delivered(
@@ -75,8 +75,8 @@ def delivered(
     return Delivered([net_wh], [load_wh], 0, [charged_wh], [discharged_wh], [left_uwh], 0)
 
 
-def test_what_was_generated_follows_from_meter_and_load() -> None:
-    """600 fed in, 100 used, 200 stored: 900 of sun. 150 of a storage are no sun."""
+def test_generation_is_derived_from_net_energy_and_load() -> None:
+    """600 exported + 100 used + 200 stored = 900 generated. Discharge is not generation."""
     assert outbox(0)._energies(0, delivered(600, 100, 200)) == MemberCarbon(
         100, 900, 200, 0, 0, 0, 0
     )
@@ -98,17 +98,17 @@ def test_what_was_generated_follows_from_meter_and_load() -> None:
         (1_000 * MG_PER_KWH_MAX, 1, 0, MG_PER_KWH_MAX),
     ],
 )
-def test_a_storage_gives_its_share_and_never_dearer_energy_than_there_is(
+def test_storage_releases_carbon_pro_rata_up_to_the_intensity_cap(
     held_ug: int, given_wh: int, left_wh: int, given_ug: int
 ) -> None:
     part = outbox(held_ug)._energies(0, delivered(given_wh, 0, 0, given_wh, left_wh))
     assert part.discharged_ug == given_ug <= held_ug
 
 
-def test_a_day_of_more_slots_than_fit_is_allotted_in_runs(
+def test_long_day_is_split_into_several_allotments(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """24 hours by tens: three runs, each with a part of every member and one set of sums."""
+    """24 slots in groups of 10 give three allotments, each with member payloads and totals."""
     monkeypatch.setattr(carbon_of_day, "SLOTS_PER_ALLOTMENT", 10)
     scenario = with_feeder(scenario_in(tmp_path), tmp_path, ampere=200)
     policy = CarbonPolicy(CarbonRules(41_000, 300_000), 400_000)
@@ -121,4 +121,4 @@ def test_a_day_of_more_slots_than_fit_is_allotted_in_runs(
     store.close()
     assert kinds.count(Kind.MEMBER_CARBON) == 3 * len(scenario.members)
     assert kinds.count(Kind.SLOT_CARBON) == 3
-    assert {each.statement.lines for each in carbon.statements} == {24}
+    assert {result.statement.lines for result in carbon.statements} == {24}

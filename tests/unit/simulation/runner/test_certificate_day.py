@@ -1,4 +1,4 @@
-"""Certificates of a whole day in each market: each names the trade that is on both bills."""
+"""A day with certificates in every market: each certificate names the trade on both bills."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ Exchanged = Counter[tuple[str, int, str]]
 
 
 def exchanged(ledger: Path, kind: LineKind, papers: str = "bill/") -> Exchanged:
-    """What bills say that members bought or sold."""
-    store, found = LedgerStore.open(ledger, writable=False), Exchanged()
+    """Return the energy of one line kind on the members' bills."""
+    store, totals = LedgerStore.open(ledger, writable=False), Exchanged()
     try:
         for key, _ in store.entries():
             if key.startswith(papers):
@@ -39,23 +39,23 @@ def exchanged(ledger: Path, kind: LineKind, papers: str = "bill/") -> Exchanged:
                     if line.kind == kind:
                         is_trade = line.reference.count(".") == 2 and line.reference[-1].isdecimal()
                         trade = line.reference if is_trade else "shared"
-                        found[key.split("/")[1], line.slot_start_s, trade] += line.energy_wh
+                        totals[key.split("/")[1], line.slot_start_s, trade] += line.energy_wh
     finally:
         store.close()
-    return found
+    return totals
 
 
 @pytest.mark.parametrize("market", MARKETS)
 def test_each_certificate_names_the_trade_on_both_bills(
     market: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Nobody sells certificates apart, so who has them bought their energy."""
+    """Without separate certificate trading, a holder must have bought the energy too."""
     monkeypatch.setattr(certificates, "orders_of", lambda *_, **__: [])
     run = tmp_path / "run"
     options = ("--market", market, "--certificates", "granular", "--out", run)
-    ran = call("run", write_scenario(tmp_path), *options, "--json")
-    assert ran.code == 0, ran.err
-    taken, given, own = Exchanged(), Exchanged(), 0
+    outcome = call("run", write_scenario(tmp_path), *options, "--json")
+    assert outcome.code == 0, outcome.err
+    received, transferred, own = Exchanged(), Exchanged(), 0
     for home in HOMES:
         file = tmp_path / f"{home}.csv"
         assert call("certificates", "export", home, run, "-o", file).code == 0
@@ -64,34 +64,36 @@ def test_each_certificate_names_the_trade_on_both_bills(
             producer = f"home-{row['device_id'].partition('.')[2]}"
             count = int(row["bundle_quantity"])
             if row["trade"]:
-                taken[home, start_s, row["trade"]] += count
-                given[producer, start_s, row["trade"]] += count
+                received[home, start_s, row["trade"]] += count
+                transferred[producer, start_s, row["trade"]] += count
             else:
                 assert producer == home
                 own += count
-    assert own > 0 < taken.total() == given.total()
-    for certified, kind in ((taken, LineKind.PURCHASE), (given, LineKind.SALE)):
+    assert own > 0 < received.total() == transferred.total()
+    for certified, kind in ((received, LineKind.PURCHASE), (transferred, LineKind.SALE)):
         billed = exchanged(run / "ledger", kind)
         assert all(count <= billed[key] for key, count in certified.items())
 
 
-def test_a_run_shows_what_premiums_were_paid(tmp_path: Path) -> None:
-    """Half of the plants have no certificates, and the first home pays for others'."""
+def test_run_reports_the_premiums_paid(tmp_path: Path) -> None:
+    """Half of the plants get no certificates, and the first home pays a premium for the rest."""
     scenario = write_scenario(tmp_path)
     with scenario.open("a") as file:
         file.write(PREMIUMS)
-    ran = call("run", scenario, "--out", tmp_path / "run", "--json")
-    assert ran.code == 0, ran.err
-    paid_nano = ran.json["certificates"]["premiums_nano"]
+    outcome = call("run", scenario, "--out", tmp_path / "run", "--json")
+    assert outcome.code == 0, outcome.err
+    paid_nano = outcome.json["certificates"]["premiums_nano"]
     assert paid_nano > 0
     premiums = exchanged(tmp_path / "run" / "ledger", LineKind.PREMIUM, "credit/")
     paid_wh = sum(energy_wh for (home, *_), energy_wh in premiums.items() if home == "home-0")
     assert paid_nano == 20_000 * paid_wh
     assert call("audit", tmp_path / "run").code == 0
-    proof, root = tmp_path / "use.proof", ran.json["ledger"]["record_hash"]
+    proof, root = tmp_path / "use.proof", outcome.json["ledger"]["record_hash"]
     assert call("prove", tmp_path / "run", "--use", "home-0", "-o", proof).code == 0
-    said = call("verify", proof, "--root", root).out
-    assert re.search(r"\d+ Wh of pv\.3 \(pv-rooftop\), certificates 0-\d+, trade \d+", said), said
+    output = call("verify", proof, "--root", root).out
+    assert re.search(r"\d+ Wh of pv\.3 \(pv-rooftop\), certificates 0-\d+, trade \d+", output), (
+        output
+    )
     report = tmp_path / "run" / "report"
     assert "paid by members for certificates" in report.with_suffix(".md").read_text()
     assert "premiums for certificates were paid" in report.with_suffix(".html").read_text()

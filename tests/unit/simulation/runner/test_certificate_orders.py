@@ -1,4 +1,4 @@
-"""Goal: members of a run sell certificates to those who need them, and leave no order behind."""
+"""Members sell spare certificates to members that need them, and leave no open orders."""
 
 from __future__ import annotations
 
@@ -29,33 +29,33 @@ def use(*used_wh: int, retired_wh: tuple[int, ...]) -> DailyUse:
     return DailyUse(list(range(len(used_wh))), list(used_wh), list(retired_wh), 0, 0, [])
 
 
-def test_orders_only_where_some_have_and_others_need() -> None:
-    """In slot 0 nobody needs any, in slot 1 Ann does, in slot 2 nobody has any."""
-    found = orders_of(
+def test_orders_need_both_supply_and_demand_in_a_slot() -> None:
+    """Slot 0 has no demand, slot 1 has Ann's demand, and slot 2 has no supply."""
+    orders = orders_of(
         {"sun": holding(5, 4, 0)},
         {"sun": use(1, 1, 1, retired_wh=(1, 1, 1)), "ann": use(3, 9, 2, retired_wh=(3, 2, 0))},
         technology="pv-rooftop",
         certificate_wh=1,
     )
-    assert found == [SlotOrder("sun", 1, Side.OFFER, 4), SlotOrder("ann", 1, Side.BID, 7)]
+    assert orders == [SlotOrder("sun", 1, Side.OFFER, 4), SlotOrder("ann", 1, Side.BID, 7)]
     assert not orders_of({"sun": holding(5)}, {}, technology="wind", certificate_wh=1)
 
 
-def test_what_contracts_leave_is_sold_on_the_book(tmp_path: Path) -> None:
-    """Where members contract a day ahead, some have certificates over and others too few."""
+def test_spare_certificates_are_sold_on_the_order_book(tmp_path: Path) -> None:
+    """Day-ahead contracts leave some members with spare certificates and others with too few."""
     scenario, out = write_scenario(tmp_path), tmp_path / "out"
-    told = call(
+    outcome = call(
         "run", scenario, "--market", "bilateral", "--certificates", "granular", "--out", out
     )
-    assert told.code == 0, told.err
+    assert outcome.code == 0, outcome.err
     store = LedgerStore.open(out / "ledger", writable=False)
     try:
         values = [entry.value for _, entry in store.entries()]
     finally:
         store.close()
-    trades = [one for one in values if isinstance(one, GoodsTrades)]
-    assert sum(one.quantity for one in trades) > 100
-    turnover_nano = sum(one.quantity * one.price_micro for one in trades)
+    trades = [value for value in values if isinstance(value, GoodsTrades)]
+    assert sum(value.quantity for value in trades) > 100
+    turnover_nano = sum(value.quantity * value.price_micro for value in trades)
     assert json.loads((out / "run.json").read_text())["certificates"]["turnover_nano"] == (
         turnover_nano
     )
@@ -64,6 +64,6 @@ def test_what_contracts_leave_is_sold_on_the_book(tmp_path: Path) -> None:
     for name, nano in paid:
         page = (out / "members" / f"{name}.html").read_text(encoding="utf-8")
         assert ("sold brought you" in page, "bought cost you" in page) == (nano > 0, nano < 0)
-    assert not any(isinstance(one, GoodsOrders) for one in values)
-    assert not any(isinstance(one, Account) and one.escrow_nano for one in values)
+    assert not any(isinstance(value, GoodsOrders) for value in values)
+    assert not any(isinstance(value, Account) and value.escrow_nano for value in values)
     assert call("audit", out).code == 0

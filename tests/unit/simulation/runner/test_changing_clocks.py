@@ -1,4 +1,4 @@
-"""Whole days on which the clocks change: 23 and 25 hours, one bill each, audited."""
+"""Daylight saving days of 23 and 25 hours produce one bill per member and pass the audit."""
 
 from __future__ import annotations
 
@@ -59,7 +59,9 @@ load = "busy"
     ("day", "hours", "cheap"),
     [(date(2024, 3, 31), 23, 2), (date(2024, 10, 27), 25, 4), (date(2024, 6, 1), 24, 3)],
 )
-def test_the_day_has_the_hours_it_has(tmp_path: Path, day: date, hours: int, cheap: int) -> None:
+def test_day_length_follows_daylight_saving_time(
+    tmp_path: Path, day: date, hours: int, cheap: int
+) -> None:
     first = datetime(day.year, day.month, day.day, tzinfo=UTC) - timedelta(days=3)
     rows = ["start,quiet,roof,busy"]
     rows += [

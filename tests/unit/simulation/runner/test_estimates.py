@@ -1,4 +1,4 @@
-"""What of the bills stays an estimate: a member's own, and what it moved for the others."""
+"""Billed energy that depends on estimates: a member's own, and their effect on other members."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from gridpact.simulation.runner import run as running
 from gridpact.simulation.scenario import load_profiles
 
 NIGHT, NOON = 2, 12
-"""Hours of the day in which a reading of home-1, which has the sun, is estimated."""
+"""Hours of the day in which the reading of home-1, which has PV, is estimated."""
 
 
 def day(folder: Path, patch: pytest.MonkeyPatch, **changes: object) -> RunResult:
@@ -37,12 +37,12 @@ def test_an_estimate_is_billed_to_its_member_and_moves_the_shares_of_others(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     result = day(tmp_path, monkeypatch, mechanism="sharing")
-    starts = [each.slot.start_s for each in result.slots]
-    found = {name: each for (name, _), each in result.estimated.items()}
-    assert found["home-1"].own_slots == {starts[NIGHT], starts[NOON]}
-    assert not found["home-1"].others_slots
-    assert found["home-0"].others_slots == {starts[NOON]}, "at night there is nothing to share"
-    assert not found["home-0"].own_wh
+    starts = [entry.slot.start_s for entry in result.slots]
+    estimated = {name: entry for (name, _), entry in result.estimated.items()}
+    assert estimated["home-1"].own_slots == {starts[NIGHT], starts[NOON]}
+    assert not estimated["home-1"].others_slots
+    assert estimated["home-0"].others_slots == {starts[NOON]}, "at night there is nothing to share"
+    assert not estimated["home-0"].own_wh
     lines = [
         line
         for bill in result.bills
@@ -50,28 +50,30 @@ def test_an_estimate_is_billed_to_its_member_and_moves_the_shares_of_others(
         for line in bill.lines
         if line.slot_start_s == starts[NOON]
     ]
-    assert found["home-0"].others_wh == {
+    assert estimated["home-0"].others_wh == {
         kind: sum(line.energy_wh for line in lines if line.kind == kind)
         for kind in (LineKind.PURCHASE, LineKind.GRID_IMPORT)
         if any(line.kind == kind for line in lines)
     }
 
 
-def test_firm_contracts_do_not_move(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_estimates_do_not_affect_the_firm_contracts_of_others(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     result = day(tmp_path, monkeypatch, settlement=Settlement.FIRM)
     assert {name for name, _ in result.estimated} == {"home-1"}
 
 
 def test_parts_of_real_bills_add_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     result = day(tmp_path, monkeypatch)
-    for each in accounts_of(result):
-        assert each.total_nano == (
-            each.purchases_nano
-            + each.sales_nano
-            + each.fees_nano
-            + each.grid_import_nano
-            + each.grid_export_nano
-            + each.lost_deposits_nano
+    for account in accounts_of(result):
+        assert account.total_nano == (
+            account.purchases_nano
+            + account.sales_nano
+            + account.fees_nano
+            + account.grid_import_nano
+            + account.grid_export_nano
+            + account.lost_deposits_nano
         )
     marks = {row.rests_on for row in table("bill_lines").rows(result)}
     assert marks == {"", "own", "others"}

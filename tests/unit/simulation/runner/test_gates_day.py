@@ -18,7 +18,7 @@ from gridpact.simulation.scenario import check_scenario
 
 @pytest.fixture(scope="module")
 def village(tmp_path_factory: pytest.TempPathFactory) -> Village:
-    """A continuous auction on a feeder that cannot carry everything, with late readings."""
+    """A continuous auction on a congested feeder, with late readings."""
     folder = tmp_path_factory.mktemp("gates")
     metering = MeteringPolicy(Reporting.METER, late_permille=300)
     scenario = scenario_in(folder, mechanism="continuous", metering=metering)
@@ -40,7 +40,7 @@ def test_the_gates_add_up_to_the_slots(village: Village, tmp_path: Path) -> None
     assert all(gate.orders for gate in book.gates)
     states = [slot.state for slot in village.result.slots]
     for name in ("orders", "trades", "traded_wh", "turnover_nano"):
-        sums = [sum(getattr(each, name) for each in some) for some in (book.gates, states)]
+        sums = [sum(getattr(entry, name) for entry in entries) for entries in (book.gates, states)]
         assert sums[0] == sums[1] > 0
     assert len(run_json(village.result, None)["gates"]) == 4
     write_report(village.result, tmp_path / "report.html")
@@ -48,14 +48,16 @@ def test_the_gates_add_up_to_the_slots(village: Village, tmp_path: Path) -> None
     assert audit_ledger(village.ledger).ok
 
 
-def test_gates_beyond_the_range_and_unknown_payers_are_refused(tmp_path: Path) -> None:
+def test_out_of_range_gates_and_unknown_fee_payers_are_rejected(tmp_path: Path) -> None:
     path = write_scenario(tmp_path)
     wrong = '[market]\ngates = 61\nfee_payer = "grid"\n'
     path.write_text(path.read_text(encoding="utf-8") + wrong, encoding="utf-8")
-    found = [str(problem) for problem in check_scenario(path).problems]
-    assert len(found) == 2
-    assert any("market.gates: 61 is not allowed; allowed: a whole" in each for each in found)
-    assert any("market.fee_payer: 'grid' is not" in each for each in found)
+    messages = [str(problem) for problem in check_scenario(path).problems]
+    assert len(messages) == 2
+    assert any(
+        "market.gates: 61 is not allowed; allowed: a whole" in message for message in messages
+    )
+    assert any("market.fee_payer: 'grid' is not" in message for message in messages)
 
 
 @pytest.mark.parametrize(
@@ -66,7 +68,7 @@ def test_gates_beyond_the_range_and_unknown_payers_are_refused(tmp_path: Path) -
         {"mechanism": "requests", "fee_payer": FeePayer.SELLER},
     ],
 )
-def test_gates_go_with_every_way_to_order(changes: dict[str, object], tmp_path: Path) -> None:
+def test_gates_work_with_every_order_type(changes: dict[str, object], tmp_path: Path) -> None:
     result = run(scenario_in(tmp_path, gates=2, **changes), tmp_path).result
     assert (result.money_residual_nano, result.energy_residual_wh) == (0, 0)
     assert set(result.receipts) == {"ACCEPTED"}

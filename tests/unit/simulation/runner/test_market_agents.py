@@ -1,4 +1,4 @@
-"""A market is a class for its members and one registration: the rest of a run takes it as it is."""
+"""A new market needs only a class for its members and a registry entry."""
 
 from __future__ import annotations
 
@@ -28,13 +28,15 @@ from gridpact.simulation.runner.outbox import Outbox
 
 
 class Strangers:
-    """Members that know each other and never trade: all energy is between each and the grid."""
+    """Members that never trade with each other, so all their energy is exchanged with the grid."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
     ) -> None:
         self.slots, self.outbox = profiles.slots, outbox
-        self.meters = [MemberMeter(row, one.meter_id) for row, one in enumerate(scenario.members)]
+        self.meters = [
+            MemberMeter(row, member.meter_id) for row, member in enumerate(scenario.members)
+        ]
         traded = slice(profiles.history, None)
         self.load_wh, self.pv_wh = profiles.load_wh[:, traded], profiles.pv_wh[:, traded]
         self.metered_wh = self.pv_wh - self.load_wh
@@ -68,9 +70,9 @@ class Strangers:
 def test_a_new_market_needs_a_class_and_a_registration(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    place = f"{__name__}:Strangers"
+    import_path = f"{__name__}:Strangers"
     registered = MARKETS["auction"]._replace(
-        playing=place, report="gridpact.simulation.reports.market:MarketReport"
+        playing=import_path, report="gridpact.simulation.reports.market:MarketReport"
     )
     monkeypatch.setitem(MARKETS, "strangers", registered)
     alone = {"mechanism": "strangers", "sealed_deposit_micro": 0, "settlement": Settlement.FIRM}
@@ -83,11 +85,11 @@ def test_a_new_market_needs_a_class_and_a_registration(
     write_report(result, tmp_path / "report.html")
     write_markdown(result, tmp_path / "report.md")
     assert "nobody said a word" in (tmp_path / "report.md").read_text(encoding="utf-8")
-    found = run_json(result, None)
-    assert (found["market"], found["trades"]) == ("strangers", 0)
+    summary = run_json(result, None)
+    assert (summary["market"], summary["trades"]) == ("strangers", 0)
 
 
-def test_a_faulty_market_of_another_package_stops_no_other(
+def test_broken_plugin_market_does_not_affect_other_markets(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     faulty = MARKETS["auction"]._replace(match="nowhere:nothing")

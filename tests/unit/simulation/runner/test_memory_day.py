@@ -1,4 +1,4 @@
-"""The engine `memory` comes to what a ledger comes to, and says that it proves nothing."""
+"""The `memory` engine gives the same results as a ledger, and reports that it has no proofs."""
 
 from __future__ import annotations
 
@@ -25,38 +25,40 @@ OF_THE_LEDGER = ("engine", "ledger", "market_state_root", "timings_s")
 
 
 def outcome(result: RunResult) -> dict[str, Any]:
-    """Everything of a run but its ledger and the time it took."""
-    found = run_json(result, None)
+    """Return all results of a run except its ledger and timings."""
+    summary = run_json(result, None)
     for name in OF_THE_LEDGER:
-        del found[name]
-    del found["bytes"]["store"]  # type: ignore[attr-defined]
-    return found | {table.name: frame_of(result, table) for table in TABLES}
+        del summary[name]
+    del summary["bytes"]["store"]  # type: ignore[attr-defined]
+    return summary | {table.name: frame_of(result, table) for table in TABLES}
 
 
 def assert_same(scenario: Scenario | Path, **options: Any) -> None:
     """Run on both engines and compare all tables and totals."""
     with gridpact.run(scenario, **options) as stored:
-        wanted = outcome(stored.result)
-    found = outcome(gridpact.run(scenario, engine="memory", **options).result)
-    assert found.keys() == wanted.keys()
-    for name, value in wanted.items():
+        expected = outcome(stored.result)
+    actual = outcome(gridpact.run(scenario, engine="memory", **options).result)
+    assert actual.keys() == expected.keys()
+    for name, value in expected.items():
         if isinstance(value, pl.DataFrame):
-            assert found[name].equals(value), name
+            assert actual[name].equals(value), name
         else:
-            assert found[name] == value, name
+            assert actual[name] == value, name
 
 
 @pytest.mark.parametrize("market", MARKETS)
-def test_every_market_comes_to_the_same(market: str, tmp_path: Path) -> None:
+def test_every_market_gives_the_same_results_in_memory(market: str, tmp_path: Path) -> None:
     assert_same(write_scenario(tmp_path), market=market, certificates="granular")
 
 
-def test_so_do_sealed_orders_carbon_and_allowances_of_two_days(tmp_path: Path) -> None:
+def test_sealed_orders_carbon_and_allowances_give_the_same_results_in_memory(
+    tmp_path: Path,
+) -> None:
     scenario = replace(traced(tmp_path), first_day=date(2024, 3, 8), days=2, allowances=TRADING)
     assert_same(replace(scenario, sealed_deposit_micro=1_000_000))
 
 
-def test_what_needs_a_ledger_is_refused_with_the_remedy(tmp_path: Path) -> None:
+def test_operations_that_need_a_ledger_are_rejected_with_a_remedy(tmp_path: Path) -> None:
     scenario, out = write_scenario(tmp_path), tmp_path / "out"
     run = gridpact.run(scenario, engine="memory", out=out)
     for ask in (run.audit, lambda: run.prove_bill("home-1"), lambda: run.ledger):

@@ -1,6 +1,6 @@
-"""Days that are traded through the doors of validators, who say whom their leader waited for.
+"""Days traded through validators' RPC sockets, with reports of consensus participation.
 
-One engine stands behind all doors; what each validator says is the test's.
+All sockets share one engine, and the test sets the acknowledgements that each validator reports.
 """
 
 from __future__ import annotations
@@ -26,30 +26,30 @@ COUNTED = "participation_permille = 300"
 async def trade(
     scenario: Scenario, folder: Path, waited_for: Mapping[str, Sequence[str]]
 ) -> dict[str, int]:
-    """Trade all days; returns what became of the transactions.
+    """Trade all days and return the number of transactions by verdict.
 
     Args:
-        scenario: of the run.
-        folder: for the ledger and the doors.
-        waited_for: what each validator says of every round.
+        scenario: the scenario to run.
+        folder: folder for the ledger and the sockets.
+        waited_for: the acknowledging validators that each validator reports for every round.
     """
     keys = SimulatedKeys(scenario.seed)
     engine = await EmbeddedEngine.create(folder / "ledger", genesis_of(scenario, keys))
 
     def status(number: int, name: str) -> NodeStatus:
-        at = engine.application.height
+        height = engine.application.height
         root = engine.application.state_map.root
-        return NodeStatus(number, name, "raft", engine.genesis_hash, at, root, root, "", 0, 0)
+        return NodeStatus(number, name, "raft", engine.genesis_hash, height, root, root, "", 0, 0)
 
-    doors = []
+    servers = []
     for name, names in waited_for.items():
-        door = LocalApi(
+        server = LocalApi(
             engine,
             lambda number, name=name: status(number, name),
             lambda _market, _round, names=names: names,
         )
-        await door.start(folder / f"{name}.sock")
-        doors.append(door)
+        await server.start(folder / f"{name}.sock")
+        servers.append(server)
     remote = await RemoteEngine.connect([folder / f"{name}.sock" for name in waited_for])
     try:
         wallet = Wallet(keys, remote.genesis_hash)
@@ -58,17 +58,17 @@ async def trade(
         return dict(trader.outbox.verdicts)
     finally:
         await remote.close()
-        for door in doors:
-            await door.close()
+        for server in servers:
+            await server.close()
         await engine.close()
 
 
-def test_who_is_said_to_have_taken_part_is_credited(tmp_path: Path) -> None:
-    said = {"home-0": (), "home-2": ("home-1", "home-3"), "home-1": (), "home-3": ()}
-    verdicts = asyncio.run(trade(scenario_in(tmp_path, COUNTED), tmp_path, said))
+def test_reported_participants_are_credited(tmp_path: Path) -> None:
+    acknowledgements = {"home-0": (), "home-2": ("home-1", "home-3"), "home-1": (), "home-3": ()}
+    verdicts = asyncio.run(trade(scenario_in(tmp_path, COUNTED), tmp_path, acknowledgements))
     reports, part_micro = took_part(tmp_path / "ledger")
     assert verdicts.keys() == {"ACCEPTED"}
-    assert [(one.number, one.leader) for one in reports] == [
+    assert [(report.number, report.leader) for report in reports] == [
         (number, "home-2") for number in range(1, DAYS + 1)
     ]
     assert part_micro == credited(reports)
@@ -83,22 +83,24 @@ def test_who_is_said_to_have_taken_part_is_credited(tmp_path: Path) -> None:
         (COUNTED, ()),
     ],
 )
-def test_nothing_is_reported_where_it_does_not_count_or_nobody_says_so(
+def test_no_report_without_participation_scoring_or_acknowledgements(
     tmp_path: Path, market: str, said: Sequence[str]
 ) -> None:
     asyncio.run(trade(scenario_in(tmp_path, market), tmp_path, {"home-0": said}))
     assert took_part(tmp_path / "ledger") == ([], {})
 
 
-def test_members_decide_with_equal_weights_where_taking_part_counts(tmp_path: Path) -> None:
+def test_participation_scoring_makes_members_validators_with_equal_weights(tmp_path: Path) -> None:
     genesis = genesis_of(scenario_in(tmp_path, COUNTED), SimulatedKeys(7))
-    assert [(one.party, one.weight) for one in genesis.validators] == [(name, 1) for name in HOMES]
+    assert [(validator.party, validator.weight) for validator in genesis.validators] == [
+        (name, 1) for name in HOMES
+    ]
     assert genesis.voting == "fixed"
     (market,) = genesis.markets
     assert market.scores is not None
     assert market.scores.participation_permille == 300
 
 
-def test_four_members_have_no_choice_of_delegates(tmp_path: Path) -> None:
+def test_four_members_are_too_few_to_elect_delegates(tmp_path: Path) -> None:
     with pytest.raises(InputError, match=r"--validators: .* 4 validators 4 decide; take 5 or more"):
         genesis_of(scenario_in(tmp_path, 'voting = "delegates"'), SimulatedKeys(7))

@@ -1,4 +1,4 @@
-"""The physical day end to end on a small feeder: every case is a whole run, audited."""
+"""End-to-end tests of a physical day on a small feeder; each is a complete, audited run."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ from gridpact.node import audit_ledger
 
 @pytest.fixture(scope="module")
 def plain(tmp_path_factory: pytest.TempPathFactory) -> Village:
-    """Without a network, all meters in time, orders open."""
+    """A run without a network, late readings or sealed orders."""
     folder = tmp_path_factory.mktemp("plain")
     return run(scenario_in(folder), folder)
 
 
 def sound(village: Village) -> RunResult:
-    """The result, after everything that must hold for every run has been checked."""
+    """Check the invariants of every run, and return its result."""
     result = village.result
     assert result.money_residual_nano == 0
     assert result.energy_residual_wh == 0
@@ -38,7 +38,7 @@ def sound(village: Village) -> RunResult:
     assert report.ok, report.violations
     assert report.transactions == sum(result.receipts.values())
     for slot in result.slots:
-        # PV = use + feed-in + stored + spilled: what meters saw is what homes did, to the Wh
+        # PV = load + export + stored + spilled: the meters match the homes to the Wh.
         assert slot.metered_net_wh == slot.pv_wh - slot.load_wh - slot.stored_wh - slot.spilled_wh
     return result
 
@@ -63,7 +63,7 @@ def test_a_day_without_network_or_homes_has_neither_in_its_result(plain: Village
 # Lines
 
 
-def test_lines_that_carry_everything_change_nothing(plain: Village, tmp_path: Path) -> None:
+def test_uncongested_network_does_not_change_the_bills(plain: Village, tmp_path: Path) -> None:
     result = sound(run(with_feeder(plain.scenario, tmp_path, ampere=200), tmp_path))
     assert bills(result) == bills(plain.result)
     assert all(slot.grid is not None and not slot.grid.cuts for slot in result.slots)
@@ -78,16 +78,16 @@ def test_lines_that_carry_everything_change_nothing(plain: Village, tmp_path: Pa
         p or 0 for p in peaks.values()
     )
     assert all((slot.losses_wh or 0) > 0 for slot in slots)
-    for slot, seen in zip(result.slots, slots, strict=True):
-        outside = (seen.from_outside_wh or 0) - (seen.losses_wh or 0)
+    for slot, grid in zip(result.slots, slots, strict=True):
+        outside = (grid.from_outside_wh or 0) - (grid.losses_wh or 0)
         assert outside == pytest.approx(-slot.metered_net_wh, abs=0.01)
 
 
 @pytest.mark.parametrize("rule", list(CurtailmentRule))
-def test_a_full_line_curtails_and_the_money_adds_up(
+def test_congested_line_curtails_trades_and_money_is_conserved(
     plain: Village, tmp_path: Path, rule: CurtailmentRule
 ) -> None:
-    """The thin line carries 1.2 A: half a kilowatt less than the far homes want to sell."""
+    """The thin line is rated 1.2 A, half a kilowatt less than the far homes want to sell."""
     scenario = with_feeder(plain.scenario, tmp_path, ampere=1.2)
     assert scenario.network is not None
     scenario = replace(scenario, network=replace(scenario.network, rule=rule))
@@ -98,14 +98,17 @@ def test_a_full_line_curtails_and_the_money_adds_up(
     assert cut
     for slot in cut:
         assert slot.grid is not None
-        assert sum(each.curtailed_wh for each in slot.grid.cuts) == slot.state.curtailed_wh
-        assert {each.bound_by for each in slot.grid.cuts} == {"thin"}
+        assert (
+            sum(curtailment.curtailed_wh for curtailment in slot.grid.cuts)
+            == slot.state.curtailed_wh
+        )
+        assert {curtailment.bound_by for curtailment in slot.grid.cuts} == {"thin"}
         assert slot.spilled_wh > 0
     peak = {
         slot.slot.start_s: slot.grid.loading_max_percent or 0 for slot in wide.slots if slot.grid
     }
     for slot in cut:
-        # the sellers were what filled the line; they fed less in, and it carries less than before
+        # The sellers caused the congestion; curtailing their feed-in lowers the loading.
         assert slot.grid is not None
         assert (slot.grid.loading_max_percent or 0) < peak[slot.slot.start_s] * 200 / 1.2
     lines = [line for bill in result.bills for line in bill.lines]
@@ -122,13 +125,11 @@ def test_a_full_line_curtails_and_the_money_adds_up(
 
 
 def deposits(result: RunResult) -> int:
-    """What members paid in; it lies on their accounts and came from the bank."""
+    """Return the members' total deposits, which came from the bank account."""
     return sum(member.account.deposit_micro * 1000 for member in result.scenario.members)
 
 
-def test_a_network_that_cannot_carry_the_load_is_named_and_the_day_goes_on(
-    plain: Village, tmp_path: Path
-) -> None:
+def test_voltage_collapse_is_reported_and_the_run_continues(plain: Village, tmp_path: Path) -> None:
     """At 5,000 ohm per km the far homes' load has no power flow in most slots."""
     result = sound(run(with_feeder(plain.scenario, tmp_path, ampere=200, r=5_000), tmp_path))
     dark = [slot.grid for slot in result.slots if slot.grid and slot.grid.vm_min_pu is None]
@@ -140,7 +141,9 @@ def test_a_network_that_cannot_carry_the_load_is_named_and_the_day_goes_on(
     assert any(f"{len(dark)} slots have no power flow" in remark for remark in result.remarks)
 
 
-def test_members_without_supply_trade_nothing_and_are_named(plain: Village, tmp_path: Path) -> None:
+def test_unsupplied_members_are_fully_curtailed_and_reported(
+    plain: Village, tmp_path: Path
+) -> None:
     scenario = with_feeder(plain.scenario, tmp_path, ampere=200)
     lines = tmp_path / "feeder" / "lines.csv"
     text = lines.read_text().replace("max_i_ka\n", "max_i_ka,in_service\n")
@@ -148,10 +151,10 @@ def test_members_without_supply_trade_nothing_and_are_named(plain: Village, tmp_
     lines.write_text(text)
     (lines.parent / "regulators.csv").write_text("")
     result = sound(run(scenario, tmp_path))
-    cut = [each for slot in result.slots if slot.grid for each in slot.grid.cuts]
+    cut = [curtailment for slot in result.slots if slot.grid for curtailment in slot.grid.cuts]
     assert cut
-    assert {each.bound_by for each in cut} == {"far"}
-    assert all(each.curtailed_wh == each.energy_wh for each in cut)
+    assert {curtailment.bound_by for curtailment in cut} == {"far"}
+    assert all(curtailment.curtailed_wh == curtailment.energy_wh for curtailment in cut)
     assert any("far" in remark for remark in result.remarks)
     assert "csv:feeder: left out: file regulators.csv" in result.remarks
 
@@ -159,7 +162,7 @@ def test_members_without_supply_trade_nothing_and_are_named(plain: Village, tmp_
 # Orders
 
 
-def test_sealed_orders_come_to_what_open_ones_come_to(plain: Village, tmp_path: Path) -> None:
+def test_sealed_and_open_orders_give_the_same_bills(plain: Village, tmp_path: Path) -> None:
     scenario = replace(plain.scenario, sealed_deposit_micro=1_000_000)
     result = sound(run(scenario, tmp_path))
     assert bills(result) == bills(plain.result)
@@ -167,7 +170,7 @@ def test_sealed_orders_come_to_what_open_ones_come_to(plain: Village, tmp_path: 
     assert trades == [slot.state.traded_wh for slot in plain.result.slots]
     orders = sum(slot.state.orders for slot in plain.result.slots)
     assert sum(slot.state.orders for slot in result.slots) == orders
-    # a seal and a reveal for each order, and a barrier more in each slot
+    # Each order needs a commit and a reveal, and each slot one more barrier.
     sent = sum(plain.result.receipts.values()) + orders + len(result.slots)
     assert sum(result.receipts.values()) == sent
 
@@ -175,7 +178,9 @@ def test_sealed_orders_come_to_what_open_ones_come_to(plain: Village, tmp_path: 
 # Readings
 
 
-def test_day_batches_come_to_what_single_readings_come_to(plain: Village, tmp_path: Path) -> None:
+def test_daily_batches_and_single_readings_give_the_same_bills(
+    plain: Village, tmp_path: Path
+) -> None:
     metering = MeteringPolicy(Reporting.METERING_OPERATOR)
     result = sound(run(replace(plain.scenario, metering=metering), tmp_path))
     assert bills(result) == bills(plain.result)
@@ -199,13 +204,13 @@ def test_late_readings_are_substituted_and_corrected_by_credit_notes(
         assert {line.correction for line in note.lines} <= {-1, 1}
         assert note.note.billed_nano == changed[note.participant_id]
         changed[note.participant_id] += note.note.change.total_nano
-    # with the corrections everybody is where all meters in time would have left them
+    # After the corrections, every total equals that of a run without late readings.
     assert changed == bills(plain.result)
     assert bills(result) != bills(plain.result)
 
 
 def test_the_share_of_late_readings_is_drawn_by_the_seed(plain: Village, tmp_path: Path) -> None:
-    """All late: every bill rests on substitutes, every slot is corrected."""
+    """With all readings late, every bill uses substitutes and every slot is corrected."""
     metering = MeteringPolicy(Reporting.METERING_OPERATOR, late_permille=1000)
     result = sound(run(replace(plain.scenario, metering=metering), tmp_path))
     lines = [line for note in result.credits for line in note.lines]
@@ -216,13 +221,13 @@ def test_the_share_of_late_readings_is_drawn_by_the_seed(plain: Village, tmp_pat
 
 
 def needed_wh(result: RunResult) -> int:
-    """What the homes with sun took, from others and from the grid."""
+    """Return the energy that the PV homes bought from members and the grid."""
     owners = ("home-1", "home-3")
-    taken = [each.bill for each in result.bills if each.participant_id in owners]
-    return sum(bill.bought_wh + bill.grid_import_wh for bill in taken)
+    owner_bills = [each.bill for each in result.bills if each.participant_id in owners]
+    return sum(bill.bought_wh + bill.grid_import_wh for bill in owner_bills)
 
 
-def test_a_battery_moves_sun_into_the_evening(plain: Village, tmp_path: Path) -> None:
+def test_battery_shifts_pv_energy_into_the_evening(plain: Village, tmp_path: Path) -> None:
     battery = Battery(
         capacity_wh=5_000,
         charge_w=1_000,
@@ -238,10 +243,10 @@ def test_a_battery_moves_sun_into_the_evening(plain: Village, tmp_path: Path) ->
         for number, member in enumerate(plain.scenario.members)
     )
     result = sound(run(replace(plain.scenario, members=members), tmp_path))
-    assert [each.participant_id for each in result.homes] == ["home-1", "home-3"]
-    for each in result.homes:
-        assert each.charged_wh > each.discharged_wh > 0
-        assert each.shortfalls == ()
+    assert [home_result.participant_id for home_result in result.homes] == ["home-1", "home-3"]
+    for home_result in result.homes:
+        assert home_result.charged_wh > home_result.discharged_wh > 0
+        assert home_result.shortfalls == ()
     stored = [slot.stored_wh for slot in result.slots]
     noon = [value for slot, value in zip(result.slots, stored, strict=True) if slot.pv_wh]
     assert max(noon) > 0
@@ -250,7 +255,7 @@ def test_a_battery_moves_sun_into_the_evening(plain: Village, tmp_path: Path) ->
     assert needed_wh(result) < needed_wh(plain.result)
 
 
-def test_who_cannot_pay_in_advance_is_refused_and_the_day_goes_on(
+def test_unfunded_prepaid_orders_are_rejected_and_the_run_continues(
     plain: Village, tmp_path: Path
 ) -> None:
     poor = AccountPolicy(AccountMode.PREPAID, limit_micro=0, deposit_micro=0)
@@ -267,14 +272,14 @@ def test_who_cannot_pay_in_advance_is_refused_and_the_day_goes_on(
     assert all(reference.endswith(".shared") for reference in bought)
 
 
-def test_progress_names_each_slot_as_it_is_done(plain: Village, tmp_path: Path) -> None:
+def test_progress_is_reported_after_each_slot(plain: Village, tmp_path: Path) -> None:
     from gridpact.simulation.runner import run_scenario
 
-    told: list[tuple[int, int, int]] = []
+    calls: list[tuple[int, int, int]] = []
     result = run_scenario(
         plain.scenario,
         tmp_path / "ledger",
-        lambda done, total, slot: told.append((done, total, slot.slot.start_s)),
+        lambda done, total, slot: calls.append((done, total, slot.slot.start_s)),
     )
     starts = [slot.slot.start_s for slot in result.slots]
-    assert told == [(i + 1, len(starts), start) for i, start in enumerate(starts)]
+    assert calls == [(i + 1, len(starts), start) for i, start in enumerate(starts)]

@@ -1,4 +1,4 @@
-"""Goal: certificates say of a member's plant what its owner has said or a meter has seen."""
+"""Certificates describe a member's plant only by its declared or metered properties."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ ADA = '[[participant]]\nid = "ada"\nimport = "ada_import"\nexport = "ada_export"
 MILL = '[[participant]]\nid = "mill"\nimport = "mill_import"\nexport = "mill_export"\n'
 BATTERY = "[participant.battery]\ncapacity_wh = 2_000\ncharge_w = 1_000\n"
 LOAD_WH, BOTH_WH = 400, 20
-"""Ada's use in an hour, and what her connection takes and gives back within each."""
+"""Ada's hourly load, and the energy that she both imports and exports within each hour."""
 
 
 def sun_wh(hour: int) -> int:
@@ -43,12 +43,14 @@ def sun_wh(hour: int) -> int:
 
 
 def write(folder: Path, participants: str) -> Path:
-    """A day of a home with a roof, and of a mill that turns day and night."""
+    """Write a day of a home with rooftop PV and of a mill that generates day and night."""
     rows = ["start,ada_import,ada_export,ada_pv,mill_import,mill_export"]
     for hour in range(24):
         net_wh = sun_wh(hour) - LOAD_WH
-        taken, given = max(0, -net_wh) + BOTH_WH, max(0, net_wh) + BOTH_WH
-        rows.append(f"2024-03-09 {hour:02d}:00,{taken},{given},{sun_wh(hour)},10,{500 + hour}")
+        import_wh, export_wh = max(0, -net_wh) + BOTH_WH, max(0, net_wh) + BOTH_WH
+        rows.append(
+            f"2024-03-09 {hour:02d}:00,{import_wh},{export_wh},{sun_wh(hour)},10,{500 + hour}"
+        )
     (folder / "meters.csv").write_text("\n".join([*rows, ""]))
     path = folder / "green.toml"
     path.write_text(HEAD + participants)
@@ -56,23 +58,25 @@ def write(folder: Path, participants: str) -> Path:
 
 
 def run(folder: Path, participants: str) -> Outcome:
-    ran = call("run", write(folder, participants), "--out", folder / "run", "--replace", "--json")
-    assert ran.code == 0, ran.err
-    assert (ran.json["energy_residual_wh"], ran.json["money_residual_nano"]) == (0, 0)
+    outcome = call(
+        "run", write(folder, participants), "--out", folder / "run", "--replace", "--json"
+    )
+    assert outcome.code == 0, outcome.err
+    assert (outcome.json["energy_residual_wh"], outcome.json["money_residual_nano"]) == (0, 0)
     assert call("audit", folder / "run").code == 0
-    return ran
+    return outcome
 
 
 def billed_nano(folder: Path) -> int:
-    """Return what Ada pays in all."""
+    """Return Ada's total cost."""
     with (folder / "run" / "bills.csv").open() as file:
         return sum(-int(row["total_nano"]) for row in csv.DictReader(file) if "ada" in row.values())
 
 
 def technologies(ran: Outcome) -> Mapping[str, int]:
-    """Certificates by technology."""
-    found = ran.json["certificates"]["by_technology"]
-    return {name: sums["issued"] for name, sums in found.items()}
+    """Return the number of issued certificates by technology."""
+    by_technology = ran.json["certificates"]["by_technology"]
+    return {name: sums["issued"] for name, sums in by_technology.items()}
 
 
 def test_wind_is_certified_as_wind(tmp_path: Path) -> None:
@@ -88,7 +92,7 @@ def test_wind_is_certified_as_wind(tmp_path: Path) -> None:
     assert {0, 23} <= hours
 
 
-def test_nobody_guesses_what_was_fed_in(tmp_path: Path) -> None:
+def test_plant_of_unknown_technology_gets_no_certificates(tmp_path: Path) -> None:
     ran = run(tmp_path, MILL + ADA + 'technology = "other"\n')
     assert technologies(ran) == {}
     (remark,) = ran.json["remarks"]
@@ -97,8 +101,8 @@ def test_nobody_guesses_what_was_fed_in(tmp_path: Path) -> None:
     assert remark in " ".join(call("validate", tmp_path / "green.toml").out.split("\n"))
 
 
-def test_sun_used_at_home_is_certified_by_the_plants_own_meter(tmp_path: Path) -> None:
-    """Import, export and generation are all known, so the use is too."""
+def test_self_consumed_pv_is_certified_by_the_plant_meter(tmp_path: Path) -> None:
+    """Import, export and generation are all known, so consumption can be derived."""
     ran = run(tmp_path, f'{ADA}pv = "ada_pv"\n{MILL}technology = "hydro"\npremium = 0.02\n')
     assert technologies(ran)["pv-rooftop"] == sum(map(sun_wh, range(24)))
     assert ran.json["certificates"]["used_wh"] == 24 * (LOAD_WH + 10)
@@ -109,8 +113,8 @@ def test_sun_used_at_home_is_certified_by_the_plants_own_meter(tmp_path: Path) -
 
 
 @pytest.mark.parametrize("plant", ['pv = "ada_pv"\n', 'technology = "pv-rooftop"\n', ""])
-def test_a_battery_reaches_the_registers_of_a_connection(plant: str, tmp_path: Path) -> None:
-    """What it takes is not fed in, and what it gives is not drawn; the slots balance."""
+def test_battery_changes_the_connection_registers(plant: str, tmp_path: Path) -> None:
+    """Charging reduces export and discharging reduces import, and every slot balances."""
     ran = run(tmp_path, f"{ADA}{plant}{BATTERY}{MILL}")
     homes = ran.json["homes"]
     assert homes["charged_wh"] > homes["discharged_wh"] > 0
@@ -121,7 +125,7 @@ def test_a_battery_reaches_the_registers_of_a_connection(plant: str, tmp_path: P
 
 
 def test_one_member_pays_a_premium(tmp_path: Path) -> None:
-    """The mill's energy has no certificates, so Ben takes over those of Ada's sun."""
+    """The mill's energy has no certificates, so Ben gets those of Ada's PV."""
     ben = '[[participant]]\nid = "ben"\nimport = "mill_import"\npremium = 0.02\n'
     carl = '[[participant]]\nid = "carl"\nload = "ada_import"\n'
     sun = '[[participant]]\nid = "sun"\nexport = "ada_export"\ntechnology = "pv-rooftop"\n'
@@ -139,9 +143,7 @@ def test_one_member_pays_a_premium(tmp_path: Path) -> None:
         ('pv = "ada_pv"\ncommissioned = "2011"\n', "commissioned", "a date from 1850-01-01"),
     ],
 )
-def test_a_plant_that_cannot_be_is_refused(
-    participant: str, key: str, told: str, tmp_path: Path
-) -> None:
+def test_invalid_plant_is_rejected(participant: str, key: str, told: str, tmp_path: Path) -> None:
     path = write(tmp_path, f'[[participant]]\nid = "ada"\n{participant}')
     (problem,) = check_scenario(path).problems
     assert problem.where.endswith(f"participant[1].{key}")

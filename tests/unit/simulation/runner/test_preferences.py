@@ -1,4 +1,4 @@
-"""Near energy in a whole run: more of it where members ask for it, and as much energy in all."""
+"""A preference for local energy raises the local share and leaves the total unchanged."""
 
 from __future__ import annotations
 
@@ -16,10 +16,12 @@ def run(folder: Path, market: str, prefers: str) -> Any:
     folder.mkdir()
     scenario = write_scenario(folder)
     first, *members = scenario.read_text().split("[[participant]]\n")
-    parts = [f'area = "{area}"\n{one}' for area, one in zip(AREAS, members, strict=True)]
-    wish = f'[agents]\nprefers = "{prefers}"\n'
+    parts = [f'area = "{area}"\n{member}' for area, member in zip(AREAS, members, strict=True)]
+    setting = f'[agents]\nprefers = "{prefers}"\n'
     text = "[[participant]]\n".join([first, *parts])
-    scenario.write_text(text.replace("[agents]\n", wish) if "[agents]\n" in text else text + wish)
+    scenario.write_text(
+        text.replace("[agents]\n", setting) if "[agents]\n" in text else text + setting
+    )
     ran = call("run", scenario, "--market", market, "--out", folder / "run", "--json")
     assert ran.code == 0, ran.err
     assert call("audit", folder / "run").code == 0

@@ -43,7 +43,7 @@ GATES = 4
 
 @pytest.fixture(scope="module")
 def village(tmp_path_factory: pytest.TempPathFactory) -> Village:
-    """Four gates in each slot, a feeder that cannot carry everything, and late readings."""
+    """Four gates in each slot, a congested feeder, and late readings."""
     folder = tmp_path_factory.mktemp("requests")
     scenario = scenario_in(
         folder,
@@ -67,7 +67,7 @@ def test_nobody_loses_and_some_gain(village: Village) -> None:
     assert any(slot.grid is not None and slot.grid.cuts for slot in village.result.slots)
 
 
-def test_gates_add_up_to_what_the_ledger_traded(village: Village) -> None:
+def test_accepted_energy_of_the_gates_sums_to_the_traded_energy(village: Village) -> None:
     gates = outcome(village.result).gates
     states = {slot.slot.start_s: slot.state for slot in village.result.slots}
     for start_s, state in states.items():
@@ -83,16 +83,16 @@ def test_the_ledger_replays_and_the_report_is_written(village: Village, tmp_path
     write_markdown(village.result, tmp_path / "report.md")
     assert "Requests and offers" in (tmp_path / "report.html").read_text(encoding="utf-8")
     assert "neighbours agreed to serve" in (tmp_path / "report.md").read_text(encoding="utf-8")
-    found = run_json(village.result, None)
-    assert found["groups"]["all"]["members"] == 4
-    assert found["grid_peak"]["power_w"] == max(
+    summary = run_json(village.result, None)
+    assert summary["groups"]["all"]["members"] == 4
+    assert summary["grid_peak"]["power_w"] == max(
         slot.state.grid_import_wh for slot in village.result.slots
     )
-    assert len(found["gates"]) == len(outcome(village.result).gates)
+    assert len(summary["gates"]) == len(outcome(village.result).gates)
 
 
-def test_plants_are_turned_down_for_what_nobody_buys(tmp_path: Path) -> None:
-    """Two homes with sun and one without: at noon there is more than one home needs."""
+def test_unsold_generation_is_spilled(tmp_path: Path) -> None:
+    """Two homes have PV and one has none; the noon surplus exceeds that home's demand."""
     spilled_wh, metered_wh = [], []
     for spill in (False, True):
         folder = tmp_path / str(spill)
@@ -116,8 +116,8 @@ def triple_the_sun(path: Path) -> None:
     path.write_text("\n".join(map(",".join, [header, *scaled])) + "\n", encoding="utf-8")
 
 
-def test_batteries_sell_at_night_what_their_homes_can_spare(tmp_path: Path) -> None:
-    """Two homes have a battery that is full at midnight, and more sun at noon than fits into it."""
+def test_batteries_sell_spare_energy_at_night(tmp_path: Path) -> None:
+    """Two homes have a battery that is full at midnight, and more noon PV than it can store."""
     sold_wh = {}
     for planning in (Planning.SELF_CONSUMPTION, Planning.OPTIMISED):
         full = replace(BATTERY, stored_initial_wh=BATTERY.stored_max_wh)
@@ -135,8 +135,8 @@ def test_batteries_sell_at_night_what_their_homes_can_spare(tmp_path: Path) -> N
     assert sold_wh[Planning.OPTIMISED] > 500
 
 
-def test_homes_shift_and_bend_loads_in_this_market_too(tmp_path: Path) -> None:
-    """Consumers with a load that bends at a disutility, generators with energy that can wait."""
+def test_homes_use_deferrable_and_flexible_loads(tmp_path: Path) -> None:
+    """Consumers have a flexible load with a disutility, and prosumers have a deferrable load."""
     heat = FlexibleLoad("heat", 100, 300, 400, 1_000_000)
     at_noon = DailyWindow(frozenset(range(7)), 8 * 60, 16 * 60)
     washer = DeferrablePattern(
@@ -164,7 +164,7 @@ def test_batteries_and_carbon_go_with_requests(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("gates", "percent"), [(1, 100), (4, 41), (12, 16)])
-def test_members_request_all_they_need_at_gates_of_their_own(gates: int, percent: int) -> None:
+def test_members_spread_their_full_demand_over_individual_gates(gates: int, percent: int) -> None:
     members = [RequestSchedule(7, f"home-{number}", gates) for number in range(200)]
     together = [0] * gates
     for slot in range(20):
@@ -178,7 +178,7 @@ def test_members_request_all_they_need_at_gates_of_their_own(gates: int, percent
 
 
 def street_with_boilers(*, trading: bool) -> Scenario:
-    """Thirty homes, half of them with sun and a battery, that heat water at any time of the day."""
+    """Thirty homes with a boiler that may run at any time; half have PV and a battery."""
     street = neighbourhood(sydney(), 30, 15, 1, trading=trading)
     boiler = DeferrablePattern(
         name="boiler",
@@ -200,17 +200,17 @@ def street_with_boilers(*, trading: bool) -> Scenario:
     return replace(street, members=members, profiles=profiles)
 
 
-def test_energy_that_can_wait_is_requested_where_neighbours_have_most_to_spare(
+def test_deferrable_energy_is_requested_when_neighbours_have_the_most_surplus(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The figures of `docs/requests.md`: what a day costs all homes.
+    """Check the figures in `docs/requests.md`: the total cost of a day for all homes.
 
-    A request that nobody serves costs the tariff, so no home waits for a slot with a higher one.
+    An unserved request costs the tariff, so no home defers to a slot with a higher tariff.
     """
 
     def paid_nano(*, trading: bool = True) -> list[int]:
         result = run_scenario(street_with_boilers(trading=trading), Path(), engine="memory")
-        return [-one.total_nano for one in accounts_of(result)]
+        return [-account.total_nano for account in accounts_of(result)]
 
     alone, waiting = paid_nano(trading=False), paid_nano()
     monkeypatch.setattr(
@@ -218,7 +218,7 @@ def test_energy_that_can_wait_is_requested_where_neighbours_have_most_to_spare(
     )  # never reached: the tariff decides
     by_tariff = paid_nano()
     assert all(pays <= before for pays, before in zip(waiting, alone, strict=True))
-    assert [round(sum(each) / 1e9, 1) for each in (alone, by_tariff, waiting)] == [
+    assert [round(sum(costs) / 1e9, 1) for costs in (alone, by_tariff, waiting)] == [
         119.7,
         101.1,
         92.4,

@@ -1,4 +1,4 @@
-"""Days whose trades are routed: the same money, paths for every Wh, and what has no room."""
+"""Days with routing: unchanged bills, a path for every Wh, and curtailment at full branches."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from gridpact.node import audit_ledger
 from gridpact.simulation.runner.paths import Router
 
 CROSSED = ("near", "far", "far", "near")
-"""Buses of home-0 to home-3 with one home with sun at either end of the thin line."""
+"""Buses of home-0 to home-3, with one PV home at each end of the thin line."""
 
 
 def routed(
@@ -37,7 +37,7 @@ def routed(
 
 
 def sent_wh(result: RunResult) -> dict[int, int]:
-    """What went over paths, by start of the slot."""
+    """Return the routed energy by slot start."""
     return {
         slot.slot.start_s: sum(path.energy_wh for path in slot.paths.paths)
         for slot in result.slots
@@ -45,7 +45,7 @@ def sent_wh(result: RunResult) -> dict[int, int]:
     }
 
 
-def test_routing_changes_nothing_where_there_is_room(tmp_path: Path) -> None:
+def test_routing_changes_nothing_without_congestion(tmp_path: Path) -> None:
     plain = run(routed(tmp_path / "plain", None), tmp_path / "plain").result
     assert all(slot.paths is None for slot in plain.slots)
     results = {
@@ -53,24 +53,29 @@ def test_routing_changes_nothing_where_there_is_room(tmp_path: Path) -> None:
         for method in RoutingMethod
     }
     for result in results.values():
-        totals = [[bill.bill.total_nano for bill in one.bills] for one in (result, plain)]
+        totals = [
+            [bill.bill.total_nano for bill in run_result.bills] for run_result in (result, plain)
+        ]
         assert totals[0] == totals[1]
         traded = {
             slot.slot.start_s: slot.state.traded_wh for slot in result.slots if slot.state.trades
         }
         assert traded
         assert sent_wh(result) == traded
-        # the far homes have the sun; the trunk leads away from all homes
-        ways = {path.branches for slot in result.slots if slot.paths for path in slot.paths.paths}
-        assert ways <= {(), ("thin",)}
-        assert ("thin",) in ways
+        # The far homes have the PV, and the trunk line leads away from all homes.
+        used_paths = {
+            path.branches for slot in result.slots if slot.paths for path in slot.paths.paths
+        }
+        assert used_paths <= {(), ("thin",)}
+        assert ("thin",) in used_paths
     hashes = [
-        [slot.paths and slot.paths.queue_hash for slot in one.slots] for one in results.values()
+        [slot.paths and slot.paths.queue_hash for slot in run_result.slots]
+        for run_result in results.values()
     ]
     assert hashes[0] == hashes[1]
 
 
-def test_what_finds_no_room_is_curtailed_and_settled_to_the_unit(tmp_path: Path) -> None:
+def test_unroutable_energy_is_curtailed_and_settled_exactly(tmp_path: Path) -> None:
     """Opposite trades over the thin line cancel out in the power flow, but not as contracts."""
     plain = run(routed(tmp_path / "a", None, 0.5, CROSSED), tmp_path / "a").result
     village = run(routed(tmp_path / "b", RoutingMethod.GREEDY, 0.5, CROSSED), tmp_path / "b")
@@ -101,7 +106,7 @@ def test_what_finds_no_room_is_curtailed_and_settled_to_the_unit(tmp_path: Path)
     assert {line.amount_nano for line in undeliverable} == {0}
 
 
-def test_a_missing_solver_is_said_before_the_day_begins(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_solver_is_reported_before_trading(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "highspy", None)
     ring = network(2, (cable("l1", "b0", "b1"), cable("l2", "b0", "b1")))
     with pytest.raises(InputError, match="greedy"):

@@ -1,4 +1,4 @@
-"""Whom credit puts first after several days, by the rules that scenarios have."""
+"""Credit ranking of sellers after several days, under the default scoring rules of scenarios."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from gridpact.simulation.scenario import load_scenario
 CONTRACTED_WH = 10_000
 PAIRS = (("sol", "bea"), ("wind", "cem"))
 SUN_WH = 9_900
-"""Of `sol`, every day."""
+"""Daily delivery of `sol`."""
 WIND_WH = (0, CONTRACTED_WH)
-"""Of `wind`, by turns."""
+"""Delivery of `wind` on alternating days."""
 
 
 def credit_after(days: int, scores: Scoring) -> dict[str, int]:
-    """Points of both sellers: one keeps 99 % every day, the other all of every second day."""
+    """Return both sellers' credit: one delivers 99 % daily, the other 100 % every second day."""
     bench = DealBench("sol", "wind", "bea", "cem", scores=scores)
     for number in range(days):
         start_s = SLOT + number * LENGTH_S
@@ -36,11 +36,11 @@ def credit_after(days: int, scores: Scoring) -> dict[str, int]:
         for seller, buyer in PAIRS:
             terms = terms_of(seller, buyer, CONTRACTED_WH)
             bench.accept(deal(bench, seller, terms, first_s=start_s))
-        taken = {"bea": -CONTRACTED_WH, "cem": -CONTRACTED_WH}
-        given = {"sol": SUN_WH, "wind": WIND_WH[number % 2]}
-        bench.settle(taken | given, first_s=start_s)
+        consumed = {"bea": -CONTRACTED_WH, "cem": -CONTRACTED_WH}
+        generated = {"sol": SUN_WH, "wind": WIND_WH[number % 2]}
+        bench.settle(consumed | generated, first_s=start_s)
     parts = {name: bench.score(name) for name in ("sol", "wind")}
-    return {name: one.credit_micro // 10**6 if one else 0 for name, one in parts.items()}
+    return {name: score.credit_micro // 10**6 if score else 0 for name, score in parts.items()}
 
 
 def scores_of(scenario: Scenario) -> Scoring:
@@ -50,13 +50,15 @@ def scores_of(scenario: Scenario) -> Scoring:
 
 
 @pytest.mark.parametrize("days", [2, 6])
-def test_who_keeps_nearly_all_ends_above_who_keeps_half(tmp_path: Path, days: int) -> None:
+def test_seller_delivering_99_percent_ranks_above_one_delivering_half(
+    tmp_path: Path, days: int
+) -> None:
     scores = scores_of(scenario_in(tmp_path, mechanism="bilateral"))
     credit = credit_after(days, scores)
     assert credit["sol"] > credit["wind"]
 
 
-def test_without_a_tolerance_it_ends_below_as_in_the_paper(tmp_path: Path) -> None:
+def test_ranking_is_reversed_without_a_tolerance_as_in_the_paper(tmp_path: Path) -> None:
     scenario = scenario_in(tmp_path, mechanism="bilateral", tolerance_permille=0)
     assert credit_after(6, scores_of(scenario)) == {"sol": 0, "wind": 50}
 
@@ -68,7 +70,7 @@ def test_without_a_tolerance_it_ends_below_as_in_the_paper(tmp_path: Path) -> No
         ("scores = true\n", "1001 is not allowed; allowed: a whole number from 0 to 1000"),
     ],
 )
-def test_a_tolerance_is_refused_without_scores_or_above_all(
+def test_tolerance_is_rejected_without_scores_or_above_1000_permille(
     tmp_path: Path, keys: str, told: str
 ) -> None:
     text = f"{SCENARIO}\n[market]\n{keys}tolerance_permille = 1001\n"

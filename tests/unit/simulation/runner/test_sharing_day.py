@@ -20,7 +20,7 @@ from gridpact.simulation.reports.summary import run_json
 from gridpact.simulation.reports.totals import accounts_of
 
 ROOM = 300_000 - 20_000 - 80_000
-"""Retail less fee less feed-in: what each shared kWh brings all members together."""
+"""Retail minus fee minus feed-in: the community's total gain per shared kWh."""
 
 
 @pytest.fixture(scope="module")
@@ -50,7 +50,7 @@ def test_every_day_of_the_file_is_billed(village: Village) -> None:
 
 
 def test_nobody_pays_more_and_all_gain_what_is_shared(village: Village) -> None:
-    """Late readings are settled again, so they change nothing in the end."""
+    """Late readings are settled again, so they do not affect the final totals."""
     accounts = accounts_of(village.result)
     assert min(account.difference_nano for account in accounts) >= 0
     shared_wh = sum(account.bought_wh for account in accounts)
@@ -59,7 +59,7 @@ def test_nobody_pays_more_and_all_gain_what_is_shared(village: Village) -> None:
     assert village.result.credits
 
 
-def test_who_gave_to_whom_adds_up_to_the_bills(village: Village) -> None:
+def test_sharing_matrix_sums_to_the_bills(village: Village) -> None:
     accounts, given_wh = accounts_of(village.result), outcome(village).given_wh
     bought, sold = given_wh.sum(axis=0), given_wh.sum(axis=1)
     assert bought.tolist() == pytest.approx([account.bought_wh for account in accounts])
@@ -80,12 +80,12 @@ def test_the_ledger_replays_and_the_report_is_written(village: Village, tmp_path
     write_markdown(village.result, tmp_path / "report.md")
     assert "Who gave to whom" in (tmp_path / "report.html").read_text(encoding="utf-8")
     assert "Members shared" in (tmp_path / "report.md").read_text(encoding="utf-8")
-    found = run_json(village.result, None)
-    assert found["market"] == "sharing"
-    assert set(found["members"]) == {f"home-{number}" for number in range(4)}
+    summary = run_json(village.result, None)
+    assert summary["market"] == "sharing"
+    assert set(summary["members"]) == {f"home-{number}" for number in range(4)}
 
 
-def test_batteries_and_carbon_go_on_without_forecasts(tmp_path: Path) -> None:
+def test_batteries_and_carbon_work_without_forecasts(tmp_path: Path) -> None:
     result = run(replace(traced(tmp_path), mechanism="sharing"), tmp_path).result
     assert result.carbon is not None
     assert (result.carbon.residual_ug, result.energy_residual_wh) == (0, 0)
@@ -93,7 +93,7 @@ def test_batteries_and_carbon_go_on_without_forecasts(tmp_path: Path) -> None:
     assert min(account.difference_nano for account in accounts_of(result)) >= 0
 
 
-def test_plants_with_shares_of_their_own_serve_only_them(tmp_path: Path) -> None:
+def test_plants_with_individual_shares_supply_only_their_shareholders(tmp_path: Path) -> None:
     agreed = Agreement(
         key=SharingKey.PAIRS,
         price_micro_per_kwh=100_000,
@@ -109,7 +109,7 @@ def test_plants_with_shares_of_their_own_serve_only_them(tmp_path: Path) -> None
     ]
 
 
-def test_a_connection_that_gave_and_took_in_one_slot_shares_both(tmp_path: Path) -> None:
+def test_connection_with_import_and_export_in_one_slot_shares_both(tmp_path: Path) -> None:
     scenario = scenario_in(tmp_path, mechanism="sharing")
     members = tuple(replace(member, registers=True) for member in scenario.members)
     village = run(replace(scenario, members=members), tmp_path)

@@ -21,9 +21,9 @@ READ = partial(os.read, 0)
 
 
 def number(task: MaskedProblem) -> np.ndarray:
-    found = solve_masked(task)
-    found[0, 0] += 1e-3 * np.abs(found).max()
-    return found
+    solution = solve_masked(task)
+    solution[0, 0] += 1e-3 * np.abs(solution).max()
+    return solution
 
 
 def single(task: MaskedProblem) -> np.ndarray:
@@ -56,7 +56,7 @@ def silent(task: MaskedProblem) -> np.ndarray:
 
 
 def once(task: MaskedProblem) -> np.ndarray:
-    """Wrong at its first task, right afterwards; remembers in a file, as others restart it."""
+    """Return a wrong result for the first task only; a marker file survives restarts."""
     mark = Path(sys.argv[2])
     if mark.exists():
         return solve_masked(task)
@@ -70,7 +70,7 @@ SOLVERS = {
 
 
 def wire(kind: str) -> None:
-    """Lies about the protocol, not about the numbers."""
+    """Violate the wire protocol while computing correct numbers."""
     tasks, sink = FrameReader(FRAME_BYTES_MAX), sys.stdout.buffer
     while True:
         good = answer(tasks.wait(READ), solve_masked)

@@ -1,4 +1,4 @@
-"""Jobs with providers that are processes: honest ones and every kind of liar."""
+"""Jobs with provider processes, both honest and with every kind of misbehaviour."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ PATIENCE_S = 600.0
 
 
 def slow(*kinds: str) -> list[object]:
-    """Each takes processes of two seconds; the quick run has the others."""
+    """Mark cases as slow, because each starts processes that take two seconds."""
     return [pytest.param(kind, marks=pytest.mark.slow) for kind in kinds]
 
 
@@ -37,7 +37,7 @@ ABSENT = ["crash", *slow("silent", "refuses", "huge", "half")]
 
 
 def liar(name: str, *arguments: str) -> Provider:
-    """Who is silent is given up after half a second; the terms decide for the others."""
+    """Return a misbehaving provider; a silent one times out after half a second."""
     timeout_s = 0.5 if "silent" in arguments else None
     return Provider(name, (sys.executable, LIAR, *arguments), timeout_s=timeout_s)
 
@@ -47,7 +47,7 @@ def problem() -> Problem:
 
 
 def run(*providers: Provider, terms: Terms | None = None, standings: Standings | None = None):
-    """A job, and the money that each account gained."""
+    """Run a job and return its outcome with each account's net gain."""
 
     async def job() -> Outcome:
         try:
@@ -76,7 +76,7 @@ def assert_right(outcome: Outcome) -> None:
     assert answer.t_per_mwh == pytest.approx(carbon, rel=AGREEMENT_TOLERANCE)
 
 
-def test_two_honest_ones() -> None:
+def test_two_honest_providers_are_paid() -> None:
     outcome, gained = run(Provider("I"), Provider("II"))
     assert_right(outcome)
     assert gained == {GRID: -2000, "I": 1000, "II": 1000}
@@ -84,8 +84,8 @@ def test_two_honest_ones() -> None:
 
 
 @pytest.mark.parametrize("kind", WRONG)
-def test_a_wrong_one_is_found_and_pays_the_third(kind: str) -> None:
-    """Lies on fresh masks are not even the same as themselves, so these are two wrong results."""
+def test_wrong_provider_is_detected_and_pays_for_the_third(kind: str) -> None:
+    """Wrong answers under fresh masks disagree even with each other, giving two wrong results."""
     outcome, gained = run(Provider("I"), liar("II", kind), Provider("III"))
     assert_right(outcome)
     assert gained == {GRID: -2000, "I": 2000, "II": -1000, "III": 1000}
@@ -95,7 +95,7 @@ def test_a_wrong_one_is_found_and_pays_the_third(kind: str) -> None:
 
 
 @pytest.mark.parametrize("kind", ABSENT)
-def test_who_does_not_answer_is_replaced(kind: str) -> None:
+def test_unresponsive_provider_is_replaced(kind: str) -> None:
     outcome, gained = run(Provider("I"), liar("II", kind), Provider("III"))
     assert_right(outcome)
     assert gained == {GRID: -2000, "I": 1000, "III": 1000}
@@ -103,7 +103,7 @@ def test_who_does_not_answer_is_replaced(kind: str) -> None:
     assert outcome.job.absent == {"II"}
 
 
-def test_one_that_is_wrong_once(tmp_path: Path) -> None:
+def test_provider_that_is_wrong_once_stays_eligible(tmp_path: Path) -> None:
     outcome, gained = run(Provider("I"), liar("II", "once", str(tmp_path / "mark")))
     assert_right(outcome)
     assert gained == {GRID: -3000, "I": 2000, "II": 1000}
@@ -117,14 +117,14 @@ def test_the_data_centre_decides_between_liars() -> None:
     assert gained == {"I": -1667, "II": -1667, "III": -1666, CENTRE: 5000}
 
 
-def test_residual_mode_needs_one() -> None:
+def test_residual_mode_needs_only_one_correct_provider() -> None:
     outcome, gained = run(liar("I", "single"), Provider("II"), terms=Terms(mode=Mode.RESIDUAL))
     assert_right(outcome)
     assert gained == {GRID: -1000, "II": 1000}
     assert outcome.strikes == ("I",)
 
 
-def test_the_blacklist_is_not_asked() -> None:
+def test_blacklisted_provider_is_not_hired() -> None:
     standings = Standings().struck("I", 0).struck("I", 0)
     outcome, gained = run(liar("I", "zeros"), Provider("II"), standings=standings)
     assert_right(outcome)

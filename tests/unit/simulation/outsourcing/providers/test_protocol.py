@@ -1,4 +1,4 @@
-"""The messages between grid company and provider, and what either refuses."""
+"""Messages between the grid operator and a provider, and their validation on both sides."""
 
 from __future__ import annotations
 
@@ -49,17 +49,17 @@ def encoded(message: Task | Result | Refused) -> bytes:
 
 
 def answers(data: bytes) -> list[bytes]:
-    """Frames that a provider writes."""
+    """Return the frames that a provider writes in response to `data`."""
     sink = io.BytesIO()
     serve(io.BytesIO(data).read, sink)
-    reader, found = FrameReader(FRAME_BYTES_MAX), []
+    reader, frames = FrameReader(FRAME_BYTES_MAX), []
     reader.feed(sink.getvalue())
     while (message := reader.next()) is not None:
-        found.append(message)
-    return found
+        frames.append(message)
+    return frames
 
 
-def test_a_task_and_its_result_to_the_bit() -> None:
+def test_task_and_result_round_trip_exactly() -> None:
     task, problem, curves = read_task(encoded(TASK))
     assert task == TASK
     assert (problem.matrix != MASKED.matrix).nnz == 0
@@ -96,8 +96,8 @@ def shifted(data: bytes, at: int, value: int) -> bytes:
         ({"row": np.zeros(len(TASK.row) // 4, dtype="<i4").tobytes()}, "do not ascend"),
     ],
 )
-def test_tasks_that_are_refused(change: dict[str, Any], words: str) -> None:
-    """The refusal finds its way back by its number, and the provider goes on."""
+def test_invalid_tasks_are_rejected(change: dict[str, Any], words: str) -> None:
+    """The rejection carries the task's number, and the provider keeps serving."""
     bad = REPLACE(TASK, **change)
     with pytest.raises(ProtocolError, match=words):
         read_task(encoded(bad))
@@ -126,7 +126,7 @@ def test_a_cut_stream_ends_quietly() -> None:
 
 @given(st.integers(0, len(encoded(TASK)) - 1), st.integers(1, 255))
 def test_a_changed_byte_breaks_nothing(at: int, by: int) -> None:
-    """It is another task, or is refused; nothing else happens."""
+    """A corrupted task either parses as another task or raises ProtocolError."""
     data = bytearray(encoded(TASK))
     data[at] ^= by
     try:
