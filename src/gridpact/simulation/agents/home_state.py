@@ -31,7 +31,7 @@ class Run:
 
 
 @dataclass(slots=True)
-class Parked:
+class VehicleStay:
     """A vehicle during one of its stays at home, current or future."""
 
     key: Key
@@ -62,11 +62,11 @@ class HomeState:
     """Drawable energy in the battery; 0 without one."""
     runs: list[Run]
     """Load windows that have entered a horizon, have not ended and still need energy."""
-    parked: list[Parked]
+    parked: list[VehicleStay]
     """Vehicle stays that have entered a horizon and have not ended."""
     later_runs: list[Run]
     """Future load windows, latest first; kept apart so that a year of them slows no slot."""
-    later_parked: list[Parked]
+    later_parked: list[VehicleStay]
     """Future vehicle stays, latest first."""
 
     def storage_in(self, slot: Slot) -> Storage | None:
@@ -99,7 +99,7 @@ def home_state(home: Home, row: SlotRow) -> HomeState:
         # Size for the longest slot; per-slot limits follow from the stay, in shorter slots too.
         cells = storage_of_vehicle(vehicle, row.longest_s)
         parked += [
-            Parked(
+            VehicleStay(
                 (vehicle.name, stay.arrival_s),
                 vehicle,
                 stay,

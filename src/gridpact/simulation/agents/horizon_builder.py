@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Slot
     from gridpact.core.model.assets import PlanPrices
-    from gridpact.simulation.agents.home_state import HomeState, Parked
+    from gridpact.simulation.agents.home_state import HomeState, VehicleStay
     from gridpact.simulation.agents.horizon import Key
 
 
@@ -135,7 +135,7 @@ def _list_interruptible_loads(state: HomeState, slots: Sequence[Slot]) -> list[W
     return loads
 
 
-def _build_vehicle(state: HomeState, parked: Parked, slots: Sequence[Slot]) -> ParkedVehicle:
+def _build_vehicle(state: HomeState, parked: VehicleStay, slots: Sequence[Slot]) -> ParkedVehicle:
     """Return a vehicle's stay, with floors that account for a departure beyond the horizon."""
     stay, vehicle = parked.stay, parked.vehicle
     ahead = [*slots, *state.row.until(slots[-1].end_s, stay.departure_s)]

@@ -70,7 +70,12 @@ from gridpact.simulation.outsourcing.packages import (
     split,
 )
 from gridpact.simulation.outsourcing.providers import Provider, Terms
-from gridpact.simulation.outsourcing.providers.client import AnswerJudge, computed, hire, judge_of
+from gridpact.simulation.outsourcing.providers.client import (
+    AnswerJudge,
+    compute_in_house,
+    hire,
+    judge_of,
+)
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import SolvedFlow
@@ -357,7 +362,7 @@ class _JobSimulation:
 
         async def one(place: int, name: str) -> tuple[str, bytes, bytes] | None:
             if name == CENTRE:
-                answer = self.answers[place] = computed(problem, UNITS)
+                answer = self.answers[place] = compute_in_house(problem, UNITS)
                 return GRID_COMPANY, sha256(b"in the clear"), sha256(answer.x_mw.tobytes())
             reply = await hire(problem, UNITS, self.providers[name], terms)
             if reply is None or (decoded := reply.opened()) is None:

@@ -52,7 +52,7 @@ class Anchorer:
 
 
 @dataclass(frozen=True, slots=True)
-class Anchored:
+class AnchorStatus:
     """Anchoring status of a chain."""
 
     chain: bytes
@@ -86,7 +86,7 @@ def create_master(folder: Path, seed: int) -> None:
     asyncio.run(play())
 
 
-def anchor_ledger(slave: Path, master: Path, anchorer: Anchorer, home: Path | None) -> Anchored:
+def anchor_ledger(slave: Path, master: Path, anchorer: Anchorer, home: Path | None) -> AnchorStatus:
     """Anchor all blocks of a ledger that its parent chain does not have yet.
 
     Args:
@@ -115,11 +115,11 @@ def anchor_ledger(slave: Path, master: Path, anchorer: Anchorer, home: Path | No
             send_sound(master, transactions)
             entry = anchored_chain(_read_state(master), chain)
             if entry is None:
-                return Anchored(chain, 0, 0, bool(body.validators), waits=True)
+                return AnchorStatus(chain, 0, 0, bool(body.validators), waits=True)
         anchors = next_anchors(store, entry)
     send_sound(master, [Written(sender, Kind.ANCHOR, *anchor) for anchor in anchors])
     height = anchors[-1][0].height if anchors else entry.height
-    return Anchored(chain, height, height - entry.height, bool(entry.validators))
+    return AnchorStatus(chain, height, height - entry.height, bool(entry.validators))
 
 
 def report_fork(slave: Path, master: Path, reporter: Anchorer) -> int:

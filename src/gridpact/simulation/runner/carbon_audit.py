@@ -41,7 +41,7 @@ PPB = 10**9
 
 
 @dataclass(slots=True)
-class Retraced:
+class CarbonAudit:
     """Result of a carbon audit."""
 
     slots: int = 0
@@ -59,7 +59,7 @@ class _Allotment:
     parts: dict[str, list[MemberCarbon]]
 
 
-def retrace(folder: Path, scenario: Scenario) -> Retraced:
+def retrace(folder: Path, scenario: Scenario) -> CarbonAudit:
     """Retrace all carbon allotments of a ledger and compare them with the recorded values.
 
     Raises:
@@ -68,7 +68,7 @@ def retrace(folder: Path, scenario: Scenario) -> Retraced:
     if scenario.network is None or scenario.carbon is None:
         message = f"{scenario.name} has no [network] or no [carbon]; give that of the ledger"
         raise InputError([Problem("--scenario", message)])
-    audit = Retraced()
+    audit = CarbonAudit()
     lines = Lines(scenario.network, scenario.members)
     tracer = SlotTracer(scenario, lines.network, scenario.carbon.rules)
     zone = parse_zone(scenario.time_zone)
@@ -83,7 +83,7 @@ def retrace(folder: Path, scenario: Scenario) -> Retraced:
 
 
 def _read_allotments(
-    store: LedgerStore, scenario: Scenario, found: Retraced
+    store: LedgerStore, scenario: Scenario, found: CarbonAudit
 ) -> Iterator[_Allotment]:
     """Yield the allotments in force, each with the member payloads that it finalized."""
     state = {
@@ -130,7 +130,7 @@ def _compare(
     row: SlotRow,
     lines: Lines,
     tracer: SlotTracer,
-    found: Retraced,
+    found: CarbonAudit,
 ) -> None:
     body = allotment.body
     names = [member.participant_id for member in scenario.members]
@@ -169,7 +169,7 @@ def _compare_slot(
     parts: list[MemberCarbon],
     parts_again: list[MemberCarbon],
     names: list[str],
-    found: Retraced,
+    found: CarbonAudit,
 ) -> None:
     total = stated.imported_ug + stated.generated_ug + stated.discharged_ug
     tolerance_ug = UG_ALWAYS + total * DIFFERENCE_MAX_PPB // PPB

@@ -40,14 +40,16 @@ def summarize_certificates(
         elif isinstance(value, ZoneDay):
             for source in value.sources:
                 sources[source.technology] = _add_sums(sources.get(source.technology), source)
-    daily_uses = [each.use for each in uses]
+    daily_uses = [use_result.use for use_result in uses]
     return CertificateResult(
         scheme=policy.scheme.scheme,
         certificate_wh=policy.scheme.certificate_wh,
         sources=dict(sorted(sources.items())),
         used_wh=sum(sum(day.used_wh) for day in daily_uses),
         matched_permille=matched_permille(daily_uses),
-        uses=tuple(sorted(uses, key=lambda each: (each.day, each.participant_id))),
+        uses=tuple(
+            sorted(uses, key=lambda use_result: (use_result.day, use_result.participant_id))
+        ),
         premiums_nano=premiums_nano,
     )
 

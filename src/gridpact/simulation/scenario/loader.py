@@ -118,7 +118,7 @@ def builtin_scenario(name: str = "rural-day") -> Scenario:
         return load_scenario(path)
 
 
-class Checked(NamedTuple):
+class ValidationResult(NamedTuple):
     """Errors and warnings from validating a scenario and its files."""
 
     problems: tuple[Problem, ...]
@@ -127,7 +127,7 @@ class Checked(NamedTuple):
     """One sentence for each value that was repaired, assumed or skipped."""
 
 
-def check_scenario(path: str | Path) -> Checked:
+def check_scenario(path: str | Path) -> ValidationResult:
     """Validate a scenario and all its files without running it; `path` is as for `load_scenario`.
 
     The profiles are read even if other parts of the file are invalid, as long as the keys that
@@ -136,14 +136,14 @@ def check_scenario(path: str | Path) -> Checked:
     try:
         scenario, findings = _read(scenario_file(path))
     except InputError as error:
-        return Checked(error.problems, ())
+        return ValidationResult(error.problems, ())
     problems, remarks = findings.problems, findings.remarks
     if findings.roots.isdisjoint(DATA_ROOTS):
         try:
             remarks = [*load_profiles(scenario).remarks, *remarks]
         except InputError as error:
             problems += error.problems
-    return Checked(tuple(problems), tuple(remarks))
+    return ValidationResult(tuple(problems), tuple(remarks))
 
 
 def _check_version(top: TableReader, name: str) -> None:

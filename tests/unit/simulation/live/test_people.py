@@ -1,4 +1,4 @@
-"""Members who set their own limits, and homes whose meters are devices outside the simulation."""
+"""Standing limits set by members, and homes with external metering devices."""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ from gridpact.core.model import (
 from gridpact.node import audit_ledger
 from gridpact.simulation.reports.page.report import write_report
 from gridpact.simulation.reports.summary import run_json
-from gridpact.simulation.runner.carbon_audit import Retraced, retrace
+from gridpact.simulation.runner.carbon_audit import CarbonAudit, retrace
 from gridpact.simulation.runner.slot_carbon import SlotTracer, TracedSlot, connections_hash
 
 
@@ -217,7 +217,7 @@ def test_summary_separates_location_based_and_market_based_carbon(village: Villa
 # Retracing
 
 
-def again(village: Village) -> Retraced:
+def again(village: Village) -> CarbonAudit:
     return retrace(village.ledger, village.scenario)
 
 

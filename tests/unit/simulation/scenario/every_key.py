@@ -1,4 +1,4 @@
-"""Scenarios that together give every key, and what the reader asks each table for."""
+"""Scenarios that together use every key, and a recorder of the keys that the loader reads."""
 
 from __future__ import annotations
 
@@ -269,7 +269,7 @@ SCENARIOS = {
     "requests": HEAD + REQUESTS + LONG + SIMPLE_HOME,
     "pairs": HEAD + PAIRS + IMPORTS + SIMBENCH,
 }
-"""Not all of them run: keys that exclude each other stand together."""
+"""Not all of these are valid, because some combine mutually exclusive keys."""
 FILES = {
     "wide.csv": "date;time;a;b;c;d;e\n",
     "long.csv": "meter,start,energy_wh,import_wh,export_wh,quality\n",
@@ -281,14 +281,14 @@ METHODS = ("integer", "real", "boolean", "text", "name", "choice", "day", "table
 
 @dataclass(frozen=True, slots=True)
 class Ask:
-    """One question of the reader."""
+    """One key lookup by the loader."""
 
     path: str
-    """Of the table and the key, without numbers."""
+    """Dotted path of the table and key, without indices."""
     kind: str
-    """The method."""
+    """Name of the reader method."""
     allowed: tuple[object, ...]
-    """The range, or the words to choose from."""
+    """The allowed range or choices."""
 
 
 @contextmanager
@@ -316,7 +316,7 @@ def _recorded(patch: pytest.MonkeyPatch) -> Iterator[set[Ask]]:
 
 
 def asks(folder: Path) -> set[Ask]:
-    """Everything that is asked when all scenarios are read."""
+    """Return all key lookups that loading the scenarios makes."""
     for name, text in FILES.items():
         (folder / name).parent.mkdir(exist_ok=True)
         (folder / name).write_text(text, encoding="utf-8")

@@ -1,4 +1,4 @@
-"""The part of JSON Schema that the schema of scenarios uses, in a few lines."""
+"""A minimal validator for the subset of JSON Schema that the scenario schema uses."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ KNOWN = {
 
 
 def violations(value: Any, schema: dict[str, Any], path: str = "") -> Iterator[str]:
-    """Name every place where a value is not as the schema has it."""
+    """Yield every location at which a value violates the schema."""
     assert schema.keys() <= KNOWN, schema.keys() - KNOWN
-    if "anyOf" in schema and all(any(violations(value, each)) for each in schema["anyOf"]):
+    if "anyOf" in schema and all(any(violations(value, option)) for option in schema["anyOf"]):
         yield f"{path}: none of the alternatives"
     kind = schema.get("type")
     wrong_type = kind is not None and (

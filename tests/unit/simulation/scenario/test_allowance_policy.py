@@ -1,4 +1,4 @@
-"""The [allowances] table of a scenario: what it comes to, and every mistake by its name."""
+"""The [allowances] table of a scenario: its parsed values and its error messages."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def scenario(folder: Path, table: str, more: str = CARBON) -> Path:
     return path
 
 
-def test_what_is_left_out_has_a_default(tmp_path: Path) -> None:
+def test_omitted_keys_have_defaults(tmp_path: Path) -> None:
     policy = load_scenario(scenario(tmp_path, "per_member_day = 3")).allowances
     assert policy is not None
     assert (policy.rule, policy.later) == (AllowanceRule.TRADING, LaterAllocation.EQUAL)
@@ -53,7 +53,7 @@ def test_a_budget_counts_traced_carbon_unless_it_says_contractual(tmp_path: Path
     assert scheme_rules(replace(policy, contractual=False)).emissions == Emissions.USED
 
 
-def test_the_rate_is_that_of_the_allocation(tmp_path: Path) -> None:
+def test_rate_follows_the_allocation_method(tmp_path: Path) -> None:
     table = 'per_member_day = 3\nallocation = "history"\nhistory_permille = 950'
     policy = load_scenario(scenario(tmp_path, table)).allowances
     assert policy is not None
@@ -71,6 +71,6 @@ def test_the_rate_is_that_of_the_allocation(tmp_path: Path) -> None:
         ("per_member_day = 3\ncycle = 9", CARBON, "allowances.cycle"),
     ],
 )
-def test_mistakes_are_named(tmp_path: Path, table: str, more: str, found: str) -> None:
+def test_invalid_keys_are_reported(tmp_path: Path, table: str, more: str, found: str) -> None:
     problems, _ = check_scenario(scenario(tmp_path, table, more))
     assert [found in str(problem) for problem in problems] == [True], problems

@@ -1,4 +1,4 @@
-"""Goal: [carbon] says what energy emits, once, for all traded slots, or what is wrong with it."""
+"""The [carbon] table gives intensities for all traded slots, and its problems are reported."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def problems(folder: Path, carbon: str, network: str = NETWORK) -> list[str]:
 
 
 def file_of_imports(folder: Path, first: str, hours: int) -> None:
-    """Each hour emits one more than the one before."""
+    """Write an intensity file whose value rises by one each hour."""
     rows = [
         f"{stamp(start_s).replace(' ', 'T')}Z,{400_000 + hour}"
         for hour, start_s in enumerate(instants(first, hours, HOUR))
@@ -59,7 +59,7 @@ def file_of_imports(folder: Path, first: str, hours: int) -> None:
     (folder / "grid.csv").write_text(text, encoding="utf-8")
 
 
-def test_without_keys_there_is_none(folder: Path) -> None:
+def test_empty_table_gives_no_policy(folder: Path) -> None:
     assert read(folder, "") is None
 
 
@@ -70,13 +70,13 @@ def test_all_keys(folder: Path) -> None:
     assert import_mg_per_kwh(policy, [0, 900, 2**40]) == [420_000] * 3
 
 
-def test_suns_emit_nothing_and_suppliers_what_imports_emit_unless_told(folder: Path) -> None:
+def test_generation_defaults_to_zero_and_supplier_to_the_import_intensity(folder: Path) -> None:
     policy = read(folder, "import_mg_per_kwh = 420_000\n")
     assert policy == CarbonPolicy(CarbonRules(0, 420_000), 420_000, None)
 
 
 def test_imports_over_time(folder: Path) -> None:
-    """A file of just the traded day is enough; each slot takes the row that it lies in."""
+    """A file that covers only the traded day suffices; each slot uses the row that contains it."""
     file_of_imports(folder, "2020-05-01T23:00", 24)
     policy = read(folder, 'imports = "grid.csv"\nsupplier_mg_per_kwh = 1\n')
     assert policy == CarbonPolicy(CarbonRules(0, 1), 0, folder / "grid.csv")
@@ -95,7 +95,7 @@ def test_imports_over_time(folder: Path) -> None:
     ],
 )
 def test_a_file_that_does_not_cover_the_day(folder: Path, first: str, hours: int, gap: str) -> None:
-    """Found before anything runs, whichever end is missing."""
+    """A gap at either end is detected before the run starts."""
     file_of_imports(folder, first, hours)
     (found,) = problems(folder, 'imports = "grid.csv"\nsupplier_mg_per_kwh = 1\n')
     assert found.startswith("carbon.imports: grid.csv: ")
@@ -109,12 +109,12 @@ def test_a_file_that_is_not_there(folder: Path) -> None:
     assert "cannot be read: No such file or directory; check the path" in found
 
 
-def test_a_file_with_faults_shows_each(folder: Path) -> None:
+def test_every_error_in_the_file_is_reported(folder: Path) -> None:
     rows = "start,mg_per_kwh\nnoon,1\n2020-05-01T23:00:00Z,-4\n"
     (folder / "grid.csv").write_text(rows, encoding="utf-8")
-    found = problems(folder, 'imports = "grid.csv"\nsupplier_mg_per_kwh = 1\n')
-    assert len(found) == 2
-    assert all(text.startswith("carbon.imports: grid.csv:") for text in found)
+    messages = problems(folder, 'imports = "grid.csv"\nsupplier_mg_per_kwh = 1\n')
+    assert len(messages) == 2
+    assert all(text.startswith("carbon.imports: grid.csv:") for text in messages)
 
 
 MISSING = "is missing; allowed: a whole number from 0 to 3000000; add"
@@ -147,26 +147,26 @@ MISSING = "is missing; allowed: a whole number from 0 to 3000000; add"
         ),
     ],
 )
-def test_keys_that_are_wrong(folder: Path, keys: str, said: list[str]) -> None:
-    found = problems(folder, keys)
-    assert len(found) == len(said), found
-    for text, start in zip(found, said, strict=True):
+def test_invalid_keys_are_reported(folder: Path, keys: str, said: list[str]) -> None:
+    messages = problems(folder, keys)
+    assert len(messages) == len(said), messages
+    for text, start in zip(messages, said, strict=True):
         assert text.startswith(start), text
 
 
-def test_numbers_out_of_range_say_which_unit(folder: Path) -> None:
+def test_out_of_range_message_names_the_unit(folder: Path) -> None:
     (found,) = problems(folder, "import_mg_per_kwh = 400_000_000\n")
     assert found.endswith("give mg/kWh: 400 g/kWh is 400000")
 
 
-def test_imports_over_time_need_a_word_of_the_supplier(folder: Path) -> None:
-    """What a supplier states is one number, and no mean of the file is taken for it."""
+def test_import_series_requires_a_supplier_intensity(folder: Path) -> None:
+    """The supplier's intensity is a single number, and does not default to the file's mean."""
     file_of_imports(folder, "2020-05-01T23:00", 24)
     (found,) = problems(folder, 'imports = "grid.csv"\n')
     assert found.startswith(f"carbon.supplier_mg_per_kwh: {MISSING} supplier_mg_per_kwh")
 
 
-def test_a_number_and_a_file_cannot_both_be_true(folder: Path) -> None:
+def test_constant_and_file_are_mutually_exclusive(folder: Path) -> None:
     file_of_imports(folder, "2020-05-01T23:00", 24)
     keys = 'imports = "grid.csv"\nimport_mg_per_kwh = 1\nsupplier_mg_per_kwh = 1\n'
     assert problems(folder, keys) == [

@@ -1,4 +1,4 @@
-"""Goal: files of certificates say what registers of granular ones expect."""
+"""Exported certificate files have the columns that granular certificate registries expect."""
 
 from __future__ import annotations
 

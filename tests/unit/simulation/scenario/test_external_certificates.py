@@ -1,4 +1,4 @@
-"""Goal: files of other registers are read as people save them; what cannot be read is named."""
+"""Files from other registries are read in the forms that users save, and errors are reported."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def seconds(text: str) -> int:
 
 
 @pytest.mark.parametrize("form", FORMS)
-def test_what_export_writes_is_read_again(form: str, tmp_path: Path) -> None:
+def test_exported_file_round_trips(form: str, tmp_path: Path) -> None:
     file = written(tmp_path, certificates_csv([ROW], form))
     assert read_certified(file, None) == [CertifiedPeriod("roof", ROW.start_s, ROW.end_s, False)]
 
@@ -51,7 +51,7 @@ def test_a_file_as_a_spreadsheet_saves_it(tmp_path: Path) -> None:
     ]
 
 
-def test_an_hour_that_clocks_show_twice_is_all_of_it(tmp_path: Path) -> None:
+def test_repeated_hour_is_covered_in_full(tmp_path: Path) -> None:
     file = written(tmp_path, HEAD + "roof,2024-10-27 02:00,2024-10-27 02:30\n")
     (found,) = read_certified(file, VIENNA)
     assert (found.start_s, found.end_s) == (

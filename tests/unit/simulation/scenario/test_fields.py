@@ -1,4 +1,4 @@
-"""Fields of a scenario by name: those that are meant change, and nothing else."""
+"""Overrides by field path change the selected fields and nothing else."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def test_one_field_changes_and_the_content_stays(field, value, place):
     assert before == CONTENT
 
 
-def test_a_list_without_number_means_all_and_what_names_one_holds():
+def test_path_without_index_selects_all_and_specific_paths_take_precedence():
     changes = {"participant[anna].own_battery": True, "participant.own_battery": False}
     rows = with_changes(CONTENT, changes)["participant"]
     assert [row["own_battery"] for row in rows] == [True, False, False]
@@ -59,7 +59,7 @@ def test_both_names_of_a_price_mean_the_same():
     tariff = with_changes(CONTENT, {"tariff.retail": 0.35})["tariff"]
     assert "retail_micro_per_kwh" not in tariff
     assert tariff["retail"] == 0.35
-    # Who varies both hears of it from the reader, which sees both.
+    # If both aliases are overridden, both are kept so that the loader reports the conflict.
     both = with_changes(CONTENT, {"tariff.retail": 0.35, "tariff.retail_micro_per_kwh": 1})
     assert {"retail", "retail_micro_per_kwh"} <= set(both["tariff"])
 
@@ -80,7 +80,7 @@ def test_an_empty_table_removes_it():
         ("", "is not the name of a field"),
     ],
 )
-def test_names_that_lead_nowhere_are_refused(field, words):
+def test_invalid_paths_are_rejected(field, words):
     with pytest.raises(InputError) as refusal:
         with_changes(CONTENT, {field: 1})
     (problem,) = refusal.value.problems

@@ -1,4 +1,4 @@
-"""Goal: what members own arrives as written, and everything that does not fit is named in place.
+"""Members' devices are loaded as written, and every problem is reported at its key.
 
 Method: two members, one with generation; each test writes tables for them and reads the members or
 the refusal.
@@ -86,7 +86,7 @@ def problems(folder: Path, **text: str) -> list[str]:
 # Batteries
 
 
-def test_whoever_owns_generation_has_the_battery(folder: Path) -> None:
+def test_generation_owners_get_the_common_battery(folder: Path) -> None:
     assert homes(folder) == [None, None]
     assert homes(folder, common=BATTERY) == [
         HomePattern(planning=Planning.SELF_CONSUMPTION, battery=USUAL),
@@ -94,7 +94,7 @@ def test_whoever_owns_generation_has_the_battery(folder: Path) -> None:
     ]
 
 
-def test_every_key_of_a_battery_arrives(folder: Path) -> None:
+def test_every_battery_key_is_loaded(folder: Path) -> None:
     keys = """discharge_w = 4_000
 charge_permille = 960
 discharge_permille = 970
@@ -124,7 +124,7 @@ allow_grid_charging = true
     )
 
 
-def test_a_battery_of_ones_own_overrides_by_key(folder: Path) -> None:
+def test_member_battery_overrides_single_keys(folder: Path) -> None:
     """Defaults follow the keys of both tables: half the capacity is half the highest level."""
     common = BATTERY + "stored_min_wh = 500\n"
     own = "[participant.battery]\ncapacity_wh = 5_000\n"
@@ -137,7 +137,7 @@ def test_a_battery_of_ones_own_overrides_by_key(folder: Path) -> None:
     assert ben == anna  # a battery needs no generation
 
 
-def test_who_has_a_battery_can_be_said(folder: Path) -> None:
+def test_own_battery_selects_the_owners(folder: Path) -> None:
     anna, ben = homes(
         folder, common=BATTERY, anna="own_battery = false\n", ben="own_battery = true\n"
     )
@@ -180,8 +180,8 @@ BATTERY_CASES = [
 
 
 @pytest.mark.parametrize(("line", "expected"), BATTERY_CASES)
-def test_one_key_of_a_battery_is_wrong(folder: Path, line: str, expected: str) -> None:
-    """For all, and for one member; never twice."""
+def test_invalid_battery_key_is_reported(folder: Path, line: str, expected: str) -> None:
+    """The key is reported once, whether it is set for all members or for one."""
     key = line.split(" = ", maxsplit=1)[0]
     kept = [row for row in BATTERY.splitlines() if not row.startswith(f"{key} =")]
     (found,) = problems(folder, common="\n".join([*kept, line, ""]))
@@ -190,7 +190,7 @@ def test_one_key_of_a_battery_is_wrong(folder: Path, line: str, expected: str) -
     assert found.startswith(f"participant[1].battery.{expected}")
 
 
-def test_what_a_battery_needs(folder: Path) -> None:
+def test_battery_has_required_keys(folder: Path) -> None:
     missing = [
         (
             "capacity_wh: is missing; allowed: a whole number from 0 to 2147483647; add "
@@ -199,10 +199,10 @@ def test_what_a_battery_needs(folder: Path) -> None:
         "charge_w: is missing; allowed: a whole number from 0 to 2147483647; add charge_w = ...",
     ]
     assert problems(folder, common="[battery]\n", anna="[participant.battery]\n") == [
-        f"battery.{each}" for each in missing
+        f"battery.{message}" for message in missing
     ]
     assert problems(folder, ben="[participant.battery]\n") == [
-        f"participant[2].battery.{each}" for each in missing
+        f"participant[2].battery.{message}" for message in missing
     ]
 
 
@@ -214,21 +214,23 @@ def test_keys_that_contradict_each_other(folder: Path) -> None:
         )
     ]
     own = "own_battery = false\n[participant.battery]\ncapacity_wh = 1\n"
-    (found,) = problems(folder, common=BATTERY, anna=own)
-    assert found == (
+    (message,) = problems(folder, common=BATTERY, anna=own)
+    assert message == (
         "participant[1].own_battery: false does not fit [participant.battery]; allowed: one of the "
         "two; remove one"
     )
-    (found,) = problems(folder, common=BATTERY, anna='own_battery = "no"\n')
-    assert found.startswith("participant[1].own_battery: 'no' is not allowed; allowed: true | fal")
+    (message,) = problems(folder, common=BATTERY, anna='own_battery = "no"\n')
+    assert message.startswith(
+        "participant[1].own_battery: 'no' is not allowed; allowed: true | fal"
+    )
 
 
-def test_a_battery_that_nobody_has(folder: Path) -> None:
+def test_unused_battery_table_is_rejected(folder: Path) -> None:
     (found,) = problems(folder, common=BATTERY, anna="own_battery = false\n")
     assert found.startswith("battery: no participant has it; allowed: with members that own gener")
 
 
-def test_what_is_no_table(folder: Path) -> None:
+def test_non_table_value_is_rejected(folder: Path) -> None:
     path = write(folder)
     path.write_text("battery = 3\n" + path.read_text())
     with pytest.raises(InputError, match=r"battery: 3 is not a table; write \[battery\]"):
@@ -237,8 +239,8 @@ def test_what_is_no_table(folder: Path) -> None:
         ("battery = true\n", "battery: true is not a table; write [participant.battery]"),
         ("vehicle = 3\n", "vehicle: 3 is not a list of tables; write [[participant.vehicle]]"),
     ):
-        (found,) = problems(folder, ben=line)
-        assert found == f"participant[2].{expected}"
+        (message,) = problems(folder, ben=line)
+        assert message == f"participant[2].{expected}"
 
 
 # Planning and export
@@ -256,16 +258,16 @@ def test_planning_is_inherited_and_overridden(folder: Path) -> None:
 
 
 def test_planning_needs_something_to_plan(folder: Path) -> None:
-    (found,) = problems(folder, common=BATTERY, ben='planning = "arbitrage"\n')
-    assert found == (
+    (message,) = problems(folder, common=BATTERY, ben='planning = "arbitrage"\n')
+    assert message == (
         "participant[2].planning: has no meaning here: the participant owns nothing that can be "
         "planned; remove it"
     )
-    (found,) = problems(folder, common='planning = "arbitrage"\n')
-    assert found.startswith("agents.planning: has no meaning here: no participant owns anything")
-    (found,) = problems(folder, common=BATTERY, anna='planning = "optimized"\n')
-    assert found.startswith("participant[1].planning: 'optimized' is not allowed; allowed: ")
-    assert found.endswith("did you mean 'optimised'?")
+    (message,) = problems(folder, common='planning = "arbitrage"\n')
+    assert message.startswith("agents.planning: has no meaning here: no participant owns anything")
+    (message,) = problems(folder, common=BATTERY, anna='planning = "optimized"\n')
+    assert message.startswith("participant[1].planning: 'optimized' is not allowed; allowed: ")
+    assert message.endswith("did you mean 'optimised'?")
 
 
 def test_export_may_be_limited(folder: Path) -> None:
@@ -281,7 +283,7 @@ def test_export_may_be_limited(folder: Path) -> None:
 # Loads and vehicles
 
 
-def test_loads_and_vehicles_arrive_with_their_defaults(folder: Path) -> None:
+def test_loads_and_vehicles_are_loaded_with_defaults(folder: Path) -> None:
     (_, ben) = homes(folder, ben=WASH + PUMP + CAR)
     assert ben == HomePattern(
         planning=Planning.SELF_CONSUMPTION,
@@ -311,7 +313,7 @@ def test_loads_and_vehicles_arrive_with_their_defaults(folder: Path) -> None:
     )
 
 
-def test_loads_and_vehicles_arrive_with_all_keys(folder: Path) -> None:
+def test_loads_and_vehicles_are_loaded_with_all_keys(folder: Path) -> None:
     wash = WASH.replace("06:00", "24:00") + 'interruptible = true\ndays = "sat-sun"\n'
     pump = PUMP + "power_min_w = 100\npower_max_w = 500\n"
     car = CAR + 'charge_permille = 900\ndischarge_w = 3_000\ndays = "mon"\n'
@@ -410,7 +412,7 @@ ASSET_CASES = [
 
 
 @pytest.mark.parametrize(("good", "old", "new", "expected"), ASSET_CASES)
-def test_one_key_of_an_asset_is_wrong(
+def test_invalid_asset_key_is_reported(
     folder: Path, good: str, old: str, new: str, expected: str
 ) -> None:
     assert good.count(old) == 1
@@ -418,23 +420,23 @@ def test_one_key_of_an_asset_is_wrong(
     assert found.startswith(f"participant[2].{expected}")
 
 
-def test_assets_are_told_apart_by_name(folder: Path) -> None:
-    (found,) = problems(folder, ben=WASH + CAR.replace('"car"', '"wash"'))
-    assert found == (
+def test_asset_names_must_be_unique(folder: Path) -> None:
+    (message,) = problems(folder, ben=WASH + CAR.replace('"car"', '"wash"'))
+    assert message == (
         "participant[2].vehicle[1].name: 'wash' is the name of participant[2].deferrable[1].name "
         "already; rename one"
     )
     assert len(homes(folder, anna=WASH, ben=WASH)) == 2
 
 
-def test_everything_comes_at_once(folder: Path) -> None:
-    found = problems(
+def test_all_problems_are_reported_at_once(folder: Path) -> None:
+    messages = problems(
         folder,
         common='planning = "best"\n' + BATTERY + "stored_min_wh = 20_000\n",
         anna="export_max_w = -1\n" + WASH.replace("2_000", "1"),
         ben=CAR.replace("11_000", "1") + PUMP.replace("300", "-1") + WASH.replace("22:00", "22"),
     )
-    assert sorted(problem.split(": ")[0] for problem in found) == [
+    assert sorted(problem.split(": ")[0] for problem in messages) == [
         "agents.planning",
         "battery.stored_min_wh",
         "participant[1].deferrable[1].to",

@@ -1,4 +1,4 @@
-"""Goal: times by the wall clock become the instants that a customer would mean.
+"""Wall-clock times map to the instants that a customer would intend.
 
 Method: a scenario of the village in December and on the two days on which clocks change.
 """
@@ -35,7 +35,7 @@ WASH = DeferrablePattern(
 
 
 def village(first_day: date, days: int, pattern: HomePattern | None) -> tuple[Scenario, Profiles]:
-    """One member of the built-in village, owning what the pattern says."""
+    """Return one member of the built-in village, with the devices of `pattern`."""
     scenario = builtin_scenario()
     (member, *_) = scenario.members
     scenario = replace(
@@ -118,7 +118,7 @@ def test_a_stay_that_is_running_at_the_first_slot_counts() -> None:
     ]
 
 
-def test_what_is_over_before_the_first_slot_does_not_count() -> None:
+def test_windows_ending_before_the_first_slot_are_ignored() -> None:
     noon = DailyWindow(EVERY_DAY, 12 * 60, 14 * 60)
     assert stays(date(2016, 12, 6), 1, noon) == [("2016-12-06 11:00Z", "2016-12-06 13:00Z")]
     until_midnight = DailyWindow(EVERY_DAY, 22 * 60, 0)
@@ -127,7 +127,7 @@ def test_what_is_over_before_the_first_slot_does_not_count() -> None:
     ]
 
 
-def test_days_on_which_it_begins() -> None:
+def test_weekdays_select_the_days_on_which_a_window_starts() -> None:
     mondays = DailyWindow(frozenset({0}), 22 * 60, 6 * 60)
     assert stays(date(2016, 12, 6), 7, mondays) == [
         ("2016-12-05 21:00Z", "2016-12-06 05:00Z"),
@@ -144,7 +144,7 @@ def test_days_on_which_it_begins() -> None:
 def test_nights_on_which_the_clocks_change(
     day: date, night_hours: int, early_hours: int | None
 ) -> None:
-    """From 22 to 06 an hour less or more; from 02 to 03 not at all, or two hours."""
+    """22:00-06:00 is an hour shorter or longer; 02:00-03:00 is skipped or lasts two hours."""
     night = windows(day, 2, NIGHT)
     assert [(window.end_s - window.start_s) // 3600 for window in night[1:2]] == [night_hours]
     early = windows(day, 2, DailyWindow(EVERY_DAY, 2 * 60, 3 * 60))
@@ -166,8 +166,8 @@ def test_the_run_may_begin_on_the_day_after_the_change() -> None:
 def test_a_load_that_no_longer_fits_was_done_the_evening_before(
     to_minute: int, counts: bool
 ) -> None:
-    """One hour of washing: of the window that is open at midnight, one hour or less is left."""
-    found = windows(date(2016, 12, 6), 1, DailyWindow(EVERY_DAY, 22 * 60, to_minute))
-    assert [window.start_s < utc("2016-12-05T23:00") for window in found] == (
+    """The wash takes one hour, and at most one hour of its window remains at midnight."""
+    actual = windows(date(2016, 12, 6), 1, DailyWindow(EVERY_DAY, 22 * 60, to_minute))
+    assert [window.start_s < utc("2016-12-05T23:00") for window in actual] == (
         [True, False] if counts else [False]
     )

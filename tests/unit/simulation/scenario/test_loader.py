@@ -1,6 +1,6 @@
-"""Goal: a scenario file is either exactly what runs, or every problem in it is named at once.
+"""A scenario file loads exactly as written, or all its problems are reported at once.
 
-Method: one good file; each test breaks it in one or many places and reads the refusal.
+Each test breaks one valid file in one or more places and checks the errors.
 """
 
 from __future__ import annotations
@@ -129,7 +129,7 @@ def write(folder: Path, text: str) -> Path:
 
 
 def problems(folder: Path, text: str) -> list[str]:
-    """What the file is refused with, each as `key: message`."""
+    """Return the errors of a file, each as `key: message`."""
     with pytest.raises(InputError) as caught:
         load_scenario(write(folder, text))
     return [str(problem).removeprefix("village.toml: ") for problem in caught.value.problems]
@@ -140,7 +140,7 @@ def broken(old: str, new: str, good: str = GOOD) -> str:
     return good.replace(old, new)
 
 
-# What a good file says
+# Valid files
 
 
 def test_every_key_arrives(folder: Path) -> None:
@@ -167,7 +167,7 @@ def test_every_key_arrives(folder: Path) -> None:
     assert scenario.profiles.unit is ProfileUnit.KWH
 
 
-def test_windows_arrive(folder: Path) -> None:
+def test_tariff_windows_are_loaded(folder: Path) -> None:
     first, second = load_scenario(write(folder, GOOD)).tariff.windows
     assert first.days == {0, 1, 2, 4}
     assert (first.from_minute, first.to_minute) == (17 * 60, 1440)
@@ -285,7 +285,7 @@ def test_built_in_scenario_is_the_sunny_working_day() -> None:
         builtin_scenario("rural-night")
 
 
-# Refusals: one row each, as `key: beginning ... end`
+# Errors: one row each, as `key: beginning ... end`
 
 CASES = [
     # top level
@@ -457,7 +457,7 @@ CASES = [
 ]
 
 
-def test_a_refusal_says_fact_allowed_values_and_remedy(folder: Path) -> None:
+def test_error_gives_the_value_the_allowed_values_and_a_remedy(folder: Path) -> None:
     text = broken("retail_micro_per_kwh = 400_000", "retail_micro_per_kwh = 130_000")
     text = broken("deposit_micro = 1_000_000", "deposit_micro = 0.5", text)
     assert problems(folder, text) == [
@@ -473,8 +473,8 @@ def test_a_refusal_says_fact_allowed_values_and_remedy(folder: Path) -> None:
     ]
 
 
-def test_metered_markets_take_any_prices_that_leave_room_at_some_time(folder: Path) -> None:
-    """A firm one would refuse the window, and both a tariff that never leaves any."""
+def test_metered_markets_accept_tariffs_that_allow_trading_at_some_time(folder: Path) -> None:
+    """Firm settlement rejects the window, and both reject a tariff that never allows trading."""
     tight = broken("retail_micro_per_kwh = 400_000", "retail_micro_per_kwh = 130_000")
     metered = tight.replace('settlement = "firm"\n', "")
     costly = metered.replace("feed_in_micro_per_kwh = 60_000", "feed_in_micro_per_kwh = -60_000")
@@ -485,8 +485,8 @@ def test_metered_markets_take_any_prices_that_leave_room_at_some_time(folder: Pa
 
 @pytest.mark.parametrize(("old", "new", "expected"), CASES)
 def test_one_problem_is_named(folder: Path, old: str, new: str, expected: str) -> None:
-    found = problems(folder, broken(old, new))
-    assert any(problem.startswith(expected) for problem in found), found
+    messages = problems(folder, broken(old, new))
+    assert any(problem.startswith(expected) for problem in messages), messages
 
 
 GRID_CASES = [
@@ -531,24 +531,24 @@ def test_days_that_would_fit_are_named(folder: Path) -> None:
 
 
 def test_bus_is_needed_with_a_network(folder: Path) -> None:
-    found = problems(folder, GOOD + '[network]\nreference = "simbench:1-LV-rural2--0-sw"\n')
-    assert [problem.split(":")[0] for problem in found] == [
+    messages = problems(folder, GOOD + '[network]\nreference = "simbench:1-LV-rural2--0-sw"\n')
+    assert [problem.split(":")[0] for problem in messages] == [
         "participant[1].bus",
         "participant[2].bus",
     ]
 
 
-def test_every_way_to_quote(folder: Path) -> None:
+def test_every_quoting_strategy_is_accepted(folder: Path) -> None:
     for word, percent in (("random", 0), ("adaptive", 10), ("shaded", 10), ("truthful", 0)):
         text = broken('quoting = "truthful"', f'quoting = "{word}"')
         _, ben = load_scenario(write(folder, text)).members
         assert ben.agent == AgentPolicy(2, Quoting[word.upper()], percent)
 
 
-def test_whose_ids_are_taken(folder: Path) -> None:
+def test_reserved_ids_are_rejected(folder: Path) -> None:
     for name in ("operator", "price-authority", "metering-operator"):
-        (found,) = problems(folder, broken('id = "ben"', f'id = "{name}"'))
-        assert found == (
+        (message,) = problems(folder, broken('id = "ben"', f'id = "{name}"'))
+        assert message == (
             f"participant[2].id: '{name}' is the id of who runs the market or the meters; allowed: "
             "any other name; rename it"
         )
@@ -560,21 +560,21 @@ def test_deposits_must_fit_the_ledger_together(folder: Path) -> None:
     assert found.startswith("accounts: all deposits together are 99000000000000000 micro-currency")
 
 
-def test_a_wrong_source_does_not_accuse_the_columns(folder: Path) -> None:
-    found = problems(folder, broken('source = "csv"', 'source = "cvs"'))
-    assert len(found) == 1
+def test_invalid_source_causes_no_column_errors(folder: Path) -> None:
+    messages = problems(folder, broken('source = "csv"', 'source = "cvs"'))
+    assert len(messages) == 1
 
 
 def test_all_problems_come_at_once(folder: Path) -> None:
-    """Planted problems that do not touch each other are all there, and nothing else."""
+    """Every independent injected problem is reported, and nothing else."""
     planted = [case for case in CASES if case[2].split(":")[0] in APART]
     text = GOOD
     for old, new, _ in planted:
         text = broken(old, new, text)
-    found = problems(folder, text)
-    assert len(found) == len(planted) == len(APART)
+    messages = problems(folder, text)
+    assert len(messages) == len(planted) == len(APART)
     for _, _, expected in planted:
-        assert any(problem.startswith(expected) for problem in found), expected
+        assert any(problem.startswith(expected) for problem in messages), expected
 
 
 APART = [
@@ -594,7 +594,7 @@ APART = [
 ]
 
 
-# Files that are no scenario
+# Files that are not scenarios
 
 
 @pytest.mark.parametrize(
@@ -626,7 +626,7 @@ def test_not_a_scenario(folder: Path, content: bytes, expected: str) -> None:
         ("a = [1]\na = [\n  2,\n]\n", "a key is there twice: remove one"),
     ],
 )
-def test_the_remedy_names_what_is_in_the_line(folder: Path, pasted: str, remedy: str) -> None:
+def test_remedy_matches_the_content_of_the_line(folder: Path, pasted: str, remedy: str) -> None:
     (folder / "village.toml").write_text(pasted, encoding="utf-8")
     with pytest.raises(InputError, match=f"is not TOML: .*{remedy}"):
         load_scenario(folder / "village.toml")
@@ -651,11 +651,11 @@ def test_valid_scenario_has_no_problems(folder: Path) -> None:
 
 
 def test_validation_reads_the_data_beside_other_problems(folder: Path) -> None:
-    """The market is wrong and a row is negative: both are named in one go."""
+    """An invalid market key and a negative data row are reported together."""
     meters = folder / "meters.csv"
     meters.write_text(meters.read_text().replace("04-30 05:00,0.5", "04-30 05:00,-0.5"))
-    found = check_scenario(write(folder, broken('tie = "time"', 'tie = "tme"'))).problems
-    assert [problem.where for problem in found] == ["village.toml: market.tie", "meters.csv:7"]
+    reported = check_scenario(write(folder, broken('tie = "time"', 'tie = "tme"'))).problems
+    assert [problem.where for problem in reported] == ["village.toml: market.tie", "meters.csv:7"]
 
 
 def test_validation_of_what_is_no_scenario(folder: Path) -> None:
@@ -663,7 +663,7 @@ def test_validation_of_what_is_no_scenario(folder: Path) -> None:
     assert "check the path" in found.message
 
 
-# Damage
+# Corrupted input
 
 VALUES: st.SearchStrategy[Any] = st.one_of(
     st.integers(-(2**70), 2**70),
@@ -715,7 +715,7 @@ charge_w = 5_000
 reference = "simbench:1-LV-rural2--0-sw"
 vm_min_pu = 0.95
 """
-"""What the last participant of GOOD may own besides, and a grid in which nobody has a bus yet."""
+"""Extra devices for the last participant of GOOD, and a grid in which nobody has a bus yet."""
 
 
 def as_toml(value: Any) -> str:
@@ -750,14 +750,16 @@ SHARED = settings(
 
 @SHARED
 @given(data=st.data())
-def test_any_value_anywhere_is_taken_or_refused(folder: Path, data: st.DataObject) -> None:
+def test_any_value_anywhere_is_accepted_or_rejected_cleanly(
+    folder: Path, data: st.DataObject
+) -> None:
     lines = (GOOD + OWNED).splitlines()
     places = [number for number, line in enumerate(lines) if " = " in line]
     for number in data.draw(st.lists(st.sampled_from(places), min_size=1, max_size=3)):
         value = as_toml(data.draw(VALUES))
         lines[number] = f"{lines[number].split(' = ')[0]} = {value}"
     text = "\n".join(lines)
-    tomllib.loads(text)  # it is the scenario that is odd, not the file
+    tomllib.loads(text)  # The TOML is valid; only the scenario is unusual.
     never_worse_than_input_error(folder, text)
 
 
@@ -767,7 +769,7 @@ def test_any_value_anywhere_is_taken_or_refused(folder: Path, data: st.DataObjec
         st.tuples(st.integers(0, len(GOOD)), st.integers(0, 8), st.text(max_size=6)), max_size=3
     )
 )
-def test_cut_and_scribbled_text_is_taken_or_refused(
+def test_truncated_or_corrupted_text_is_accepted_or_rejected_cleanly(
     folder: Path, edits: list[tuple[int, int, str]]
 ) -> None:
     text = GOOD

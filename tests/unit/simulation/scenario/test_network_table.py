@@ -1,4 +1,4 @@
-"""Goal: a scenario names a network in any form, and nobody is connected where nothing flows."""
+"""A scenario can name a network in any format, and members at unsupplied buses are rejected."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ def test_every_form(folder: Path, reference: str, bus: str) -> None:
     assert [member.bus for member in scenario.members] == [bus, bus]
 
 
-def test_what_is_connected_to_nothing_is_said_before_a_run(folder: Path) -> None:
+def test_isolated_buses_are_reported_before_a_run(folder: Path) -> None:
     (folder / "feeders" / "regulators.csv").write_text("id\n")
     problems, (island, file) = check_scenario(write(folder, CABLES, "near", "near"))
     assert problems == ()
@@ -153,7 +153,9 @@ def test_one_key_is_wrong(folder: Path, key: str, value: str, expected: str) -> 
         ("3", "3 is not allowed; allowed: simbench:CODE | pandapower:FILE | pgm:FILE | csv:FOLDER"),
     ],
 )
-def test_a_bad_reference_accuses_no_bus(folder: Path, reference: str, expected: str) -> None:
+def test_invalid_reference_causes_no_bus_errors(
+    folder: Path, reference: str, expected: str
+) -> None:
     (found,) = problems(folder, f"[network]\nreference = {reference}\n", "anywhere", "")
     assert found.startswith("network.reference: ")
     assert expected in found
@@ -162,13 +164,13 @@ def test_a_bad_reference_accuses_no_bus(folder: Path, reference: str, expected: 
 def test_problems_of_the_network_are_passed_on_with_file_and_line(folder: Path) -> None:
     lines = folder / "feeders" / "lines.csv"
     lines.write_text(lines.read_text().replace("0.2067", "-1", 1).replace("near,far", "near,fra"))
-    found = problems(folder, CABLES + "vm_min_pu = 2\n", "near", "near")
-    assert [problem.split(":")[0] for problem in found] == ["network.vm_min_pu"] + [
+    messages = problems(folder, CABLES + "vm_min_pu = 2\n", "near", "near")
+    assert [problem.split(":")[0] for problem in messages] == ["network.vm_min_pu"] + [
         "network.reference"
-    ] * (len(found) - 1)
-    assert len(found) >= 3
-    assert "lines.csv:" in found[1]
-    assert "bus 'fra' does not exist; did you mean 'far'?" in found[-1]
+    ] * (len(messages) - 1)
+    assert len(messages) >= 3
+    assert "lines.csv:" in messages[1]
+    assert "bus 'fra' does not exist; did you mean 'far'?" in messages[-1]
 
 
 def test_other_simbench_grids_name_their_extra(
@@ -193,7 +195,7 @@ def test_a_bus_is_needed_and_must_be_there(folder: Path) -> None:
     ]
 
 
-def test_a_bus_without_supply_is_named_with_what_to_do(folder: Path) -> None:
+def test_unsupplied_bus_is_reported_with_a_remedy(folder: Path) -> None:
     assert problems(folder, CABLES, "near", "far") == [
         (
             "participant[2].bus: far has no path to an external grid of csv:feeders; allowed: the "
@@ -204,8 +206,8 @@ def test_a_bus_without_supply_is_named_with_what_to_do(folder: Path) -> None:
 
 
 def test_rules_without_a_network_have_no_meaning(folder: Path) -> None:
-    (found,) = problems(folder, "[network]\nvm_min_pu = 0.9\n")
-    assert found == (
+    (message,) = problems(folder, "[network]\nvm_min_pu = 0.9\n")
+    assert message == (
         "network.vm_min_pu: has no meaning here: the scenario has no network.reference; remove it"
     )
     assert read(folder, '[network]\nregion = "south"\n').network is None
@@ -214,8 +216,8 @@ def test_rules_without_a_network_have_no_meaning(folder: Path) -> None:
 def test_ids_must_fit_the_ledger(folder: Path) -> None:
     lines = folder / "feeders" / "lines.csv"
     lines.write_text(lines.read_text().replace("feeder-2", "stra\u00dfe-2"), encoding="utf-8")
-    (found,) = problems(folder, CABLES, "near", "near")
-    assert found == (
+    (message,) = problems(folder, CABLES, "near", "near")
+    assert message == (
         "network.reference: csv:feeders: 'stra\u00dfe-2' and 0 more ids cannot be named in the "
         "ledger; allowed: 1 to 100 printable ASCII characters; rename them"
     )
@@ -226,7 +228,7 @@ def test_ids_must_fit_the_ledger(folder: Path) -> None:
 
 @pytest.fixture
 def village_grid(folder: Path) -> Path:
-    """The built-in grid as somebody's own folder."""
+    """Return a copy of the built-in grid as a user's own folder."""
     source = Path(str(sys.modules["gridpact"].__file__)).parent / "data" / "lv_rural2"
     shutil.copytree(source, folder / "mine")
     return folder
@@ -244,12 +246,12 @@ def test_the_villages_own_grid_may_be_changed(village_grid: Path) -> None:
     assert [member.bus for member in mine.members] == [member.bus for member in built_in.members]
 
 
-def test_members_may_move_in_a_grid_of_ones_own(folder: Path) -> None:
+def test_members_may_change_buses_in_a_custom_grid(folder: Path) -> None:
     anna = '[[participant]]\nid = "anna"\nload = "h0-l-077"\n'
     path = grid_scenario(folder, f'{CABLES}{anna}bus = "near"\n')
     assert load_scenario(path).members[0].bus == "near"
-    (found,) = refused(grid_scenario(folder, CABLES + anna))
-    assert found == (
+    (message,) = refused(grid_scenario(folder, CABLES + anna))
+    assert message == (
         "participant[1].bus: 'bus-40', where the load is in SimBench's grid, is not known; "
         "allowed: a bus of csv:feeders, such as 'far'; correct it"
     )
@@ -266,6 +268,8 @@ def test_all_of_the_village_needs_supply(village_grid: Path) -> None:
     header, *lines = table.read_text().splitlines()
     rows = [f"{line},{str(not line.startswith('line-2,')).lower()}" for line in lines]
     table.write_text("\n".join([f"{header},in_service", *rows, ""]))
-    found = refused(grid_scenario(village_grid, '[network]\nreference = "csv:mine"\n'))
-    assert found
-    assert all("has no path to an external grid of csv:mine" in problem for problem in found), found
+    messages = refused(grid_scenario(village_grid, '[network]\nreference = "csv:mine"\n'))
+    assert messages
+    assert all("has no path to an external grid of csv:mine" in problem for problem in messages), (
+        messages
+    )

@@ -1,4 +1,4 @@
-"""Goal: Parquet files say the same as text, with rows instead of lines in messages."""
+"""Parquet files give the same profiles as text files, with row numbers in error messages."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def test_types_of_values(tmp_path: Path, values: Any) -> None:
 
 
 def test_binary_numbers_mean_their_shortest_decimal(tmp_path: Path) -> None:
-    """As a double 0.5015 is below 501.5 Wh, but nobody measured that."""
+    """As a double, 0.5015 is slightly below 501.5 Wh, but the decimal value is meant."""
     write(tmp_path, start=NAIVE, load_a=[0.5015, 0.5025, 1e-5, *[1.0] * 45])
     profiles = village(tmp_path, unit='"kwh"').load()
     assert profiles.load_wh[0, :4].tolist() == [502, 502, 0, 1000]
@@ -98,11 +98,11 @@ def test_problems_name_rows(tmp_path: Path) -> None:
     values[4], values[9], values[11] = None, float("nan"), -1.0
     start = [*NAIVE[:20], *NAIVE[21:], NAIVE[46]]
     write(tmp_path, start=start, load_a=values)
-    found = village(tmp_path).refusal()
-    assert [problem.split(": ")[0] for problem in found] == [
+    messages = village(tmp_path).refusal()
+    assert [problem.split(": ")[0] for problem in messages] == [
         f"meters.parquet row {row}" for row in (5, 10, 12, 21, 48)
     ]
-    assert "is before row 47 (2020-05-02 23:00:00.000000)" in found[-1]
+    assert "is before row 47 (2020-05-02 23:00:00.000000)" in messages[-1]
 
 
 def test_problems_of_the_file(tmp_path: Path) -> None:
@@ -132,8 +132,8 @@ def test_notes_in_the_file_that_are_no_text_do_not_matter(tmp_path: Path) -> Non
     file = tmp_path / "meters.parquet"
     expected = load_profiles(load_scenario(village(tmp_path).write())).load_wh
     pq.write_table(pq.read_table(file).replace_schema_metadata({b"\xff": b"\xff"}), file)
-    found = load_profiles(load_scenario(village(tmp_path).write())).load_wh
-    assert found.tolist() == expected.tolist()
+    load_wh = load_profiles(load_scenario(village(tmp_path).write())).load_wh
+    assert load_wh.tolist() == expected.tolist()
 
 
 @settings(

@@ -1,6 +1,6 @@
-"""Goal: every key of [profiles] arrives, and what does not belong together is named.
+"""Every key of [profiles] is loaded, and incompatible keys are reported.
 
-Method: one file that suits each format; single keys changed.
+The tests change single keys against one valid file per format.
 """
 
 from __future__ import annotations
@@ -31,13 +31,13 @@ def source(folder: Path, content: str, **keys: str) -> ProfileSource:
 
 
 def problems(folder: Path, content: str, **keys: str) -> list[str]:
-    found = Village(folder, keys=keys).refusal(content)
-    return [problem.removeprefix("village.toml: profiles.") for problem in found]
+    messages = Village(folder, keys=keys).refusal(content)
+    return [problem.removeprefix("village.toml: profiles.") for problem in messages]
 
 
 def test_defaults_of_a_wide_file_are_those_of_the_documented_table(tmp_path: Path) -> None:
-    found = source(tmp_path, WIDE, source='"csv"', time_column='"start"', unit='"kwh"')
-    assert found == ProfileSource(
+    actual = source(tmp_path, WIDE, source='"csv"', time_column='"start"', unit='"kwh"')
+    assert actual == ProfileSource(
         files=(tmp_path / "meters.csv",),
         time_column="start",
         time_zone="+01:00",
@@ -58,9 +58,9 @@ def test_defaults_of_a_wide_file_are_those_of_the_documented_table(tmp_path: Pat
 
 
 def test_defaults_of_a_long_file_are_those_of_the_documented_table(tmp_path: Path) -> None:
-    found = source(tmp_path, LONG, source='"csv"', format='"long"')
-    assert (found.time_column, found.unit) == ("", None)
-    assert found.long == LongColumns("meter", (("", "energy_wh"),), "")
+    actual = source(tmp_path, LONG, source='"csv"', format='"long"')
+    assert (actual.time_column, actual.unit) == ("", None)
+    assert actual.long == LongColumns("meter", (("", "energy_wh"),), "")
     both = source(tmp_path, LONG.replace("energy_wh", "x"), source='"csv"', format='"long"')
     assert both.long == LongColumns(
         "meter", (("/import", "import_wh"), ("/export", "export_wh")), ""
@@ -68,7 +68,7 @@ def test_defaults_of_a_long_file_are_those_of_the_documented_table(tmp_path: Pat
 
 
 def test_every_key_arrives(tmp_path: Path) -> None:
-    found = source(
+    actual = source(
         tmp_path,
         LONG.replace(",", ";"),
         source='"csv"',
@@ -88,7 +88,7 @@ def test_every_key_arrives(tmp_path: Path) -> None:
         absurd='"substitute"',
         highest_w="17_000",
     )
-    assert found == ProfileSource(
+    assert actual == ProfileSource(
         files=(tmp_path / "meters.csv",),
         time_column="start",
         time_zone="Europe/Berlin",
@@ -158,8 +158,8 @@ def test_one_problem_with_a_long_file(tmp_path: Path, keys: dict[str, str], expe
 
 
 def test_a_long_file_needs_values(tmp_path: Path) -> None:
-    (found,) = problems(tmp_path, "meter,start,kwh\n", **LONG_BASE)
-    assert found == (
+    (message,) = problems(tmp_path, "meter,start,kwh\n", **LONG_BASE)
+    assert message == (
         "value_column: is missing, and meters.csv has neither energy_wh nor import_wh and "
         "export_wh; name the column with the values"
     )
@@ -169,8 +169,8 @@ def test_keys_of_files_mean_nothing_for_simbench(tmp_path: Path) -> None:
     village = Village(tmp_path, slot_s=900, first_day="2016-06-09", zone="Europe/Berlin")
     village.members = [("h0-l-077", "")]
     village.keys = {"source": '"simbench"', "gaps": '"substitute"', "decimal": '"."'}
-    found = village.refusal()
-    assert [problem.split(":")[1].strip() for problem in found] == [
+    messages = village.refusal()
+    assert [problem.split(":")[1].strip() for problem in messages] == [
         "profiles.file",
         "profiles.decimal",
         "profiles.gaps",
@@ -180,6 +180,6 @@ def test_keys_of_files_mean_nothing_for_simbench(tmp_path: Path) -> None:
 def test_parquet_has_neither_delimiter_nor_decimal(tmp_path: Path) -> None:
     village = Village(tmp_path)
     village.keys |= {"source": '"parquet"', "format": '"uci"', "decimal": '","'}
-    found = "\n".join(village.refusal(b"PAR1"))
-    assert 'profiles.format: \'uci\' is not allowed; allowed: "wide" | "long"' in found
-    assert "profiles.decimal: has no meaning here: Parquet has neither" in found
+    messages = "\n".join(village.refusal(b"PAR1"))
+    assert 'profiles.format: \'uci\' is not allowed; allowed: "wide" | "long"' in messages
+    assert "profiles.decimal: has no meaning here: Parquet has neither" in messages

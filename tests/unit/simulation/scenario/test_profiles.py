@@ -1,6 +1,6 @@
-"""Goal: energies are those of the file, slot by slot, or every bad row is named with its line.
+"""Profile energies equal those of the file, or every invalid row is reported with its line.
 
-Method: small CSV files written beside a scenario; the grid that ships with the package.
+The tests use small CSV files beside a scenario, and the bundled grid.
 """
 
 from __future__ import annotations
@@ -184,7 +184,7 @@ def test_byte_order_mark_and_quotes(tmp_path: Path) -> None:
     assert load_profiles(good).load_wh[0].tolist() == list(range(48))
 
 
-def test_columns_that_nobody_names_are_not_read(tmp_path: Path) -> None:
+def test_unreferenced_columns_are_not_read(tmp_path: Path) -> None:
     good = scenario(tmp_path, TWO_DAYS)
     text = "\n".join([f"{HEADER},remark", *(f"{line},n/a" for line in TWO_DAYS)])
     (tmp_path / "meters.csv").write_text(text)
@@ -272,9 +272,9 @@ def test_wall_clock_labels_are_told_apart(
 
 def test_a_time_that_clocks_skip_does_not_exist(refusal: Callable[..., list[str]]) -> None:
     lines = rows("2016-03-26 00:00", 48)
-    found = refusal(lines, time_zone='"Europe/Berlin"', first_day="2016-03-27")
-    assert found[0].startswith("meters.csv:28: 2016-03-27 02:00 does not exist in the time zone")
-    assert "set profiles.time_zone to the fixed offset" in found[0]
+    messages = refusal(lines, time_zone='"Europe/Berlin"', first_day="2016-03-27")
+    assert messages[0].startswith("meters.csv:28: 2016-03-27 02:00 does not exist in the time zone")
+    assert "set profiles.time_zone to the fixed offset" in messages[0]
 
 
 # Bad rows
@@ -352,8 +352,8 @@ ROW_CASES = [
 
 @pytest.mark.parametrize(("lines", "expected"), ROW_CASES)
 def test_bad_row(refusal: Callable[..., list[str]], lines: list[str], expected: str) -> None:
-    found = refusal(lines)
-    assert any(problem.startswith(expected) for problem in found), found
+    messages = refusal(lines)
+    assert any(problem.startswith(expected) for problem in messages), messages
 
 
 @pytest.mark.parametrize("number", [3, 4, 5, 7])
@@ -367,9 +367,9 @@ def test_a_bad_row_is_one_problem(refusal: Callable[..., list[str]], number: int
 
 
 def test_a_gap_behind_a_repeated_row_is_found(refusal: Callable[..., list[str]]) -> None:
-    found = refusal([*TWO_DAYS[:6], TWO_DAYS[5], *TWO_DAYS[7:]])
-    assert [problem.split(": ")[0] for problem in found] == ["meters.csv:8", "meters.csv:9"]
-    assert "1 intervals are missing" in found[1]
+    messages = refusal([*TWO_DAYS[:6], TWO_DAYS[5], *TWO_DAYS[7:]])
+    assert [problem.split(": ")[0] for problem in messages] == ["meters.csv:8", "meters.csv:9"]
+    assert "1 intervals are missing" in messages[1]
 
 
 def test_all_bad_rows_come_at_once(refusal: Callable[..., list[str]]) -> None:
@@ -378,23 +378,23 @@ def test_all_bad_rows_come_at_once(refusal: Callable[..., list[str]]) -> None:
     lines[10] = "soon,1,1,1"
     lines[20] = lines[19]
     del lines[30:32]
-    found = refusal(lines)
-    assert [problem.split(": ")[0] for problem in found] == [
+    messages = refusal(lines)
+    assert [problem.split(": ")[0] for problem in messages] == [
         "meters.csv:5", "meters.csv:5", "meters.csv:5", "meters.csv:12", "meters.csv:22",
         "meters.csv:23", "meters.csv:32",
     ]  # fmt: skip
-    assert [problem.split(" ")[2] for problem in found[:3]] == ["load_a:", "pv_a:", "load_b:"]
+    assert [problem.split(" ")[2] for problem in messages[:3]] == ["load_a:", "pv_a:", "load_b:"]
 
 
-def test_fifty_problems_are_enough(refusal: Callable[..., list[str]]) -> None:
-    found = refusal([line.split(",")[0] + ",-1,-1,-1" for line in TWO_DAYS])
-    assert len(found) == 51
-    assert found[-1] == "meters.csv: and 94 more problems in this file"
+def test_at_most_fifty_problems_are_reported(refusal: Callable[..., list[str]]) -> None:
+    messages = refusal([line.split(",")[0] + ",-1,-1,-1" for line in TWO_DAYS])
+    assert len(messages) == 51
+    assert messages[-1] == "meters.csv: and 94 more problems in this file"
 
 
 def test_wrong_interval_is_one_problem(refusal: Callable[..., list[str]]) -> None:
-    found = refusal(TWO_DAYS, slot_length_s="900")
-    assert found == [
+    messages = refusal(TWO_DAYS, slot_length_s="900")
+    assert messages == [
         (
             "meters.csv: its rows are 3600 s apart, but slot_length_s is 900; allowed: the same or "
             "shorter; set slot_length_s = 3600, give the file in intervals of 900 s, or have each "
@@ -404,26 +404,26 @@ def test_wrong_interval_is_one_problem(refusal: Callable[..., list[str]]) -> Non
 
 
 def test_days_beyond_the_file(refusal: Callable[..., list[str]]) -> None:
-    (found,) = refusal(TWO_DAYS, days="2")
-    assert found == (
+    (message,) = refusal(TWO_DAYS, days="2")
+    assert message == (
         "first_day: 2020-05-02 with days = 2 and 1 days of history needs 2020-05-01 00:00 to "
         "2020-05-04 00:00; the profiles hold 2020-05-01 00:00 to 2020-05-03 00:00; choose "
         "first_day = 2020-05-02 and days = 1, or give longer profiles"
     )
-    (found,) = refusal(TWO_DAYS, season_days="2")
-    assert found.endswith(
+    (message,) = refusal(TWO_DAYS, season_days="2")
+    assert message.endswith(
         "choose first_day = 2020-05-02, days = 1 and agents.season_days = 1, or give longer "
         "profiles"
     )
-    (found,) = refusal(TWO_DAYS[:25])
-    assert found.endswith("; give longer profiles")
-    (found,) = refusal(TWO_DAYS, first_day="2020-05-01")
-    assert found.endswith("choose first_day from 2020-05-02 to 2020-05-02")
+    (message,) = refusal(TWO_DAYS[:25])
+    assert message.endswith("; give longer profiles")
+    (message,) = refusal(TWO_DAYS, first_day="2020-05-01")
+    assert message.endswith("choose first_day from 2020-05-02 to 2020-05-02")
 
 
 def test_bad_rows_and_bad_days_come_together(refusal: Callable[..., list[str]]) -> None:
-    found = refusal([*TWO_DAYS[:-1], "2020-05-02 23:00,-1,0,0"], first_day="2020-05-01")
-    assert [problem.split(": ")[0] for problem in found] == ["meters.csv:49", "first_day"]
+    messages = refusal([*TWO_DAYS[:-1], "2020-05-02 23:00,-1,0,0"], first_day="2020-05-01")
+    assert [problem.split(": ")[0] for problem in messages] == ["meters.csv:49", "first_day"]
 
 
 def test_midnight_inside_an_interval(refusal: Callable[..., list[str]]) -> None:
@@ -472,7 +472,7 @@ def test_file_that_went_away(tmp_path: Path) -> None:
 
 
 def outcome(scenario: Scenario) -> tuple[tuple[Problem, ...], Profiles | None]:
-    """Problems, or the profiles."""
+    """Return the problems of loading a scenario's profiles, or else the profiles."""
     try:
         return (), load_profiles(scenario)
     except InputError as error:
@@ -489,7 +489,7 @@ def outcome(scenario: Scenario) -> tuple[tuple[Problem, ...], Profiles | None]:
     ),
 )
 def test_damaged_file_is_refused_or_read(tmp_path: Path, edits: list[tuple[int, int, str]]) -> None:
-    """Whatever is cut out or scribbled in: a result of the right shape, or an InputError."""
+    """Any corruption gives either a result of the right shape or an InputError."""
     good = scenario(tmp_path, TWO_DAYS)
     text = "\n".join([HEADER, *TWO_DAYS])
     for start, length, insert in edits:
@@ -550,8 +550,8 @@ def test_built_in_day_by_hand() -> None:
     assert profiles.sources[0].startswith("profiles.npz ")
 
 
-def test_built_in_day_is_what_it_is() -> None:
-    """Totals of the day in Wh, noted once: a change here changes every golden result."""
+def test_built_in_day_has_pinned_totals() -> None:
+    """The day's totals in Wh are pinned: any change here changes every golden result."""
     profiles = load_profiles(builtin_scenario())
     traded = slice(profiles.history, None)
     assert int(profiles.load_wh[:, traded].sum()) == 656_051

@@ -1,6 +1,6 @@
-"""Goal: scenarios from before days had slots of their own give the very same profiles.
+"""Scenarios that predate per-day slot lengths still give identical profiles.
 
-Method: digests of the arrays, noted with version 0.1.0; a digest that changes needs a reason.
+The array digests were recorded with version 0.1.0; changing one needs a reason.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from gridpact.simulation.scenario import builtin_scenario, load_profiles
 
 
 def digest(profiles: Profiles) -> str:
-    """Of the energies, their quality, the slots and the days, not of words about them."""
-    found = hashlib.sha256()
+    """Hash the energies, qualities, slots and days, but not the remarks."""
+    hasher = hashlib.sha256()
     for array in (profiles.load_wh, profiles.pv_wh, profiles.quality):
-        found.update(repr(array.shape).encode() + array.tobytes())
+        hasher.update(repr(array.shape).encode() + array.tobytes())
     times = [(slot.start_s, slot.length_s) for slot in profiles.slots]
-    found.update(repr((times, profiles.days, profiles.history, ())).encode())
-    return found.hexdigest()[:16]
+    hasher.update(repr((times, profiles.days, profiles.history, ())).encode())
+    return hasher.hexdigest()[:16]
 
 
 def test_the_built_in_day() -> None:
@@ -53,7 +53,7 @@ def test_the_built_in_day() -> None:
 def test_days_from_a_file(
     tmp_path: Path, zone: str, step_s: int, slot_s: int, keys: dict[str, str], expected: str
 ) -> None:
-    """Ten days of decimals in UTC; where gaps are mended a few rows lack and a few are absurd."""
+    """Ten days of decimals in UTC; with gap filling, some rows are missing or implausible."""
     mended = "gaps" in keys
     starts = instants("2020-05-01 00:00", 10 * 24 * HOUR // step_s, step_s)
     kept = [i for i in range(len(starts)) if not (mended and i % 97 == 55)]

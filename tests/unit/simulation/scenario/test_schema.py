@@ -1,4 +1,4 @@
-"""Goal: the schema that editors use says what the reader of scenarios does, key by key.
+"""The JSON schema for editors matches the scenario loader, key by key.
 
 Method: the reader is watched while it reads scenarios that give every key; each of its questions
 is held against the schema, and the schema has no key that was not asked for.
@@ -31,11 +31,11 @@ OWN_NAMES = ("market.shares.", "market.participation_percent.", "market.priority
 
 def keys_of(schema: dict[str, Any], prefix: str = "") -> dict[str, dict[str, Any]]:
     """All keys of the schema by their dotted names."""
-    found = {}
+    by_name = {}
     for key, value in schema.get("properties", {}).items():
-        found[prefix + key] = value
-        found |= keys_of(value.get("items", value), f"{prefix}{key}.")
-    return found
+        by_name[prefix + key] = value
+        by_name |= keys_of(value.get("items", value), f"{prefix}{key}.")
+    return by_name
 
 
 KEYS = keys_of(SCHEMA)
@@ -43,11 +43,11 @@ KEYS = keys_of(SCHEMA)
 
 @pytest.fixture(scope="module")
 def asked(tmp_path_factory: pytest.TempPathFactory) -> list[Ask]:
-    found = asks(tmp_path_factory.mktemp("scenarios"))
-    return [ask for ask in found if not ask.path.startswith(OWN_NAMES)]
+    lookups = asks(tmp_path_factory.mktemp("scenarios"))
+    return [ask for ask in lookups if not ask.path.startswith(OWN_NAMES)]
 
 
-def test_the_schema_allows_what_the_reader_does(asked: list[Ask]) -> None:
+def test_schema_allows_the_same_values_as_the_loader(asked: list[Ask]) -> None:
     for ask in asked:
         held = KEYS[ask.path]
         if ask.path == "version":
@@ -68,7 +68,7 @@ def test_the_schema_allows_what_the_reader_does(asked: list[Ask]) -> None:
         elif ask.kind == "name":
             assert held["pattern"] == f"^{NAME_PATTERN.pattern}$", ask
         elif ask.kind == "texts":
-            assert [each["type"] for each in held["anyOf"]] == ["string", "array"], ask
+            assert [option["type"] for option in held["anyOf"]] == ["string", "array"], ask
         elif ask.kind == "day":
             assert held["format"] == "date", ask
         elif ask.kind != "text":
@@ -76,7 +76,7 @@ def test_the_schema_allows_what_the_reader_does(asked: list[Ask]) -> None:
             assert held["type"] == kinds[ask.kind], ask
 
 
-def test_the_schema_has_no_key_that_nobody_reads(asked: list[Ask]) -> None:
+def test_schema_has_no_unused_keys(asked: list[Ask]) -> None:
     read = {ask.path for ask in asked}
     assert set(KEYS) == read | {short_name(path) for path in read} - {""}
 

@@ -1,4 +1,4 @@
-"""Goal: `init` gives each member its own meter and the right direction, or asks.
+"""`init` assigns each member its meter and the correct direction, or asks the user.
 
 Method: the smallest files for each mistake, as portals and meters write them; what a member took
 and fed in is compared with what the file holds.
@@ -35,7 +35,7 @@ def small(hour: int) -> float:
 
 
 def sun(hour: int) -> float:
-    """What a roof feeds in."""
+    """Return the feed-in of a rooftop PV plant."""
     return max(0, 6 - abs(hour % 24 - 12)) / 4
 
 
@@ -75,7 +75,7 @@ def look(folder: Path, *files: Path, **keys: str) -> Survey:
 
 
 def sums(found: Survey) -> dict[str, tuple[str, str]]:
-    """What each member took and fed in, as it is printed."""
+    """Return each member's import and export, as printed."""
     lines = [
         re.fullmatch(r"(\S+): (?:took|used) (.+), (?:fed in|generated) (.+)", line)
         for line in found.findings
@@ -95,13 +95,13 @@ def test_each_home_has_its_own_file(tmp_path: Path) -> None:
         write(tmp_path, "maier.csv", {"import_kwh": small, "export_kwh": sun}),
         write(tmp_path, "wagner.csv", {"import_kwh": lambda hour: 2 * home(hour)}),
     ]
-    found = look(tmp_path, *files)
-    assert sums(found) == {
+    result = look(tmp_path, *files)
+    assert sums(result) == {
         "ada": (kwh(home), "nothing"),
         "maier": (kwh(small), kwh(sun)),
         "wagner": (kwh(home, home), "nothing"),
     }
-    assert "duplicates" not in found.scenario
+    assert "duplicates" not in result.scenario
 
 
 def test_an_empty_column_does_not_join_homes(tmp_path: Path) -> None:
@@ -127,10 +127,10 @@ def test_a_column_counts_that_is_empty_in_the_first_rows(
         return f"{small(hour):.3f}" if hour >= empty else cell
 
     columns = {"Ada kWh": home, "Lea kWh": late, "Ben kWh": nothing}
-    found = look(tmp_path, write(tmp_path, "all.csv", columns, hours=range(144)), gaps="leave")
+    result = look(tmp_path, write(tmp_path, "all.csv", columns, hours=range(144)), gaps="leave")
     wh = sum(round(1000 * small(hour)) for hour in range(empty, 144))
-    assert sums(found)["lea"] == (f"{wh / 1000:.1f} kWh", "nothing")
-    assert sorted(sums(found)) == ["ada", "lea"]
+    assert sums(result)["lea"] == (f"{wh / 1000:.1f} kWh", "nothing")
+    assert sorted(sums(result)) == ["ada", "lea"]
 
 
 @pytest.mark.parametrize("days", [1, 6])
@@ -168,7 +168,7 @@ def test_lines_above_the_header_tell_the_direction(tmp_path: Path) -> None:
     assert sums(look(tmp_path, *files)) == {"maier": (kwh(home), kwh(sun))}
 
 
-def test_only_who_feeds_in_is_asked_what_generates(tmp_path: Path) -> None:
+def test_only_members_with_feed_in_are_asked_for_their_technology(tmp_path: Path) -> None:
     files = [
         write(tmp_path, "ada.csv", {"Bezug": home, "Einspeisung": lambda _: 0}),
         write(tmp_path, "ben.csv", {"Bezug": small, "Einspeisung": home}),
@@ -178,15 +178,15 @@ def test_only_who_feeds_in_is_asked_what_generates(tmp_path: Path) -> None:
     assert "# technology = " in ben
 
 
-def test_sun_that_nobody_feeds_in_is_asked_about(tmp_path: Path) -> None:
+def test_pv_shaped_load_prompts_a_question(tmp_path: Path) -> None:
     files = [
         write(tmp_path, "maier.csv", {"kWh": home}),
         write(tmp_path, "maier-b.csv", {"kWh": sun}),
     ]
-    found = "\n".join(look(tmp_path, *files).findings)
+    findings = "\n".join(look(tmp_path, *files).findings)
     assert (
         'Nobody feeds in. Is maier-b what a plant fed in? Then write export = "maier-b/kWh"'
-        in found
+        in findings
     )
 
 
@@ -194,19 +194,19 @@ def test_a_file_that_was_saved_twice_counts_once(tmp_path: Path) -> None:
     write(tmp_path, "huber.csv", {"kWh": home})
     write(tmp_path, "huber (1).csv", {"kWh": home})
     write(tmp_path, "wagner.csv", {"kWh": small})
-    found = look(tmp_path, *sorted(tmp_path.glob("*.csv")))
-    assert "huber (1).csv has the same readings as huber.csv: left out" in found.findings
-    assert sums(found) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
+    result = look(tmp_path, *sorted(tmp_path.glob("*.csv")))
+    assert "huber (1).csv has the same readings as huber.csv: left out" in result.findings
+    assert sums(result) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
     both = {"huber kWh": home, "wagner kWh": small}
     files = [write(tmp_path, name, both) for name in ("juni.csv", "juni - Kopie.csv")]
-    assert sums(look(tmp_path, *files)) == sums(found)
+    assert sums(look(tmp_path, *files)) == sums(result)
 
 
 def test_the_same_readings_under_another_name_are_asked_about(tmp_path: Path) -> None:
     files = [write(tmp_path, name, {"kWh": home}) for name in ("ada.csv", "ben.csv")]
-    found = look(tmp_path, *files)
-    assert sums(found).keys() == {"ada", "ben"}
-    assert "is it one home twice?" in "\n".join(found.findings)
+    result = look(tmp_path, *files)
+    assert sums(result).keys() == {"ada", "ben"}
+    assert "is it one home twice?" in "\n".join(result.findings)
 
 
 def test_downloads_that_overlap_are_one_table(tmp_path: Path) -> None:
@@ -215,14 +215,14 @@ def test_downloads_that_overlap_are_one_table(tmp_path: Path) -> None:
         write(tmp_path, "part1.csv", columns, hours=range(30)),
         write(tmp_path, "part2.csv", columns, hours=range(20, HOURS)),
     ]
-    found = look(tmp_path, *files)
-    assert sums(found) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
+    result = look(tmp_path, *files)
+    assert sums(result) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
 
 
 def register(
     start: float, *curves: Callable[[int], float], reset: int = -1
 ) -> Callable[[int], float]:
-    """What a meter shows that was replaced at an hour."""
+    """Return the register values of a meter that was replaced at a given hour."""
 
     def shown(hour: int) -> float:
         first = reset if 0 <= reset <= hour else 0
@@ -247,12 +247,12 @@ def test_tariffs_are_added_up_in_each_of_several_files(tmp_path: Path) -> None:
         )
         for name, day in (("ada", small), ("ben", home))
     ]
-    found = look(tmp_path, *files)
-    assert sums(found) == {
+    result = look(tmp_path, *files)
+    assert sums(result) == {
         "ada": (kwh(small, home), "nothing"),
         "ben": (kwh(home, home), "nothing"),
     }
-    assert any(line.startswith("I chose: values = total, because") for line in found.findings)
+    assert any(line.startswith("I chose: values = total, because") for line in result.findings)
 
 
 def test_a_register_that_was_reset_is_asked_about(tmp_path: Path) -> None:
@@ -266,10 +266,10 @@ def test_a_register_that_was_reset_is_asked_about(tmp_path: Path) -> None:
         InputError, match=r"reset at 2025-06-02 06:00 \(meter replaced\?\): add --set values=total"
     ):
         look(tmp_path, file)
-    found = look(tmp_path, file, values="total")
+    result = look(tmp_path, file, values="total")
     known = sum(round(home(hour), 3) for hour in range(HOURS) if hour != 29)
-    assert sums(found) == {"huber": (f"{known:.1f} kWh", "nothing")}
-    assert "begins anew at 2025-06-02 06:00 (meter replaced?)" in "\n".join(found.findings)
+    assert sums(result) == {"huber": (f"{known:.1f} kWh", "nothing")}
+    assert "begins anew at 2025-06-02 06:00 (meter replaced?)" in "\n".join(result.findings)
 
 
 def test_registers_of_two_tariffs_are_one_home_also_when_one_stands_still(tmp_path: Path) -> None:
@@ -306,9 +306,9 @@ def test_a_row_for_each_register_of_which_one_counts_by_day_and_one_by_night(
             number = f"{energy:.3f}".replace(".", ",")
             rows.append(f"{start};{end};541448860012345678;{register} {tariff};{number};kWh")
     (tmp_path / "huber.csv").write_text("\n".join(rows))
-    found = look(tmp_path, tmp_path / "huber.csv")
-    assert sums(found) == {"huber": (kwh(home), kwh(sun))}
-    assert 'import = ["Afname Dag", "Afname Nacht"]' in found.scenario
+    result = look(tmp_path, tmp_path / "huber.csv")
+    assert sums(result) == {"huber": (kwh(home), kwh(sun))}
+    assert 'import = ["Afname Dag", "Afname Nacht"]' in result.scenario
 
 
 def test_registers_that_take_turns_are_not_joined_where_one_is_somebody_elses(
@@ -358,7 +358,7 @@ def test_gaps_are_asked_about(tmp_path: Path) -> None:
     assert sums(look(tmp_path, file, gaps="substitute"))
 
 
-def test_who_lacks_the_first_hour_did_not_join_later(tmp_path: Path) -> None:
+def test_missing_first_hour_does_not_mean_a_later_join(tmp_path: Path) -> None:
     files = [
         write(tmp_path, "ada.csv", {"kWh": home}),
         write(tmp_path, "ben.csv", {"kWh": small}, hours=range(1, HOURS)),
@@ -368,10 +368,10 @@ def test_who_lacks_the_first_hour_did_not_join_later(tmp_path: Path) -> None:
 
 
 def test_every_day_of_the_files_is_billed(tmp_path: Path) -> None:
-    found = look(tmp_path, write(tmp_path, "a.csv", {"kWh": home}, hours=range(24)))
+    result = look(tmp_path, write(tmp_path, "a.csv", {"kWh": home}, hours=range(24)))
     (tmp_path / "new").mkdir()
     path = tmp_path / "new" / "scenario.toml"
-    path.write_text(found.scenario)
+    path.write_text(result.scenario)
     scenario = load_scenario(path)
     assert (scenario.mechanism, str(scenario.first_day), scenario.days) == (
         "sharing",
@@ -387,13 +387,13 @@ def test_files_of_months_and_of_a_new_meter_go_on(tmp_path: Path) -> None:
             write(tmp_path, name, {"kWh": home}, hours=hours)
             for name, hours in zip(names, (range(24), range(24, HOURS)), strict=True)
         ]
-        found = look(tmp_path, *files)
-        assert sums(found) == {"huber": (kwh(home), "nothing")}
+        result = look(tmp_path, *files)
+        assert sums(result) == {"huber": (kwh(home), "nothing")}
         joined = "huber-neu.csv goes on after huber-alt.csv: I took both for one home"
-        assert (joined in found.findings) == (names[0] == "huber-alt.csv")
+        assert (joined in result.findings) == (names[0] == "huber-alt.csv")
 
 
-def test_who_begins_where_another_one_ends_is_asked_about(tmp_path: Path) -> None:
+def test_member_starting_where_another_ends_prompts_a_question(tmp_path: Path) -> None:
     spans = {"huber": range(144), "steiner-alt": range(72), "steiner-neu": range(72, 144)}
     rows = [
         f"{meter};2025-06-{1 + hour // 24:02d} {hour % 24:02d}:00;{home(hour):.3f}"
@@ -401,10 +401,10 @@ def test_who_begins_where_another_one_ends_is_asked_about(tmp_path: Path) -> Non
         for hour in hours
     ]
     (tmp_path / "long.csv").write_text("\n".join(["meter;time;kWh", *rows]))
-    found = look(tmp_path, tmp_path / "long.csv")
-    assert "steiner-neu begins where steiner-alt ends. Same home?" in "\n".join(found.findings)
-    assert "to = 2025-06-03" in found.scenario
-    assert "from = 2025-06-04" in found.scenario
+    result = look(tmp_path, tmp_path / "long.csv")
+    assert "steiner-neu begins where steiner-alt ends. Same home?" in "\n".join(result.findings)
+    assert "to = 2025-06-03" in result.scenario
+    assert "from = 2025-06-04" in result.scenario
 
 
 def test_the_report_of_the_austrian_portal_is_read(tmp_path: Path) -> None:
@@ -461,12 +461,12 @@ def test_files_called_by_long_numbers_are_told_apart(tmp_path: Path) -> None:
 def test_energy_that_two_columns_hold_counts_once(tmp_path: Path) -> None:
     """Portals add a sum of all meters, or the register beside the energy of each interval."""
     columns = {"huber kWh": home, "wagner kWh": small, "Summe kWh": lambda h: home(h) + small(h)}
-    found = look(tmp_path, write(tmp_path, "juni.csv", columns))
-    assert sums(found) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
-    assert "juni.csv: 'Summe kWh' is the sum of other columns: left out" in found.findings
+    result = look(tmp_path, write(tmp_path, "juni.csv", columns))
+    assert sums(result) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
+    assert "juni.csv: 'Summe kWh' is the sum of other columns: left out" in result.findings
     shown = {"Zählerstand kWh": register(8000, home), "Verbrauch kWh": home}
-    found = look(tmp_path, write(tmp_path, "huber.csv", shown))
-    assert sums(found) == {"huber": (kwh(home), "nothing")}
+    result = look(tmp_path, write(tmp_path, "huber.csv", shown))
+    assert sums(result) == {"huber": (kwh(home), "nothing")}
 
 
 def test_a_corrected_file_is_asked_about(tmp_path: Path) -> None:
@@ -480,7 +480,7 @@ def test_a_corrected_file_is_asked_about(tmp_path: Path) -> None:
 
 def test_a_last_day_without_its_last_reading_is_named(tmp_path: Path) -> None:
     file = write(tmp_path, "huber.csv", {"kWh": register(8000, home)})
-    found = look(tmp_path, file)
-    assert "days = 1" in found.scenario
-    assert "The last day is left out" in "\n".join(found.findings)
+    result = look(tmp_path, file)
+    assert "days = 1" in result.scenario
+    assert "The last day is left out" in "\n".join(result.findings)
     assert "days = 2" in look(tmp_path, file, gaps="substitute").scenario

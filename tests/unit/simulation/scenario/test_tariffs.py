@@ -1,4 +1,4 @@
-"""Goal: every slot gets the prices that a customer would read off clock and calendar."""
+"""Every slot gets the prices that a customer would expect from the local clock and calendar."""
 
 from __future__ import annotations
 
@@ -134,13 +134,15 @@ def test_days_on_which_clocks_change() -> None:
     st.integers(0, 7 * 1440 - 1),
 )
 def test_agrees_with_marking_every_minute_of_a_week(windows: list[TariffWindow], at: int) -> None:
-    """The dumb way: paint each window minute by minute onto a week that repeats."""
+    """Reference implementation: mark each window minute by minute on a repeating week."""
     week = [BASE] * (7 * 1440)
-    for one in windows:
-        length = (one.to_minute - one.from_minute - 1) % 1440 + 1
-        for day in one.days:
+    for tariff_window in windows:
+        length = (tariff_window.to_minute - tariff_window.from_minute - 1) % 1440 + 1
+        for day in tariff_window.days:
             for minute in range(length):
-                week[(day * 1440 + one.from_minute + minute) % len(week)] = one.retail_micro_per_kwh
+                week[(day * 1440 + tariff_window.from_minute + minute) % len(week)] = (
+                    tariff_window.retail_micro_per_kwh
+                )
     monday = datetime(2016, 6, 6, tzinfo=UTC)
     prices = slot_prices(tariff(*windows), "+00:00", Slot(int(monday.timestamp()) + at * 60, 60))
     assert prices.retail_micro_per_kwh == week[at]

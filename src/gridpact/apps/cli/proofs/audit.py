@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from gridpact.node import LedgerStore
     from gridpact.node.signer.keyfile import SigningKey
     from gridpact.node.verification.audit import AuditReport
-    from gridpact.simulation.runner.carbon_audit import Retraced
+    from gridpact.simulation.runner.carbon_audit import CarbonAudit
 
 LedgerArgument = Annotated[
     Path, typer.Argument(help="A ledger folder, or the folder of a run.", show_default=False)
@@ -119,7 +119,7 @@ def audit(
 
 
 def _facts(
-    report: AuditReport, again: Retraced | None, anchored_height: int | None
+    report: AuditReport, again: CarbonAudit | None, anchored_height: int | None
 ) -> dict[str, object]:
     """Return what `--json` prints of an audit."""
     carbon = None if again is None else {"slots": again.slots, "largest_ug": again.largest_ug}
@@ -143,7 +143,7 @@ def _compared(folder: Path, master: Path) -> tuple[int, str]:
         return compare_anchors(slave, other)
 
 
-def _traced_again(folder: Path, scenario: str) -> Retraced:
+def _traced_again(folder: Path, scenario: str) -> CarbonAudit:
     from gridpact.simulation.runner.carbon_audit import retrace
     from gridpact.simulation.scenario import builtin_scenario, load_scenario
 
@@ -151,7 +151,7 @@ def _traced_again(folder: Path, scenario: str) -> Retraced:
     return retrace(folder, load_scenario(scenario) if is_file else builtin_scenario(scenario))
 
 
-def _traced_words(again: Retraced) -> str:
+def _traced_words(again: CarbonAudit) -> str:
     words = f"carbon traced again in {again.slots} slots, at most {again.largest_ug} ug apart"
     if again.pruned:
         words += f"; members' parts of {again.pruned} allotments were removed"

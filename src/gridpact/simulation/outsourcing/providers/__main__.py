@@ -1,4 +1,4 @@
-"""Entry point of a provider process, which talks on standard input and output."""
+"""Entry point of a provider process, which communicates over standard input and output."""
 
 import os
 import sys
@@ -10,4 +10,4 @@ if __name__ == "__main__":
     try:
         serve(partial(os.read, sys.stdin.fileno()), sys.stdout.buffer)
     except BrokenPipeError:
-        os._exit(0)  # nobody reads any more; the usual exit would complain about the pipe
+        os._exit(0)  # The reader is gone; a normal exit would report the broken pipe.

@@ -1,4 +1,4 @@
-"""The grid company: masks a snapshot, asks providers, checks, arbitrates, takes the cover off."""
+"""The grid operator's client: mask a snapshot, hire providers, verify, arbitrate and unmask."""
 
 from __future__ import annotations
 
@@ -57,47 +57,48 @@ if TYPE_CHECKING:
 
 TIMEOUT_S = 60.0
 FEE = 1_000
-"""For a right result, in the unit of the accounts."""
+"""Default fee for a correct result, in the unit of the accounts."""
 CENTRE_COST = 5_000
 
 
 @dataclass(frozen=True, slots=True)
 class Terms:
-    """What a job is done under."""
+    """The terms of an outsourcing job."""
 
     mode: Mode = Mode.DOUBLE
     fee: int = FEE
     centre_cost: int = CENTRE_COST
     timeout_s: float = TIMEOUT_S
     draw: Callable[[Problem, Bits], Mask] = sparse_mask
-    """The family of masks."""
+    """Function that draws a random mask from the chosen family."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What came of a job."""
+    """The final state of a job, with its payments and strikes."""
 
     job: Job[Answer]
     payments: tuple[Pay, ...]
     strikes: tuple[str, ...]
     standings: Standings
-    """After the job."""
+    """Provider reputations after the job."""
 
 
 @dataclass(frozen=True, slots=True)
 class AnswerJudge:
-    """The grid company's own checks."""
+    """The grid operator's verification of answers."""
 
     problem: Problem
     clear: tuple[FloatArray, FloatArray]
-    """Coal and carbon per energy: three products a unit, so they are simply worked out again."""
+    """Coal and carbon per MWh, recomputed locally because that takes only three products per
+    unit."""
 
     def same(self, one: Answer, other: Answer) -> bool:
-        """Compare two answers."""
+        """Return whether two answers agree."""
         return same_answer(one, other)
 
     def right(self, answer: Answer) -> bool:
-        """Check the residual of the solution, and work out the curves again."""
+        """Return whether the solution's residual is small and the curve values are correct."""
         coal, carbon = self.clear
         return (
             difference(answer.coal_t_per_mwh, coal) <= AGREEMENT_TOLERANCE
@@ -108,7 +109,7 @@ class AnswerJudge:
 
 def judge_of(problem: Problem, units: Sequence[tuple[CoalCurve, float]]) -> AnswerJudge:
     """Return the checks for the answers of one snapshot."""
-    return AnswerJudge(problem, price_clear(*_parted(units)))
+    return AnswerJudge(problem, price_clear(*_split_units(units)))
 
 
 async def outsource(
@@ -119,40 +120,41 @@ async def outsource(
     cycle: int,
     terms: Terms | None = None,
 ) -> Outcome:
-    """Have a snapshot traced by providers who are not trusted.
+    """Outsource the tracing of a snapshot to untrusted providers.
 
     Args:
-        units: running units with a coal curve, and their MW.
-        providers: by name, the first ones asked first.
-        standings: who is on the blacklist.
+        units: the running units that have a coal curve, with their output in MW.
+        providers: providers by name, in hiring order.
+        standings: reputations, which determine the blacklist.
         cycle: the settlement period.
-        terms: by default those of `Terms`.
+        terms: terms of the job; `Terms()` by default.
+
     Raises:
-        InputError: names, amounts or powers that are not allowed.
+        InputError: a name, amount or power is invalid.
     """
     terms = terms or Terms()
     judge = judge_of(problem, units)
 
     async def ask(name: str) -> Answered[Answer] | NotAnswered:
         if name == CENTRE:
-            return Answered(name, computed(problem, units))
+            return Answered(name, compute_in_house(problem, units))
         reply = await hire(problem, units, providers[name], terms)
         answer = None if reply is None else reply.opened()
         return NotAnswered(name) if answer is None else Answered(name, answer)
 
-    able = [name for name in providers if standings.may_hire(name, cycle)]
+    eligible = [name for name in providers if standings.may_hire(name, cycle)]
     job: Job[Answer]
-    job, effects = start(terms.mode, able, terms.fee, terms.centre_cost)
-    done: list[Effect] = []
+    job, effects = start(terms.mode, eligible, terms.fee, terms.centre_cost)
+    all_effects: list[Effect] = []
     while effects:
-        done += effects
+        all_effects += effects
         hired = [effect.provider for effect in effects if isinstance(effect, Hire)]
         effects = ()
         for event in await asyncio.gather(*map(ask, hired)):
-            job, more = step(job, event, judge)
-            effects += more
-    payments = tuple(effect for effect in done if isinstance(effect, Pay))
-    strikes = tuple(effect.provider for effect in done if isinstance(effect, Strike))
+            job, new_effects = step(job, event, judge)
+            effects += new_effects
+    payments = tuple(effect for effect in all_effects if isinstance(effect, Pay))
+    strikes = tuple(effect.provider for effect in all_effects if isinstance(effect, Strike))
     for name in strikes:
         standings = standings.struck(name, cycle)
     return Outcome(job, payments, strikes, standings)
@@ -160,7 +162,7 @@ async def outsource(
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """What came back from a provider, still under its cover."""
+    """A provider's masked answer, with the masks needed to unmask it."""
 
     task: Task
     data: bytes
@@ -169,14 +171,14 @@ class Reply:
 
     @property
     def hashes(self) -> tuple[bytes, bytes]:
-        """SHA-256 of the task and of the answer, as they were sent: a ledger anchors them."""
+        """SHA-256 of the task and of the answer as transmitted, for recording on a ledger."""
         return sha256(framed(self.task)), sha256(self.data)
 
     def opened(self) -> Answer | None:
-        """Remove the mask from the answer; None when the provider declined.
+        """Unmask the answer; return None if the provider declined.
 
-        An answer of a wrong shape or with infinite numbers becomes NaN, which equals nothing: such
-        a provider is wrong, also against itself.
+        An answer with the wrong shape or infinite values becomes NaN, which equals nothing. Such an
+        answer is wrong and does not even agree with itself.
         """
         try:
             solution, coal, carbon = read_result(self.data, self.task)
@@ -185,8 +187,8 @@ class Reply:
         except DeclinedError:
             return None
         except (ProtocolError, MaskError):
-            nothing = np.full(1, np.nan)
-            return Answer(nothing, nothing, nothing)
+            invalid = np.full(1, np.nan)
+            return Answer(invalid, invalid, invalid)
 
 
 async def hire(
@@ -195,8 +197,8 @@ async def hire(
     provider: Provider,
     terms: Terms,
 ) -> Reply | None:
-    """Have a provider work on fresh masks; None when nothing came in time."""
-    curves, p_mw = _parted(units)
+    """Send a freshly masked task to a provider; return None if it does not answer in time."""
+    curves, p_mw = _split_units(units)
     mask = terms.draw(problem, secrets.token_bytes)
     masked_curves, curve_mask = mask_curves(curves, p_mw, secrets.token_bytes)
     task = task_of(secrets.randbits(32), mask_problem(problem, mask), masked_curves)
@@ -204,10 +206,10 @@ async def hire(
     return None if data is None else Reply(task, data, mask, curve_mask)
 
 
-def computed(problem: Problem, units: Sequence[tuple[CoalCurve, float]]) -> Answer:
-    """Compute the answer without masks, in the grid company's own data centre."""
-    return Answer(solve_clear(problem), *price_clear(*_parted(units)))
+def compute_in_house(problem: Problem, units: Sequence[tuple[CoalCurve, float]]) -> Answer:
+    """Compute the answer without masks, in the grid operator's own data centre."""
+    return Answer(solve_clear(problem), *price_clear(*_split_units(units)))
 
 
-def _parted(units: Sequence[tuple[CoalCurve, float]]) -> tuple[list[CoalCurve], FloatArray]:
+def _split_units(units: Sequence[tuple[CoalCurve, float]]) -> tuple[list[CoalCurve], FloatArray]:
     return [curve for curve, _ in units], np.array([p for _, p in units], dtype=np.float64)

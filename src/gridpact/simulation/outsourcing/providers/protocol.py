@@ -1,11 +1,11 @@
-"""What goes between the grid company and a provider: frames and messages, version 1.
+"""Wire protocol between the grid operator and a provider, version 1.
 
-A frame holds a MessagePack array. The grid company writes one `Task` at a time and reads one
-`Result` or `Refused` with the same number. Arrays are bytes: float64 and int32, little-endian, by
-rows. Matrices are sparse by column.
+A frame holds a MessagePack array. The grid operator sends one `Task` at a time and reads one
+`Result` or `Refused` with the same number. Arrays are little-endian float64 or int32 bytes in
+row-major order. Matrices are in compressed sparse column form.
 
-What comes is not trusted: counts are refused before anything is made of them. Arrays are the
-receiver's own copy.
+Incoming data are untrusted: counts are validated before anything is allocated from them. The
+receiver makes its own copy of every array.
 """
 
 from __future__ import annotations
@@ -27,28 +27,28 @@ if TYPE_CHECKING:
 
 VERSION = 1
 FRAME_BYTES_MAX = 256 * 2**20
-"""A dense mask of 2,000 nodes with 1,000 sources has 64 MB."""
+"""Frame size limit; a dense mask of 2,000 nodes with 1,000 sources takes 64 MB."""
 NODES_MAX = 200_000
 SOURCES_MAX = 20_000
 REASON_CHARACTERS_MAX = 200
 
 
 class ProtocolError(GridpactError):
-    """The other side sent what this protocol does not allow."""
+    """The peer sent data that violate the protocol."""
 
 
 class DeclinedError(ProtocolError):
-    """The provider does not do the task, and says so: as good as no answer."""
+    """The provider declined the task, which counts as no answer."""
 
 
 class _Message(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
     version: int
     number: int
-    """Of the task, chosen by the grid company."""
+    """Task number, chosen by the grid operator."""
 
 
 class Task(_Message, frozen=True, tag=1):
-    """Solve A' X' = B', and work out k units' coal and carbon."""
+    """Request to solve A' X' = B' and to compute the coal and carbon of k units."""
 
     nodes: int
     sources: int
@@ -83,7 +83,7 @@ class Result(_Message, frozen=True, tag=2):
 
 
 class Refused(_Message, frozen=True, tag=3):
-    """The provider does not do this task."""
+    """Response of a provider that declines a task."""
 
     reason: str
 
@@ -94,7 +94,7 @@ _results = msgspec.msgpack.Decoder(Result | Refused)
 
 
 def framed(message: Task | Result | Refused) -> bytes:
-    """Return the frame of a message; FrameError when the other end would not take it."""
+    """Encode a message as a frame; raise FrameError if it exceeds the size limit."""
     return frame(_encoder.encode(message), FRAME_BYTES_MAX)
 
 
@@ -117,10 +117,10 @@ def task_of(number: int, problem: MaskedProblem, curves: MaskedCurves) -> Task:
 
 
 def read_task(data: bytes) -> tuple[Task, MaskedProblem, MaskedCurves]:
-    """Read a task.
+    """Decode and validate a task.
 
     Raises:
-        ProtocolError: not a task, of another version, or arrays that do not fit each other.
+        ProtocolError: the data are not a task, have another version, or hold inconsistent arrays.
     """
     try:
         task = _tasks.decode(data)
@@ -129,28 +129,28 @@ def read_task(data: bytes) -> tuple[Task, MaskedProblem, MaskedCurves]:
     if task.version != VERSION:
         raise ProtocolError(protocol_problem(task.version, VERSION))
     nodes, sources, units = task.nodes, task.sources, task.units
-    for name, count, most in (
+    for name, count, limit in (
         ("nodes", nodes, NODES_MAX),
         ("sources", sources, SOURCES_MAX),
         ("units", units, SOURCES_MAX),
     ):
-        if not 0 <= count <= most:
-            raise ProtocolError(f"{name} {count} is not allowed; allowed: 0 to {most}")
-    start = _whole("start", task.start, nodes + 1)
-    row = _whole("row", task.row, len(task.value) // 8)
-    value = _numbers("value", task.value, (len(row),))
-    rising = start[0] == 0 and start[-1] == len(row) and (np.diff(start) >= 0).all()
-    if not rising or not ((row >= 0) & (row < nodes)).all():
+        if not 0 <= count <= limit:
+            raise ProtocolError(f"{name} {count} is not allowed; allowed: 0 to {limit}")
+    start = _read_int32("start", task.start, nodes + 1)
+    row = _read_int32("row", task.row, len(task.value) // 8)
+    value = _read_float64("value", task.value, (len(row),))
+    monotonic = start[0] == 0 and start[-1] == len(row) and (np.diff(start) >= 0).all()
+    if not monotonic or not ((row >= 0) & (row < nodes)).all():
         raise ProtocolError("columns of the matrix do not start and end where they should")
     matrix = csc_array((value, row, start), shape=(nodes, nodes))
     if not matrix.has_canonical_format:
         raise ProtocolError("rows of a column of the matrix do not ascend")
-    problem = MaskedProblem(matrix, _numbers("right", task.right, (nodes, sources)))
+    problem = MaskedProblem(matrix, _read_float64("right", task.right, (nodes, sources)))
     curves = MaskedCurves(
-        _numbers("curves", task.curves, (units, 3)),
-        _numbers("powers", task.powers, (units, 3)),
-        _numbers("zeta", task.zeta, (units,)),
-        _numbers("theta", task.theta, (units,)),
+        _read_float64("curves", task.curves, (units, 3)),
+        _read_float64("powers", task.powers, (units, 3)),
+        _read_float64("zeta", task.zeta, (units,)),
+        _read_float64("theta", task.theta, (units,)),
     )
     return task, problem, curves
 
@@ -161,25 +161,25 @@ def result_of(number: int, solution: FloatArray, coal: FloatArray, carbon: Float
 
 
 def read_result(data: bytes, task: Task) -> tuple[FloatArray, FloatArray, FloatArray]:
-    """Read X', w' and e' of a task; their values may still be anything.
+    """Decode X', w' and e' for a task, checking their shapes but not their values.
 
     Raises:
-        DeclinedError: the provider refuses.
-        ProtocolError: not a result, of another task or version, or of another shape.
+        DeclinedError: the provider declined the task.
+        ProtocolError: the data are not a result, or have another task number, version or shape.
     """
     try:
         result = _results.decode(data)
     except msgspec.DecodeError as error:
         raise ProtocolError(f"not a result: {error}") from None
     if (result.version, result.number) != (VERSION, task.number):
-        found = f"version {result.version}, task {result.number}"
-        raise ProtocolError(f"{found}; asked was version {VERSION}, task {task.number}")
+        received = f"version {result.version}, task {result.number}"
+        raise ProtocolError(f"{received}; asked was version {VERSION}, task {task.number}")
     if isinstance(result, Refused):
         raise DeclinedError(f"the provider refuses: {result.reason[:REASON_CHARACTERS_MAX]!r}")
     return (
-        _numbers("solution", result.solution, (task.nodes, task.sources)),
-        _numbers("coal", result.coal, (task.units,)),
-        _numbers("carbon", result.carbon, (task.units,)),
+        _read_float64("solution", result.solution, (task.nodes, task.sources)),
+        _read_float64("coal", result.coal, (task.units,)),
+        _read_float64("carbon", result.carbon, (task.units,)),
     )
 
 
@@ -187,14 +187,14 @@ def _bytes(numbers: FloatArray) -> bytes:
     return np.ascontiguousarray(numbers, dtype="<f8").tobytes()
 
 
-def _numbers(name: str, data: bytes, shape: tuple[int, ...]) -> FloatArray:
+def _read_float64(name: str, data: bytes, shape: tuple[int, ...]) -> FloatArray:
     expected = 8 * int(np.prod(shape, dtype=np.int64))
     if len(data) != expected:
         raise ProtocolError(f"{name} has {len(data)} bytes; allowed: {expected}")
     return np.frombuffer(data, dtype="<f8").reshape(shape).astype(np.float64)
 
 
-def _whole(name: str, data: bytes, count: int) -> np.ndarray[tuple[int], np.dtype[np.int32]]:
+def _read_int32(name: str, data: bytes, count: int) -> np.ndarray[tuple[int], np.dtype[np.int32]]:
     if len(data) != 4 * count:
         raise ProtocolError(f"{name} has {len(data)} bytes; allowed: {4 * count}")
     return np.frombuffer(data, dtype="<i4").astype(np.int32)

@@ -1,4 +1,4 @@
-"""A provider as the grid company sees it: a process of its own, one task at a time."""
+"""The grid operator's handle to a provider process, which handles one task at a time."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from gridpact.node.runtime.frames import FrameError, read_frame
 from gridpact.simulation.outsourcing.providers.protocol import FRAME_BYTES_MAX, Task, framed
 
 HONEST = (sys.executable, "-m", "gridpact.simulation.outsourcing.providers")
-"""The command of a provider that does what it should."""
+"""Command that starts an honest provider."""
 
 
 class Provider:
-    """A provider's process; it is started at its first task, and again after it failed.
+    """A provider process, started for its first task and restarted after a failure.
 
     Args:
-        command: starts it; it reads tasks on its standard input.
-        timeout_s: how long it may work on a task; by default what the terms of the job allow.
+        command: starts the process, which reads tasks from its standard input.
+        timeout_s: time limit per task; by default, the limit in the job's terms.
     """
 
     def __init__(
@@ -31,10 +31,10 @@ class Provider:
         self._process: asyncio.subprocess.Process | None = None
 
     async def ask(self, task: Task, timeout_s: float) -> bytes | None:
-        """Return the answer to a task; None when none came in time or the process ended.
+        """Return the answer to a task, or None if it times out or the process ends.
 
-        A process that did not answer is killed, so that a late answer cannot be taken for that to
-        the next task.
+        A process that does not answer is killed, so that its late answer cannot be mistaken for the
+        answer to the next task.
         """
         try:
             async with asyncio.timeout(timeout_s if self._timeout_s is None else self._timeout_s):
@@ -51,7 +51,7 @@ class Provider:
         if process.returncode is None:
             with contextlib.suppress(ProcessLookupError):
                 process.kill()
-        # Reads what is left and closes the pipes as well.
+        # Drain the remaining output and close the pipes.
         with contextlib.suppress(ConnectionError):
             await process.communicate()
 
@@ -62,7 +62,7 @@ class Provider:
                 stdin=asyncio.subprocess.PIPE,
                 stdout=asyncio.subprocess.PIPE,
                 stderr=asyncio.subprocess.DEVNULL,
-                process_group=0,  # Ctrl-C is for the grid company, which ends its providers
+                process_group=0,  # Only the parent gets Ctrl-C, and it stops its providers.
             )
         stdin, stdout = self._process.stdin, self._process.stdout
         if stdin is None or stdout is None:

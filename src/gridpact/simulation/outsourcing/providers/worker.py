@@ -1,6 +1,6 @@
-"""A provider: reads tasks, solves them, writes results, until its input ends.
+"""A provider's main loop: read tasks, solve them and write results until the input ends.
 
-It knows nothing of what is behind the masks.
+The provider sees only masked data.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def serve(
     sink: BinaryIO,
     solve: Callable[[MaskedProblem], FloatArray] = solve_masked,
 ) -> None:
-    """Answer tasks until the input ends, or until one is too long.
+    """Answer tasks until the input ends or a frame exceeds the size limit.
 
     Args:
         read: see `FrameReader.wait`.
@@ -43,35 +43,35 @@ def serve(
     tasks = FrameReader(FRAME_BYTES_MAX)
     while True:
         try:
-            told = answer(tasks.wait(read), solve)
+            response = answer(tasks.wait(read), solve)
         except ConnectionResetError:
             return
         except FrameError as error:
-            sink.write(framed(_refusal(0, error)))
+            sink.write(framed(_build_rejection(0, error)))
             sink.flush()
             return
-        sink.write(framed(told))
+        sink.write(framed(response))
         sink.flush()
 
 
 def answer(data: bytes, solve: Callable[[MaskedProblem], FloatArray]) -> Result | Refused:
-    """Solve one task, or refuse it."""
+    """Solve one task, or return its rejection."""
     try:
         task, problem, curves = read_task(data)
     except ProtocolError as error:
-        return _refusal(_number(data), error)
+        return _build_rejection(_extract_task_number(data), error)
     try:
         return result_of(task.number, solve(problem), *price_masked(curves))
     except GridpactError as error:
-        return _refusal(task.number, error)
+        return _build_rejection(task.number, error)
 
 
-def _refusal(number: int, error: GridpactError) -> Refused:
+def _build_rejection(number: int, error: GridpactError) -> Refused:
     return Refused(VERSION, number, str(error)[:REASON_CHARACTERS_MAX])
 
 
-def _number(data: bytes) -> int:
-    """Return the number of a task that cannot be read otherwise, for its refusal; else 0."""
+def _extract_task_number(data: bytes) -> int:
+    """Extract the number of an otherwise invalid task for its rejection; 0 if unreadable."""
     try:
         fields = msgspec.msgpack.decode(data, type=list[msgspec.Raw])
         return msgspec.msgpack.decode(fields[2], type=int)
