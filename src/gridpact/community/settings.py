@@ -234,13 +234,13 @@ notes = []               # sentences on every document, in quotation marks
 # grid_co2_g_per_kwh =   # grams of CO2 for a kWh from the grid, for a comparison on the pages of
                          # `gridpact serve`: electricity suppliers print theirs on the bill
 
-# Both sides gain if `shared` is above `feed_in`, and below `retail` less `network_fee`.
-[prices]                 # cents per kWh
+# Both sides gain if `shared` is above `feed_in`, and with its VAT below `retail` less `network_fee`.
+[prices]                 # cents per kWh; without VAT, except `retail` and `network_fee`
 shared = {shared}              # what members pay for energy of the community
 delivered = {shared}           # what members get for it; the community keeps the difference
-retail = 32              # only for comparison, as the next ones: from members' own suppliers
-feed_in = 8              # what the grid pays
-network_fee = 5          # what the grid charges for energy from the community
+retail = 32              # for comparison, as the next two: own suppliers, with VAT and all fees
+feed_in = 8              # what the grid pays, without VAT
+network_fee = 5          # what the grid charges for energy from the community, with VAT
 fee_per_month = 0        # {currency}, of each member
 
 # Every price and fee can change from a date, as in `retail = {{2026-01-01 = 32, 2027-01-01 = 29}}`.

@@ -36,6 +36,10 @@ ENERGY_LINES = {
     "invoice": Message("Energy from the community"),
     "self_billed": Message("Energy delivered to the community"),
 }
+VAT_IN_COMPARISON = {
+    "invoice": Message("These prices include VAT and are compared with our prices plus VAT."),
+    "self_billed": Message("The comparison adds VAT to this price and to ours."),
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -206,12 +210,15 @@ class Writer:
                 ordered, lambda part: self._note_comparison(kind, part.prices)
             )
         ]
-        if len(starts) == 1:
-            return [starts[0][0]]
-        return [
+        notes = [
             self.translator.gettext("From {day}: {note}", day=day, note=note)
+            if len(starts) > 1
+            else note
             for note, day in starts
         ]
+        if any(part.vat.rate_permille for part in compared):
+            notes[-1] += " " + self.translator.render(VAT_IN_COMPARISON[kind])
+        return notes
 
     def _note_comparison(self, kind: Kind, prices: Comparison) -> str:
         """Name the prices with which a document compares the community's."""

@@ -34,7 +34,10 @@ class Comparison(NamedTuple):
     network_fee: int
 
     def get_price(self, *, delivered: bool) -> int:
-        """Return the price to compare with. The network fee is due in the community too."""
+        """Return the price to compare with: without VAT for delivered energy, else with it.
+
+        The network fee is subtracted, because it is due in the community too.
+        """
         return self.feed_in if delivered else self.retail - self.network_fee
 
 
@@ -48,9 +51,9 @@ class Prices(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     retail: Price
     """For comparison: the price of members' own suppliers, with taxes and fees."""
     feed_in: Price
-    """For comparison: the feed-in tariff."""
+    """For comparison: the feed-in tariff, without VAT."""
     network_fee: Price = 0.0
-    """For comparison: the network fee for energy from the community."""
+    """For comparison: the network fee for energy from the community, with VAT."""
     fee_per_month: Amount | DatedAmount = 0.0
     """Fee of each member for every month in which it takes part, even for a day."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import date
 
+import msgspec
 import pytest
 from litestar.testing import TestClient
 from tests.support.community_folder import day_file, new_office
@@ -55,10 +56,20 @@ def test_the_curve_adds_up_to_the_ledger(folder):
 def test_both_sides_gain_what_the_community_saves(folder):
     office, day = Office.open(folder), date(2026, 11, 3)
     prices = office.settings.prices
-    gains = [gain_nano(lines_of_day(office, one, day), office.settings) for one in ("m1", "m2")]
+    gains = [
+        gain_nano(lines_of_day(office, m, day), office.settings, "private") for m in ("m1", "m2")
+    ]
     kept = 8 * (prices.shared - prices.delivered)
     cents = 8 * (prices.retail - prices.network_fee - prices.feed_in)
     assert sum(gains) == round((cents - kept) * 10**7)
+
+
+def test_the_gain_has_vat_on_both_sides(folder):
+    office, day = Office.open(folder), date(2026, 11, 3)
+    settings = msgspec.structs.replace(office.settings, vat="standard")
+    gains = [gain_nano(lines_of_day(office, m, day), settings, "standard") for m in ("m1", "m2")]
+    cents = [8 * (32 - 5 - 12 * 1.2), 8 * (10 - 8) * 1.2]
+    assert gains == [round(amount * 10**7) for amount in cents]
 
 
 @pytest.mark.parametrize(

@@ -116,6 +116,14 @@ def test_the_comparison_uses_each_days_price_and_leaves_out_fees(office):
     assert "November 2026: Compared with 25.00 ct/kWh" in invoice.notes[1]
 
 
+def test_the_comparison_has_vat_on_both_sides_and_says_so(office):
+    office = edit_settings(office, vat='"standard"', language='"en"')
+    line = BillLine(midnight_s("2026-11-01"), LineKind.PURCHASE, 0, "", 100_000, 240_000, 0)
+    (invoice,) = draft(office, "2026-11", lines=[line])
+    assert (invoice.elsewhere_cents, invoice.energy_cents) == (3200 - 500, 1200 + 240)
+    assert invoice.notes[-1].endswith("include VAT and are compared with our prices plus VAT.")
+
+
 @pytest.mark.parametrize(
     ("text", "error"),
     [

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from gridpact.apps.web.day_chart import DayCurve
 from gridpact.community.office import MARKET
 from gridpact.core.model import LineKind, Verdict
-from gridpact.core.units import money_nano
+from gridpact.core.units import floor_divide, money_nano
 from gridpact.markets.sharing.days.settlement import Registers, split_intervals
 from gridpact.markets.sharing.days.types import (
     CommunityDay,
@@ -97,8 +97,12 @@ def _rules(office: Office) -> SharingRules:
     )
 
 
-def gain_nano(lines: Sequence[BillLine], settings: Settings) -> int:
-    """Return how much less a member paid, or more it got, than without the community."""
+def gain_nano(lines: Sequence[BillLine], settings: Settings, member_vat: str) -> int:
+    """Return how much less a member paid, or more it got, than without the community, with VAT.
+
+    Raises:
+        InputError: the tax profile has no rate for a line.
+    """
     gain = 0
     for line in lines:
         if line.kind in {LineKind.PURCHASE, LineKind.SALE}:
@@ -106,8 +110,14 @@ def gain_nano(lines: Sequence[BillLine], settings: Settings) -> int:
             day = datetime.fromtimestamp(line.slot_start_s, UTC).date()
             sold = line.kind == LineKind.SALE
             price = settings.prices.get_comparison(day).get_price(delivered=sold)
-            elsewhere = price if sold else -price
-            gain += line.amount_nano - sign * money_nano(elsewhere, line.energy_wh)
+            elsewhere_nano = sign * money_nano(price, line.energy_wh)
+            status = member_vat if sold else settings.vat
+            vat = settings.general_profile.get_vat(status, day, settings.language)
+            # The feed-in tariff is without VAT like the ledger's amounts; retail prices include it.
+            net_nano = line.amount_nano - elsewhere_nano if sold else line.amount_nano
+            gain += floor_divide(net_nano * (1000 + vat.rate_permille), 1000)
+            if not sold:
+                gain += elsewhere_nano
     return gain
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import date, datetime, timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -18,6 +19,7 @@ from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import Visit, only, visit_of
 from gridpact.apps.web.site import Link, Part
 from gridpact.community.office import INTERVAL_S
+from gridpact.core.errors import InputError
 from gridpact.core.model import LineKind
 from gridpact.core.text.markup import Html, tag
 from gridpact.energy.tables.calendar import midnight_s
@@ -104,9 +106,10 @@ def _energy(visit: Visit, copy: Copy, person: Person, day: date) -> Html:
             if whole_wh:
                 part = f"{100 * shared_wh // whole_wh}"
                 said.append(tag("p", words(key, writing.energy(round(shared_wh, -2)), part)))
-    cents = round(gain_nano(lines, office.settings) / NANO_PER_CENT)
-    if cents > 0:
-        said.append(tag("p", words("member.gained", writing.money(cents)), class_="gain"))
+    with suppress(InputError):  # Without a VAT rate the gain is unknown; `close` reports that.
+        cents = round(gain_nano(lines, office.settings, person.member.vat) / NANO_PER_CENT)
+        if cents > 0:
+            said.append(tag("p", words("member.gained", writing.money(cents)), class_="gain"))
     bought_wh = sum(line.energy_wh for line in lines if line.kind == LineKind.PURCHASE)
     return tag(
         "section",
