@@ -50,7 +50,7 @@ def plan_enrolment(office: Office, people: Sequence[Person]) -> list[Task]:
             payload = ParticipantPayload(random(SECRET_BYTES), AccountMode.POSTPAID, 0)
             tasks.append(Task(Kind.REGISTER_PARTICIPANT, account, payload, name))
         old = _read_terms(office, person)
-        if old == new:
+        if old is not None and _ignore_order(old) == _ignore_order(new):
             continue
         body = SetMembership(MARKET, person.id, 0)
         tasks.append(Task(Kind.MEMBERSHIP, body, new, name))
@@ -65,7 +65,7 @@ def require_enrolled(office: Office, people: Sequence[Person]) -> None:
     """Raise InputError unless the ledger gives each member the same metering points and days."""
     for person in people:
         stored = _read_terms(office, person) or _NO_TERMS
-        if stored.participations != terms_of(person, office.settings).participations:
+        if set(stored.participations) != set(terms_of(person, office.settings).participations):
             text = Message(
                 "The ledger lacks the latest change to {name}. Read the member table again: "
                 "{command}",
@@ -73,6 +73,11 @@ def require_enrolled(office: Office, people: Sequence[Person]) -> None:
                 command=command_line("members", office.folder, "FILE"),
             )
             raise InputError([Problem(str(office.folder), text)])
+
+
+def _ignore_order(terms: Membership) -> set[object]:
+    """Return terms for comparison. Their order is that of the table's rows and has no effect."""
+    return {*terms.participations, *terms.shares, *terms.prices}
 
 
 def _read_terms(office: Office, person: Person) -> Membership | None:

@@ -26,7 +26,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import RegisterParticipant
-from gridpact.markets.sharing.days.types import ReportDay, SettleDay
+from gridpact.markets.sharing.days.types import ReportDay, SetMembership, SettleDay
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -73,7 +73,9 @@ def update_of(office: Office, path: Path) -> Update:
     table = read_members(path, settings.country, settings.tax_profile, has_vat_id=has_vat_id)
     people = _identify(office, known, table)
     tasks = plan_enrolment(office, people)
-    with_new_terms = {task.what for task in tasks}
+    with_new_terms = {
+        task.body.participant for task in tasks if isinstance(task.body, SetMembership)
+    }
     open_days, days = set(office.open_days()), set(days_with_readings(office))
     # One member's terms change the shares of all others, so new terms settle every open day again.
     if not tasks:
@@ -100,7 +102,7 @@ def update_of(office: Office, path: Path) -> Update:
             if person.id in before
             and (
                 (differences := describe_differences(before[person.id], person.member))
-                or person.member.name in with_new_terms
+                or person.id in with_new_terms
             )
         ],
         remarks=[
