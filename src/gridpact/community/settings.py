@@ -25,7 +25,7 @@ from gridpact.community.tariffs.prices import (
     steps_of,
 )
 from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX, TimePrice, TimePriceKey
-from gridpact.community.tariffs.validation import check_tariffs
+from gridpact.community.tariffs.validation import check_dates, check_tariffs
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, check_language
 from gridpact.energy.tables.calendar import parse_zone
@@ -159,6 +159,8 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
         profile = read_profile(_locate_profile(table["tax_profile"], folder or path.parent))
         defaults = {"country": profile.country, "currency": profile.currency}
         table = defaults | table | {"tax_profile": profile}
+    if problems := [Problem(f"{path.name}, {key}", text) for key, text in check_dates(table)]:
+        raise InputError(problems)
     try:
         found = msgspec.convert(table, Settings, strict=True)
     except msgspec.ValidationError as error:
@@ -234,7 +236,7 @@ notes = []               # sentences on every document, in quotation marks
 # grid_co2_g_per_kwh =   # grams of CO2 for a kWh from the grid, for a comparison on the pages of
                          # `gridpact serve`: electricity suppliers print theirs on the bill
 
-# Both sides gain if `shared` is above `feed_in`, and with its VAT below `retail` less `network_fee`.
+# Both sides gain if `shared` is above `feed_in` and, with VAT, below `retail` less `network_fee`.
 [prices]                 # cents per kWh; without VAT, except `retail` and `network_fee`
 shared = {shared}              # what members pay for energy of the community
 delivered = {shared}           # what members get for it; the community keeps the difference

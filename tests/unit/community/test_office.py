@@ -447,9 +447,9 @@ def test_tariffs_fees_mandates_and_taxes_reach_documents_and_the_bank(office: Of
     cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
     assert list(open_lines(office, TODAY))[:3] == [
         "Ada Moser owes 0.00 EUR together:",
-        "  owes 36.30 EUR, 2026-0004, paid as 2026-0001, direct debit on 2026-12-17",
+        "  owes 36.30 EUR, 2026-0004, cancels 2026-0001, direct debit on 2026-12-17",
         (
-            "  gets 36.30 EUR, 2026-0004, paid as 2026-0001, "
+            "  gets 36.30 EUR, 2026-0004, cancels 2026-0001, "
             "waits for a new document: close 2026-11 again"
         ),
     ]
@@ -570,7 +570,7 @@ def test_a_correction_says_what_it_does_before_it_is_written(office: Office) -> 
     close(office, "2026-11", unlock(office.folder / KEY), TODAY)
     before = dict(office.entries)
     found = import_of(office, days, {}, estimates=False)
-    span = "on the next document, for 2 days from 2026-11-01 to 2026-11-03"
+    span = "on the next document, for the energy of 2 days from 2026-11-01 to 2026-11-03"
     told = [f"Ada Moser gets 0.96 EUR {span}", f"Sun GmbH owes 0.80 EUR {span}"]
     assert (found.corrections, office.entries) == (told, before)
     office.write(found.tasks, unlock(office.folder / KEY))
@@ -581,6 +581,6 @@ def test_a_correction_says_what_it_does_before_it_is_written(office: Office) -> 
         f"Name;Zählpunkt;Richtung;bis\nAda Moser;{ADA};Verbrauch;\n{SUNS[:-1]}29.11.2026"
     )
     assert update_of(office, path).corrections == [
-        "Ada Moser gets 0.96 EUR on the next document, for 2026-11-30",
-        "Sun GmbH owes 0.80 EUR on the next document, for 2026-11-30",
+        "Ada Moser gets 0.96 EUR on the next document, for the energy of 2026-11-30",
+        "Sun GmbH owes 0.80 EUR on the next document, for the energy of 2026-11-30",
     ]

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.books.records import sign_of
 from gridpact.community.database.journal import Account
+from gridpact.community.membership.types import find_shared_names, label_member
 from gridpact.community.payments.balances import dues
 
 if TYPE_CHECKING:
@@ -98,6 +99,17 @@ def list_invoices(office: Office, records: Records, today: date) -> list[Invoice
             )
         )
     return rows
+
+
+def label_namesakes(rows: Sequence[InvoiceRow], records: Records) -> list[InvoiceRow]:
+    """Add the member number to each name that two members have, today or on these documents."""
+    parties = records.parties
+    printed = (replace(parties[row.member], name=row.name) for row in rows)
+    shared_names = find_shared_names([*parties.values(), *printed])
+    return [
+        replace(row, name=label_member(row.name, parties[row.member].id, shared_names))
+        for row in rows
+    ]
 
 
 def _find_open_state(document: Document, parts: Sequence[Due], today: date) -> State:

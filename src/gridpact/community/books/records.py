@@ -53,8 +53,14 @@ class Records:
             return matches[0]
         text = Message("No member has this name or number. See the member table.")
         if matches:
+            choices = (
+                f"{party.id} ({', '.join(filter(None, (party.name, party.town)))}, id {key})"
+                for key in matches
+                for party in (self.parties[key],)
+            )
             text = Message(
-                "Several members match. Give one of these ids: {ids}.", ids=", ".join(matches)
+                "Several members match. Give the member number or id: {members}.",
+                members="; ".join(choices),
             )
         raise InputError([Problem(name, text)])
 

@@ -1,4 +1,4 @@
-// One A4 page from the texts that `pdf.py` writes. Texts of users stay text: they arrive as strings.
+// A4 pages from the texts that `pdf.py` writes. Texts of users stay text: they arrive as strings.
 #let d = json(bytes(sys.inputs.page))
 #let green = rgb("#1f7a4d")
 #let grey = rgb("#5b6762")

@@ -169,6 +169,8 @@ def _facts(document: Document, translator: Translator) -> list[str]:
     facts = [
         translator.gettext("Issued on {day} · Period: {period}", day=document.issued, period=period)
     ]
+    if document.number and document.member.id:  # A preview's members may have no numbers yet.
+        facts[0] += " · " + translator.gettext("Member number {number}", number=document.member.id)
     if points := document.metering_points:
         facts.append(
             translator.gettext(

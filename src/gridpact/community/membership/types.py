@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections import Counter
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import date
 from itertools import count
@@ -99,6 +100,17 @@ class Person(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 def normalize_number(number: str) -> str:
     """Return a member number for comparison; spreadsheets drop the zeros of "007"."""
     return re.sub(r"^0+(?=\d)", "", number.casefold())
+
+
+def find_shared_names(parties: Iterable[Party]) -> set[str]:
+    """Return the names that occur with more than one member number."""
+    counts = Counter(name for name, _ in {(party.name, party.id) for party in parties})
+    return {name for name, members in counts.items() if members > 1}
+
+
+def label_member(name: str, number: str, shared_names: Container[str]) -> str:
+    """Return a member's name, with the member number if another member has that name too."""
+    return f"{name} (no. {number})" if name in shared_names else name
 
 
 def count_unused_numbers(used: Iterable[str]) -> Iterator[str]:

@@ -16,10 +16,12 @@ from gridpact.community.database.bank import (
 )
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.types import find_shared_names, label_member
 from gridpact.community.periods.issue_log import issued_documents, list_unreplaced, plans
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from datetime import date
 
     from gridpact.community.office import Office
@@ -167,8 +169,15 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
     members: dict[str, list[Due]] = {}
     for due in dues(office):
         members.setdefault(due.item.member.id, []).append(due)
-    for own in members.values():
-        name = own[-1].item.member.name
+    # An erased member keeps the name on its documents.
+    parties = {number: own[-1].item.member for number, own in members.items()} | {
+        person.member.party.id: person.member.party
+        for person in read_people(office.folder)
+        if not person.is_forgotten
+    }
+    shared_names = find_shared_names(parties.values())
+    for number, own in members.items():
+        name = label_member(parties[number].name, number, shared_names)
         if len(own) > 1:
             yield f"{name} {describe(sum(due.cents for due in own))} together:"
         for item, cents, sent, _, period, needs_confirmation in own:
@@ -181,7 +190,14 @@ def open_lines(office: Office, today: date) -> Iterator[str]:
                 when = f"{'direct debit' if cents > 0 else 'payout'} on {sent}"
                 if sent < today:
                     when += ", not booked so far"
-            number = item.documents[-1]
-            first = item.documents[0]
-            paid_as = f", paid as {first}" if number != first else ""
-            yield f"{' ' if len(own) > 1 else name} {describe(cents)}, {number}{paid_as}, {when}"
+            document = _name_document(item.documents)
+            yield f"{' ' if len(own) > 1 else name} {describe(cents)}, {document}, {when}"
+
+
+def _name_document(numbers: Sequence[str]) -> str:
+    """Name the last document of a reference, where cancellations and replacements alternate."""
+    if len(numbers) == 1:
+        return numbers[0]
+    if len(numbers) % 2:
+        return f"{numbers[-1]}, replaces {numbers[-3]}"
+    return f"{numbers[-1]}, cancels {numbers[-2]}"

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class Correction(NamedTuple):
-    """What changes for a member on a document to come."""
+    """The change to a member's energy amount on a future document; fees are not included."""
 
     member: str
     """Its name."""
@@ -50,7 +50,7 @@ class Correction(NamedTuple):
         what = f"the document in place of {self.replaces}" if self.replaces else "the next document"
         first, *others = self.days
         days = f"{len(self.days)} days from {first} to {others[-1]}" if others else first
-        return f"{self.member} {verb} {amount} on {what}, for {days}"
+        return f"{self.member} {verb} {amount} on {what}, for the energy of {days}"
 
 
 def corrections(

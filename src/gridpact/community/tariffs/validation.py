@@ -9,13 +9,27 @@ from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
     from datetime import date
 
     from gridpact.community.settings import Settings
     from gridpact.community.tariffs.time_of_day import TimePrice
 
 ENERGY_PRICES = ("shared", "delivered", "retail", "feed_in", "network_fee")
+
+
+def check_dates(table: Mapping[str, object]) -> Iterator[tuple[str, Message]]:
+    """Yield an error for each plain number in the parsed TOML that needs a first day."""
+    for section, key in (("fees", "amount"), ("time_of_day", "shared")):
+        entries = table.get(section)
+        for name, entry in entries.items() if isinstance(entries, dict) else ():
+            if isinstance(entry, dict) and type(value := entry.get(key)) in {int, float}:
+                message = Message(
+                    "{setting} needs the day from which it applies; write {example} with that day",
+                    setting=f"{key} = {value}",
+                    example=f"{key} = {{YYYY-MM-DD = {value}}}",
+                )
+                yield f"{section}.{name}", message
 
 
 def check_tariffs(settings: Settings) -> Iterator[tuple[str, Message]]:

@@ -106,7 +106,9 @@ def test_without_the_key_pages_say_how_to_get_it(own, tmp_path):
 def test_a_correction_is_shown_before_it_is_made(own, office, tmp_path):
     before = Office.open(own).entries
     page = send_files(office, "/office/readings", day_file(tmp_path, date(2026, 11, 3), sun=0.5))
-    assert "Ada Moser gets €0.48, for 3 November 2026, on the next document" in words_of(page)
+    assert "Ada Moser gets €0.48 for energy (3 November 2026), on the next document" in words_of(
+        page
+    )
     assert Office.open(own).entries == before
     applied = words_of(press(office, page, "Apply"))
     assert "New readings Applied." in applied

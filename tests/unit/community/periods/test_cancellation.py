@@ -134,7 +134,7 @@ def test_a_new_document_has_corrections_that_the_next_ones_then_lack(office: Off
     assert close(office, "2026-12", key, date(2027, 1, 3)) == []
     assert (balance(office, "m1"), balance(office, "m2")) == (-2400, 2400)
     assert next(open_lines(office, TODAY)) == (
-        "Ada Moser owes 24.00 EUR, 2026-0006, paid as 2026-0001, due on 2026-12-17"
+        "Ada Moser owes 24.00 EUR, 2026-0006, replaces 2026-0004, due on 2026-12-17"
     )
     book(office, [statement(office.folder.parent, ("2026-0001", "24,00"))], key, BOOKED)
     end_days(office, key, date(2027, 6, 1))
@@ -149,7 +149,7 @@ def test_a_correction_is_announced_for_the_document_that_will_have_it(office: Of
     close(office, "2026-11", key, TODAY)
     path = office.folder.parent / "members.csv"
     path.write_text(f"Name;Zählpunkt;Preis ct/kWh\nAda Moser;{ADA};10\nSun GmbH;{SUN};10\n")
-    span = "for 30 days from 2026-11-01 to 2026-11-30"
+    span = "for the energy of 30 days from 2026-11-01 to 2026-11-30"
     assert update_of(office, path).corrections == [
         f"Ada Moser gets 4.80 EUR on the next document, {span}"
     ]
@@ -203,7 +203,7 @@ def test_nothing_is_paid_back_before_the_new_document(office: Office) -> None:
     book(office, [statement(office.folder.parent, ("2026-0001", "28,80"))], key, BOOKED)
     cancel(office, "2026-0001", key, TODAY)
     assert next(open_lines(office, TODAY)) == (
-        "Ada Moser gets 28.80 EUR, 2026-0003, paid as 2026-0001, "
+        "Ada Moser gets 28.80 EUR, 2026-0003, cancels 2026-0001, "
         "waits for a new document: close 2026-11 again"
     )
     written, (told,) = prepare(office, now)

@@ -132,6 +132,14 @@ def test_the_comparison_has_vat_on_both_sides_and_says_so(office):
             "fees.levy: a fee that is due once",
         ),
         (fee("levy", "joining", "2026-11-15 = 1001"), "1001 is too high; the limit is 1000"),
+        (
+            '[fees.meter]\ntext = "Meter"\nper = "meter-month"\namount = 0.6',
+            r"fees.meter: amount = 0.6 needs .* write amount = \{YYYY-MM-DD = 0.6\}",
+        ),
+        (
+            '[time_of_day.noon]\nhours = "11:00-14:00"\nshared = 9\ndelivered = 7',
+            r"time_of_day.noon: .* write shared = \{YYYY-MM-DD = 9\}",
+        ),
         (fee("levy", "year", "2026-11-15 = 1"), "'year'"),
         (fee("levy", "once", "2026-11-15 = nan"), "fees"),
     ],

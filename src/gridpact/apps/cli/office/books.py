@@ -101,7 +101,7 @@ def invoices(
 
     Example: `gridpact community invoices sonnfeld --open`
     """
-    from gridpact.community.books.invoice_list import list_invoices
+    from gridpact.community.books.invoice_list import label_namesakes, list_invoices
     from gridpact.community.books.records import read_records
     from gridpact.community.books.reports import tabulate_invoices
 
@@ -115,7 +115,7 @@ def invoices(
     if as_json:
         print_records(records, invoices=rows)
     else:
-        print_parts(records, [tabulate_invoices(rows, is_brief=True)])
+        print_parts(records, [tabulate_invoices(label_namesakes(rows, records), is_brief=True)])
 
 
 def print_records(records: Records, **values: object) -> None:
