@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from gridpact.community.database.bank import PENDING, select_entries
 from gridpact.community.database.batches import select_batches
 from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.database.invoices import reserve_serial, select_last_number
@@ -27,16 +28,22 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 MARK = "this-is-a-backup.json"
+RESTORED = "restored.json"
+"""The mark of a confirmed restore, which stays until the next SEPA file is written."""
 
 
 class _Mark(msgspec.Struct, frozen=True):
     made: datetime
+    last_entry: int = 0
+    """Id of the backup's last bank entry."""
 
 
 def mark_as_backup(copy: Path, now: datetime) -> None:
     """Mark a copy. That of an unconfirmed restore keeps its time, since it knows nothing later."""
     if not (copy / MARK).exists():
-        write_list(copy / MARK, [_Mark(now)])
+        with read_database(copy) as db:
+            last_entry = max(select_entries(db), default=0)
+        write_list(copy / MARK, [_Mark(now, last_entry)])
 
 
 def require_confirmed_restore(office: Office) -> None:
@@ -72,6 +79,34 @@ def require_confirmed_restore(office: Office) -> None:
     raise InputError([Problem(str(office.folder), text) for text in texts])
 
 
+def require_matched_entries(office: Office) -> None:
+    """Stop if bank entries that were read since a restore are unmatched.
+
+    Raises:
+        InputError: with the entries and what to do.
+    """
+    if not (office.folder / RESTORED).exists():
+        return
+    marks = read_list(office.folder / RESTORED, _Mark)
+    last_entry = min((mark.last_entry for mark in marks), default=0)
+    with read_database(office.folder) as db:
+        entries = select_entries(db).values()
+    if labels := [e.label for e in entries if e.id > last_entry and e.state in PENDING]:
+        text = Message(
+            "No file was written. This folder was restored from a backup, and these unmatched "
+            "bank entries may be debits or payouts that it does not know: {entries}. List them "
+            "with `{command} --unmatched`, and decide each with --for, --ignore or --duplicate.",
+            entries=", ".join(labels[:10]) + (", …" if labels[10:] else ""),
+            command=command_line("pay", office.folder),
+        )
+        raise InputError([Problem(str(office.folder), text)])
+
+
+def finish_restore(office: Office) -> None:
+    """Let unmatched entries no longer stop SEPA files."""
+    (office.folder / RESTORED).unlink(missing_ok=True)
+
+
 def confirm_restore(office: Office, last_number: str | None = None) -> None:
     """Let a restored folder issue documents and SEPA files again.
 
@@ -93,5 +128,8 @@ def confirm_restore(office: Office, last_number: str | None = None) -> None:
             raise InputError([Problem("--last-number", text)])
         with write_database(office.folder) as db:
             reserve_serial(db, int(match[1]))
+    # The list is empty for a copy without a mark, in which every bank entry may be new.
+    marks = [mark for name in (RESTORED, MARK) for mark in read_list(office.folder / name, _Mark)]
+    write_list(office.folder / RESTORED, marks)
     (office.folder / MARK).unlink(missing_ok=True)
     sync_folder(office.folder)

@@ -140,6 +140,12 @@ class Matcher:
             for part in batch.items:
                 self._sent[part.reference].append(part.cents)
         self._booked: dict[str, list[int]] = defaultdict(list)
+        self._rows: dict[str, list[tuple[BankRow, int]]] = defaultdict(list)
+        self._credits = {
+            document.reference
+            for document in documents
+            if not document.cancels and (document.kind == "invoice") == (document.owed_cents < 0)
+        }
         self._open_by_hint: dict[str | int, list[str]] | None = None
         for payment in payments:
             self.book(payment)
@@ -149,6 +155,7 @@ class Matcher:
         self.booked_batches.add(payment.batch)
         for reference, cents in payment.parts:
             self._booked[reference].append(cents)
+            self._rows[reference].append((payment.row, cents))
             self._apply(reference, cents)
 
     def reverse(self, payment: Payment) -> None:
@@ -156,6 +163,7 @@ class Matcher:
         self.booked_batches.discard(payment.batch)
         for reference, cents in payment.parts:
             self._booked[reference].remove(cents)
+            self._rows[reference].remove((payment.row, cents))
             self._apply(reference, -cents)
 
     def match(self, row: BankRow, rule: Rule) -> Payment | None:
@@ -198,6 +206,37 @@ class Matcher:
         if returned_cents and -cents - returned_cents <= RETURN_FEE_MAX_CENTS:
             cents = -returned_cents
         return Payment(row, ((reference, cents or row.cents),))
+
+    def limit_return(self, payment: Payment) -> Payment | None:
+        """Reduce a return to the booked payment that it takes back; the rest is a bank charge.
+
+        Returns:
+            None if no such payment is booked. Anything but a return is passed through.
+        """
+        if payment.batch or len(payment.parts) != 1:
+            return payment
+        row, (reference, cents) = payment.row, payment.parts[0]
+        if cents > 0 or self._is_payout(row, reference, cents, self.items[reference].open_cents):
+            return payment
+        returned_cents = -cents
+        if row.reason:
+            lowest_cents = max(1, -row.net_cents - RETURN_FEE_MAX_CENTS)
+            fits = (paid for paid in self._booked[reference] if lowest_cents <= paid <= -cents)
+            returned_cents = max(fits, default=returned_cents)
+        returned_cents = min(returned_cents, self.sum_returnable(reference))
+        if returned_cents <= 0 or -row.net_cents - returned_cents > RETURN_FEE_MAX_CENTS:
+            return None
+        return Payment(row, ((reference, -returned_cents),))
+
+    def sum_returnable(self, reference: str) -> int:
+        """Return the cents received on a reference less its returns; payouts do not count."""
+        open_cents = self.items[reference].open_cents + sum(self._booked[reference])
+        returnable_cents = 0
+        for row, cents in sorted(self._rows[reference], key=lambda part: booking_order(part[0])):
+            if cents > 0 or not self._is_payout(row, reference, cents, open_cents):
+                returnable_cents += cents
+            open_cents -= cents
+        return returnable_cents
 
     def list_open_batches(self, row: BankRow) -> list[Batch]:
         """Return the batches that are not booked as a whole and have a row's amount."""
@@ -273,6 +312,11 @@ class Matcher:
             elif item.open_cents >= 0:
                 cents = -min(-cents, max(item.paid_cents, 0))
         return Payment(row, ((item.reference, cents),)) if cents else None
+
+    def _is_payout(self, row: BankRow, reference: str, cents: int, open_cents: int) -> bool:
+        """Return whether outgoing money is a payout or a refund rather than a return."""
+        is_owed = reference in self._credits or open_cents <= cents
+        return not row.reason and (is_owed or cents in self._sent[reference])
 
     def _find_returned(self, reference: str, cents: int) -> int:
         """Return the largest direct debit that an outgoing amount can be the return of, or 0."""

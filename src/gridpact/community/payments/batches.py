@@ -19,7 +19,11 @@ from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.payments.balances import FOLDER, batches_of, payments_of
 from gridpact.community.payments.orders import plan_files
 from gridpact.community.periods.issue_log import issued_documents
-from gridpact.community.restore import require_confirmed_restore
+from gridpact.community.restore import (
+    finish_restore,
+    require_confirmed_restore,
+    require_matched_entries,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, free_name, make_folder, write_atomically
 from gridpact.core.text.amounts import counted
@@ -57,9 +61,10 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
     Returns:
         A summary of each file to send, and the reasons for all that was left out.
     Raises:
-        InputError: the community's own data are wrong.
+        InputError: the community's own data are wrong, or a restore is not complete.
     """
     require_confirmed_restore(office)
+    require_matched_entries(office)
     finished, unwritten = _find_interrupted(office)
     known = _list_batches(office, without=unwritten)
     files = plan_files(office, known, now)
@@ -86,6 +91,7 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
     if finished := finished + new_batches:
         with write_database(office.folder) as db:
             set_batch_state(db, finished, "written")
+        finish_restore(office)
     summaries = {}
     for name in dict.fromkeys(batch.file for batch in finished):
         batches = [batch for batch in finished if batch.file == name]

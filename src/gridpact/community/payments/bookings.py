@@ -17,6 +17,7 @@ from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.payments import reassignment
 from gridpact.community.payments.balances import dues
+from gridpact.community.payments.lost_batches import find_lost_batches
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
@@ -97,7 +98,8 @@ def book(
         InputError: a file is unreadable or has future dates, or a decision is invalid.
     """
     statements = _read_files(office, files, today, answers)
-    books = Reconciliation(office)
+    rows = [row for statement in statements for row in statement.rows]
+    books = Reconciliation(office, find_lost_batches(office, rows, today))
     places: reassignment.Places = defaultdict(list)
     for statement in statements:
         for row, entry_id in zip(statement.rows, books.read(statement.rows), strict=True):
@@ -118,25 +120,31 @@ def book(
         reassignment.ignore(books, entry_id)
     for entry_id in _join(selected, duplicates):
         reassignment.mark_duplicate(books, entry_id)
-    for name, targets in paid.items():
-        reassignment.assign(books, name, selected[name], targets.split(","))
+    # A return can only be booked after the payment that it takes back.
+    for name in sorted(paid, key=lambda name: books.entries[selected[name][0]].row.cents < 0):
+        reassignment.assign(books, name, selected[name], paid[name].split(","))
     free = [entry_id for entry_id in scope if entry_id not in uses]
     kept = reassignment.assign_references(books, meant, free, may_move=bool(files)) if meant else []
+    books.match_waiting()
     books.commit(key)
+    stored = books.stored
+    # A lost batch may have been planned after payments that were booked only now.
+    while lost := find_lost_batches(office, rows, today):
+        books = Reconciliation(office, lost)
+        books.match_waiting()
+        books.commit(key)
 
     changes = tuple(
         (old, new)
         for new in books.entries.values()
         if new.state not in PENDING
         and (
-            (old := books.stored.get(new.id)) is None
+            (old := stored.get(new.id)) is None
             or (old.state, old.payment.parts) != (new.state, new.payment.parts)
         )
     )
-    counts = _count_outcomes(books, statements, row_ids)
-    questioned = (
-        entry.id for entry in books.entries.values() if entry != books.stored.get(entry.id)
-    )
+    counts = _count_outcomes(stored, books.entries, statements, row_ids)
+    questioned = (entry.id for entry in books.entries.values() if entry != stored.get(entry.id))
     questions = _list_questions(books, sorted({*scope, *questioned}))
     return Report(statements, counts, changes, questions, tuple(kept))
 
@@ -246,10 +254,13 @@ def _join(selected: Mapping[str, Sequence[int]], names: Iterable[str]) -> list[i
 
 
 def _count_outcomes(
-    books: Reconciliation, statements: Sequence[Statement], row_ids: Sequence[int | None]
+    stored: Mapping[int, Entry],
+    entries: Mapping[int, Entry],
+    statements: Sequence[Statement],
+    row_ids: Sequence[int | None],
 ) -> Counter[Outcome]:
     counts = Counter(Outcome(row.kind) for statement in statements for row in statement.skipped)
-    decided = {key for key, entry in books.stored.items() if entry.state not in PENDING}
+    decided = {key for key, entry in stored.items() if entry.state not in PENDING}
     for entry_id in row_ids:
         if entry_id is None or entry_id in decided:
             counts[Outcome.KNOWN] += 1
@@ -260,7 +271,7 @@ def _count_outcomes(
             State.IGNORED: Outcome.IGNORED,
             State.DUPLICATE: Outcome.KNOWN,
         }
-        counts[outcomes.get(books.entries[entry_id].state, Outcome.UNMATCHED)] += 1
+        counts[outcomes.get(entries[entry_id].state, Outcome.UNMATCHED)] += 1
     return counts
 
 

@@ -107,6 +107,13 @@ def _make_orders(office: Office, attempts: Attempts) -> tuple[list[Order], list[
             continue
         account, history = iban.compact(member.party.iban), by_member[member_id]
         if item.open_cents > 0 and item.mandate:
+            if 0 < item.owed_cents < item.open_cents:
+                text = Message(
+                    "More is open than was invoiced, so nothing is debited. Check the bookings, "
+                    "or ask the member to transfer the amount."
+                )
+                problems.append(Problem(locate(item), text))
+                continue
             name = item.mandate.reference
             first_user, first_account = first_use.setdefault(name, (member_id, account))
             if first_user != member_id and first_account != account:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from gridpact.community.banking.matching import booking_order
 from gridpact.community.database.bank import NOT_FROM_BANK, PENDING, State
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -64,6 +65,13 @@ def assign(books: Reconciliation, name: str, ids: Sequence[int], targets: Iterab
             references=", ".join(wanted),
         )
         raise _reject(name, text)
+    if (allocation := books.matcher.limit_return(allocation)) is None:
+        text = Message(
+            "This entry takes back a payment that is not booked on {reference}. Book the direct "
+            "debit or payment first. If the entry is a cost of the community, use --ignore.",
+            reference=wanted[0],
+        )
+        raise _reject(name, text)
     books.change(entry.id, State.BOOKED, allocation)
 
 
@@ -95,8 +103,8 @@ def assign_references(
     """
     references = list(dict.fromkeys(map(books.find_reference, names)))
     choices = _choose_entries(books, references, [books.entries[key] for key in scope])
-    for entry_id, targets in choices.items():
-        assign(books, books.entries[entry_id].label, [entry_id], targets)
+    for entry_id in sorted(choices, key=lambda key: booking_order(books.entries[key].row)):
+        assign(books, books.entries[entry_id].label, [entry_id], choices[entry_id])
     assigned = {reference for targets in choices.values() for reference in targets}
     kept = []
     for reference in (name for name in references if name not in assigned):

@@ -16,6 +16,7 @@ from gridpact.community.database.bank import (
     State,
     save_entry,
 )
+from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.membership.directory import read_people
@@ -31,7 +32,7 @@ from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from gridpact.community.banking.items import BankRow
+    from gridpact.community.banking.items import BankRow, Batch
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
@@ -44,9 +45,9 @@ _SUPPLEMENTS = "bank_id", "reason", "iban", "batch_id"
 class Reconciliation:
     """A working copy of the bank entries. Nothing is written before `commit`."""
 
-    def __init__(self, office: Office) -> None:
-        """Load the entries, documents and batches."""
-        self.office = office
+    def __init__(self, office: Office, adopted: Sequence[Batch] = ()) -> None:
+        """Load the entries, documents and batches; `commit` also stores the adopted batches."""
+        self.office, self._adopted = office, adopted
         self.stored = entries_of(office)
         self.entries = dict(self.stored)
         issued = issued_documents(office)
@@ -64,7 +65,7 @@ class Reconciliation:
             for iban in (current.get(member, ""), document.member.iban)
         }
         payments = [entry.payment for entry in self.entries.values()]
-        self.matcher = Matcher(documents, payments, batches_of(office), ibans)
+        self.matcher = Matcher(documents, payments, [*batches_of(office), *adopted], ibans)
 
     def find_reference(self, name: str) -> str:
         """Return the reference for an invoice number or a reference, which may contain spaces.
@@ -142,14 +143,29 @@ class Reconciliation:
                 continue
             if not entry.row.net_cents:  # the row is nothing but the bank's charge
                 self.change(entry.id, State.BOOKED)
-            elif payment := self.matcher.match(entry.row, accept_two_of_three):
+            elif (payment := self.matcher.match(entry.row, accept_two_of_three)) and (
+                payment := self.matcher.limit_return(payment)
+            ):
                 self.change(entry.id, State.BOOKED, payment)
+
+    def match_waiting(self) -> None:
+        """Book earlier entries that waited for their batch, and returns that waited for a debit."""
+        scan = self.matcher.scanner.scan
+        self.match(entry.id for entry in self._list_unmatched() if scan(entry.row).batches)
+        paid = {reference for reference, cents in self._sum_changes().items() if cents > 0}
+        self.match(
+            entry.id
+            for entry in self._list_unmatched()
+            if entry.row.cents < 0
+            and (entry.row.reason or paid.intersection(scan(entry.row).references))
+        )
 
     def commit(self, key: SigningKey) -> None:
         """Save the changed entries, and then bring the ledger's balances up to date.
 
         Raises:
-            InputError: the booking of a member who was erased would change.
+            InputError: the booking of a member who was erased would change, or a return would be
+                left without its payment.
         """
         changes = [
             (old, new)
@@ -160,12 +176,33 @@ class Reconciliation:
         for old, new in changes:
             if old and old.payment.parts != new.payment.parts:
                 self._require_accounts(dict(old.payment.parts + new.payment.parts))
+        for reference, cents in self._sum_changes().items():
+            if cents < 0 and self.matcher.sum_returnable(reference) < 0:
+                text = Message(
+                    "A return or refund of this payment is booked, so the member would owe more "
+                    "than was invoiced. Undo that entry too."
+                )
+                raise InputError([Problem(reference, text)])
         self.office.finish(key)
-        if changes:
+        if changes or self._adopted:
             with write_database(self.office.folder) as db:
+                for batch in self._adopted:
+                    insert_batch(db, batch)
                 for old, new in changes:
                     save_entry(db, old, new)
         self.office.write(list(self._list_ledger_tasks()), key)
+
+    def _list_unmatched(self) -> list[Entry]:
+        return [entry for entry in self.entries.values() if entry.state is State.UNMATCHED]
+
+    def _sum_changes(self) -> dict[str, int]:
+        """Return the cents by which this command changes the payments, by reference."""
+        changes: dict[str, int] = defaultdict(int)
+        for sign, entries in ((1, self.entries), (-1, self.stored)):
+            for entry in entries.values():
+                for reference, cents in entry.payment.parts:
+                    changes[reference] += sign * cents
+        return changes
 
     def _supplement(self, entry: Entry, row: BankRow) -> None:
         additions = {

@@ -21,12 +21,16 @@ from tests.support.community_folder import (
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.community.database.connection import read_database
+from gridpact.community.backup import back_up
+from gridpact.community.banking import BankRow, Payment
+from gridpact.community.database.bank import import_payments
+from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import account_items, dues, entries_of, payable_items
-from gridpact.community.payments.batches import prepare
+from gridpact.community.payments.batches import files_for_bank, prepare
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close
+from gridpact.community.restore import confirm_restore
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
@@ -293,3 +297,81 @@ def test_a_payout_in_a_table_without_signs_is_not_booked_as_money_received(treas
     treasurer.write("a.csv", f"17;{SUNS};Gutschrift 2026-0003;1,60")
     assert treasurer.count("a.csv") == {"unmatched": 1}
     treasurer.check(UNPAID)
+
+
+def restore(treasurer):
+    """Return the treasurer of a restored backup of the folder's present state."""
+    copy, _ = back_up(treasurer.folder, treasurer.folder.parent, datetime(2026, 12, 3, tzinfo=UTC))
+    confirm_restore(Office.open(copy))
+    return Treasurer(copy)
+
+
+def list_debits(treasurer):
+    batches = files_for_bank(treasurer.office, datetime(2026, 12, 20, tzinfo=UTC)).batches
+    return [(i.end_to_end_id, i.cents) for batch in batches for i in batch.items if i.cents > 0]
+
+
+@pytest.mark.parametrize("is_itemised", [False, True])
+def test_a_batch_sent_after_the_backup_is_adopted_with_its_returns(treasurer, is_itemised):
+    restored, batch = restore(treasurer), f"<Refs><PmtInfId>{treasurer.collect()}</PmtInfId></Refs>"
+    parts = [(96, batch + remit(number)) for number in ("2026-0001", "2026-0002")]
+    restored.write_camt("a.xml", *(parts if is_itemised else [(192, batch)]))
+    restored.write_camt("b.xml", (-396, remit("2026-0001", "AM04")))
+    assert list(restored.count("b.xml a.xml")) == ["booked"]
+    assert list(restored.count("b.xml a.xml")) == ["known"]
+    restored.check([96, 0, -160], bank_charges=300, suspense=0)
+    assert list_debits(restored) == [("RF3120260001-R2", 96)]
+
+
+def test_a_lost_batch_is_adopted_after_the_transfer_that_preceded_it(treasurer):
+    restored, transfer = restore(treasurer), f"02;{ADAS};2026-0001;0,96"
+    treasurer.write("a.csv", transfer)
+    treasurer.pay("a.csv")
+    restored.write("b.csv", transfer, f"17;;{treasurer.collect()};0,96")
+    assert restored.count("b.csv") == {"booked": 2}
+    restored.check([0, 0, -160], suspense=0)
+
+
+def test_a_restored_folder_writes_no_file_while_new_entries_are_unmatched(treasurer):
+    treasurer.write("old.csv", "01;;Spende;5,00")
+    treasurer.pay("old.csv")
+    restored = restore(treasurer)
+    restored.write("a.csv", f"17;;{treasurer.collect()};1,91")  # not the batch's total
+    assert restored.count("a.csv") == {"unmatched": 1}
+    assert "does not know: E2. List them" in restored.pay("")
+    assert not list(restored.folder.glob("payments/*"))
+    restored.pay("--ignore E2")
+    assert "send to the bank" in restored.pay("")
+    restored.pay("--undo E2")
+    assert "2 unmatched bank rows" in restored.pay("")
+
+
+@pytest.mark.parametrize("reason", ["AM04", ""])
+@pytest.mark.parametrize("is_batch_known", [False, True])
+def test_a_return_needs_its_payment_and_never_exceeds_it(treasurer, reason, is_batch_known):
+    if is_batch_known:
+        treasurer.collect()
+    treasurer.write("a.csv", "05;;Sammler;1,92")
+    treasurer.write_camt("b.xml", (-396, remit("2026-0001", reason)))
+    assert treasurer.count("a.csv b.xml") == {"unmatched": 2}
+    assert "Book the direct debit or payment first" in treasurer.pay("--for E2=2026-0001")
+    treasurer.pay("--for E2=2026-0001 --for E1=2026-0001 --for E1=2026-0002")
+    assert "Undo that entry too" in treasurer.pay("--undo E1")
+    treasurer.check([96, 0, -160], bank_charges=300, suspense=0)
+    treasurer.pay("--undo E1 --undo E2")
+    treasurer.check(UNPAID, bank_charges=0)
+
+
+def test_a_return_that_is_read_first_is_booked_with_its_debit(treasurer):
+    treasurer.write("a.csv", f"16;;{treasurer.collect()};1,92")
+    treasurer.write_camt("b.xml", (-396, remit("2026-0001", "AM04")))
+    assert "A return is booked after its direct debit" in treasurer.pay("b.xml")
+    assert "with a bank charge of 3.00 EUR" in treasurer.pay("a.csv")
+    treasurer.check([96, 0, -160], suspense=0)
+
+
+def test_more_than_the_invoice_is_never_debited(treasurer):
+    with write_database(treasurer.folder) as db:
+        import_payments(db, [Payment(BankRow(BOOKED, -300, "Retour"), (("RF3120260001", -300),))])
+    assert "More is open than was invoiced" in treasurer.pay("")
+    assert [due.cents for due in dues(treasurer.office) if due.sent] == [96, -160]

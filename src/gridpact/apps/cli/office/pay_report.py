@@ -65,6 +65,8 @@ class Printer:
             if similar:
                 yield f"  compare with {self.format_entry(similar)}"
                 yield _printable(f"    {similar.row.text}")
+            if entry.row.reason and entry.row.cents < 0:
+                yield "  A return is booked after its direct debit. Book that one first."
             for batch in batches:
                 yield f"  suggestion: batch {batch.id} of {batch.day}"
             for item in candidates:
