@@ -6,13 +6,15 @@ from collections.abc import Mapping
 
 from gridpact.core.model import BillLine, CreditResult, LineKind, RunResult
 from gridpact.core.text.amounts import (
+    ENGLISH,
     kwh_text,
     money_digits,
     money_text,
-    price_text,
 )
+from gridpact.core.text.formatting import ENGLISH, round_fraction
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import start_text, zone_of
+from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.simulation.reports.export.bill_columns import CREDIT_NOTES
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.names import labels_of, member_name
@@ -122,8 +124,13 @@ def line_text(line: BillLine) -> str:
 
 
 def _price(line: BillLine) -> str:
-    """Return half the sum of the two quotes; energy that was not delivered has no price."""
+    """Return half the sum of the two quotes; energy that was not delivered has no price.
+
+    >>> _price(BillLine(0, LineKind.SALE, 0, "", 1, 640_001, 0))
+    '0.3200005'
+    """
     if line.kind in (LineKind.UNDELIVERABLE, LineKind.LOST_DEPOSIT, LineKind.TRANSFER):
         return ""
-    doubled = line.price_sum_micro_per_kwh
-    return price_text(doubled // 2) + ("5" if doubled % 2 else "")
+    # Half of a whole number of micro-units has at most seven decimals, so this is exact.
+    price = round_fraction(line.price_sum_micro_per_kwh, 2 * MICRO_PER_CURRENCY, 7)
+    return ENGLISH.format_number(price, 2)
