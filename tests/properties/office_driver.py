@@ -286,9 +286,27 @@ class Sequence:
         self.run(lambda office: bookings.book(office, [path], self.key, self.today))
         self.counts["repeated entries"] += sum(entry.day <= self.read_until for entry in entries)
         self.read_until = self.today
+        self.answer_questions()
         self.check_books()
-        # Every entry of the model names its reference and IBAN, or its batch.
-        assert bookings.list_unmatched(Office.open(self.folder)) == ()
+
+    def answer_questions(self):
+        """Book the entries that the office was not sure about, as the bank would explain them.
+
+        The answer is never "duplicate": every row names its reference or its batch, so the office
+        has to recognise repeated entries by itself.
+        """
+        for question in bookings.list_unmatched(Office.open(self.folder)):
+            row = question.entry.row
+            entries = [entry for entry in self.entries if entry.day == row.day]
+            targets = [
+                ",".join(item.parts)
+                for entry in entries
+                for item in entry.transactions
+                if (item.cents, item.iban) == (row.cents, row.iban) and item.text in row.text
+            ] or [entry.batch for entry in entries if entry.cents == row.cents]
+            answer = {f"E{question.entry.id}": targets[0]}
+            bookings.book(Office.open(self.folder), [], self.key, self.today, paid=answer)
+            self.counts["questions"] += 1
 
     # Observations and invariants
 

@@ -57,7 +57,7 @@ COLUMNS = {
     "iban": _words("""
         partner iban, iban zahlungsbeteiligter, kontonummer/iban, tegenrekening,
         tegenrekeningnummer, tegenrekening iban/bban, counterparty iban, beneficiary iban,
-        gegenkonto, gegenkonto iban, iban"""),
+        gegenkonto, gegenkonto iban, iban auftraggeber/empfänger, iban"""),
     "name": _words("""
         partnername, partner name, name zahlungsbeteiligter, begünstigter/zahlungspflichtiger,
         empfänger/zahlungspflichtiger, auftraggeber/empfänger, begünstigter/auftraggeber,
