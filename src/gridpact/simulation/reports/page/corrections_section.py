@@ -6,7 +6,6 @@ from collections.abc import Mapping
 
 from gridpact.core.model import BillLine, CreditResult, LineKind, RunResult
 from gridpact.core.text.amounts import (
-    ENGLISH,
     kwh_text,
     money_digits,
     money_text,
