@@ -34,7 +34,7 @@ from typer.testing import CliRunner
 from gridpact.apps.cli import app
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
-from gridpact.community.payments.balances import BATCHES, PAYMENTS
+from gridpact.community.payments.balances import batches_of, payments_of
 from gridpact.community.periods.issue_log import PLAN
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import Bill
@@ -87,7 +87,8 @@ def in_a_fork(arguments: list[str], killed_after_s: float | None = None) -> floa
 
 def outcome(folder: Path) -> dict[str, object]:
     """Return what people see of a community: who used, owes and paid what, and all documents."""
-    entries = Office.open(folder).entries
+    office = Office.open(folder)
+    entries = office.entries
     found: dict[str, object] = {
         name: entry.value for name, entry in entries.items() if isinstance(entry.value, RULED)
     }
@@ -96,9 +97,7 @@ def outcome(folder: Path) -> dict[str, object]:
             for paper in one["documents"]:
                 paper.pop("check_code")  # of the ledger's last record, which has random salts
                 found[paper["number"]] = paper
-    for name in (PAYMENTS, BATCHES):
-        path = folder / "payments" / name
-        found[name] = path.read_bytes() if path.exists() else b""
+    found["payments"], found["batches"] = payments_of(office), batches_of(office)
     found["keys"] = [
         (one.id, one.public_key == entries[party_key(one.id)].value.public_key.hex())
         for one in read_people(folder)

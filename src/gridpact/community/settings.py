@@ -176,7 +176,10 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
         parse_zone(found.time_zone)
     except ValueError as error:
         problems.append(Problem(path.name, str(error)))
-    for key, message in (*_check_profile(found), *check_tariffs(found)):
+    tariff_errors = check_tariffs(
+        found.prices, found.tariffs, found.time_of_day, found.fees, found.general_profile
+    )
+    for key, message in (*_check_profile(found), *tariff_errors):
         problems.append(Problem(f"{path.name}, {key}" if key else path.name, message))
     if problems:
         raise InputError(problems)

@@ -220,6 +220,7 @@ MOVED = {
     "invoicing.pages": "community.invoicing.pdf",
     "invoicing.payments": "community.banking",
     "invoicing.payments.bank_files": "community.banking.statements",
+    "invoicing.payments.camt": "community.banking.readers.camt",
     "invoicing.shapes": "community.invoicing.types",
     "invoicing.xml": "community.invoicing.factur_x",
     "lab.benches.timing": "lab.benches.timer",

@@ -322,7 +322,7 @@ def test_settings_name_what_is_wrong(office: Office) -> None:
     path = office.folder / SETTINGS
     right = path.read_text()
     for wrong, told in (
-        (right.replace("shared = 12", "shared = 9"), "delivered = 10.0 is above"),
+        (right.replace("shared = 12", "shared = 9"), "delivered = 10 is above"),
         (right.replace('billing = "month"', 'billing = "week"'), "week"),
         (right + "colour = 1\n", "colour"),
         (right.replace("Europe/Vienna", "Wien"), "'Wien' is not a known time zone"),
@@ -377,7 +377,7 @@ def test_a_few_cents_are_written_off_and_the_ledger_says_so(office: Office) -> N
         ["2026-0001"],
     )
     end_days(office, key, date(2027, 6, 1))
-    with pytest.raises(InputError, match=r"owes 0.02 EUR[\s\S]*--write-off"):
+    with pytest.raises(InputError, match=r"balance of \N{MINUS SIGN}€0.02[\s\S]*--write-off"):
         forget(office, "Ada Moser", key)
     pay = ["community", "pay", str(office.folder), "--write-off", "2026-0001"]
     said = [CliRunner().invoke(app, pay).output for _ in range(2)]

@@ -66,7 +66,7 @@ def test_a_price_reaches_settled_days_unless_they_are_on_documents(office: Offic
     office = priced(office, "{2026-11-20 = 15}")
     table = office.folder.parent / "members.csv"
     said = CliRunner().invoke(app, ["community", "members", str(office.folder), str(table)])
-    assert "new common price for 1 settled day" in said.output
+    assert "settles 1 day again" in said.output
     office.read()
     take(office, day_file(office.folder.parent, date(2026, 11, 30), sun=1.0))
     assert (price(office, date(2026, 11, 30)), price(office, DECEMBER)) == (12, 15)

@@ -157,8 +157,14 @@ def _require_no_stranded_corrections(office: Office, period: str) -> None:
     """
     settings, first_day = office.settings, office.settings.days_of(period)[0]
     billed = {key.split("/")[2] for key in office.entries if key.startswith("bill/")}
-    for name in sorted(billed - office.issued_periods()):
-        if name not in settings.calendar or settings.days_of(name)[1] >= first_day:
+    issued = office.issued_periods()
+    # Corrections only go to a period after one that is closed.
+    first_closed = min((settings.days_of(name)[0] for name in issued), default=date.max)
+    for name in sorted(billed - issued):
+        if (
+            name not in settings.calendar
+            or not first_closed < settings.days_of(name)[1] < first_day
+        ):
             continue
         if all(settled_day(office, day) is None for day in days_between(*settings.days_of(name))):
             text = Message("It has corrections that are on no invoice yet. Close it first.")

@@ -12,7 +12,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from datetime import date
 
-    from gridpact.community.settings import Settings
+    from gridpact.community.invoicing.tax_profile import TaxProfile
+    from gridpact.community.tariffs.fees import Fee
+    from gridpact.community.tariffs.prices import Cents, Prices, Steps
     from gridpact.community.tariffs.time_of_day import TimePrice
 
 ENERGY_PRICES = ("shared", "delivered", "retail", "feed_in", "network_fee")
@@ -32,21 +34,26 @@ def check_dates(table: Mapping[str, object]) -> Iterator[tuple[str, Message]]:
                 yield f"{section}.{name}", message
 
 
-def check_tariffs(settings: Settings) -> Iterator[tuple[str, Message]]:
+def check_tariffs(
+    prices: Prices,
+    tariffs: Mapping[str, Cents | Steps],
+    time_of_day: Mapping[str, TimePrice],
+    fees: Mapping[str, Fee],
+    profile: TaxProfile,
+) -> Iterator[tuple[str, Message]]:
     """Yield each error with the key or day at fault."""
-    prices, profile = settings.prices, settings.general_profile
     max_price, max_fee = profile.max_price, profile.max_fee
     for name in ENERGY_PRICES:
         yield from _check_limit(f"prices.{name}", getattr(prices, name), max_price)
-    for name, price in settings.tariffs.items():
+    for name, price in tariffs.items():
         yield from _check_limit(f"tariffs.{name}", price, max_price)
     yield from _check_limit("prices.fee_per_month", prices.fee_per_month, max_fee)
-    for name, fee in settings.fees.items():
+    for name, fee in fees.items():
         yield from _check_limit(f"fees.{name}", fee.amount, max_fee)
         if fee.per == "once" and len(fee.amount) > 1:
             message = Message("a fee that is due once has one date; add another fee for the next")
             yield f"fees.{name}", message
-    for name, time_price in settings.time_of_day.items():
+    for name, time_price in time_of_day.items():
         yield from _check_time_price(f"time_of_day.{name}", time_price, max_price)
     days = {day for price in (prices.shared, prices.delivered) for day, _ in steps_of(price)}
     for day in sorted(days):

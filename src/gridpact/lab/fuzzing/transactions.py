@@ -47,6 +47,7 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt
 from gridpact.ledger.rules.genesis import GenesisParty
+from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, SetTariff
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
@@ -157,7 +158,10 @@ class _Run:
             GenesisParty(name, keys.pair(name)[0], int(role)) for name, role in roles.items()
         ]
         parties += [GenesisParty(name, key, 0) for name, key in SMALL_ORDER_KEYS.items()]
-        self._genesis = msgspec.structs.replace(genesis, parties=[*genesis.parties, *parties])
+        # Under the newest rules, so that every transaction type exists.
+        self._genesis = msgspec.structs.replace(
+            genesis, app_version=RULES_VERSION, parties=[*genesis.parties, *parties]
+        )
         self._load.wallet.genesis_hash = genesis_hash(self._genesis)
         self._forge = Forge(self._load, Random(self._draws))
         self._memory = Memory()

@@ -118,7 +118,10 @@ def test_everything_wrong_is_said_at_once() -> None:
         ({"order_id": ["a", "a"]}, "bids.order_id: has an id twice"),
         ({"energy_wh": [1]}, "bids.energy_wh: has 1 rows, price_micro_per_kwh has 2"),
         ({"energy_wh": [0, 1]}, "bids.energy_wh[0]: 0 is not in"),
-        ({"limit_micro_per_kwh": [1, 300_000]}, "bids.limit_micro_per_kwh[0]: 1 is below"),
+        (
+            {"limit_micro_per_kwh": [1, 300_000]},
+            "bids.limit_micro_per_kwh[0]: 1 is the bid's maximum but is below",
+        ),
         ({"energy_wh": np.array([1, 2**64 - 1], np.uint64)}, "beyond 64 bits"),
         ({"energy_wh": [True, False]}, "has type bool"),
     ],

@@ -37,11 +37,12 @@ def test_the_codes_are_those_on_documents(auditor, folder):
 def test_the_codes_stay_when_periods_change(auditor, folder):
     settings = folder / "community.toml"
     before = settings.read_text("utf-8")
-    settings.write_text(before.replace('"month"', '"quarter"'), "utf-8")
+    lengths = 'billing = {2026-01-01 = "month", 2027-01-01 = "quarter"}'
+    settings.write_text(before.replace('billing = "month"', lengths), "utf-8")
     page = auditor.get("/record")
     settings.write_text(before, "utf-8")
     assert "<span>November 2026</span>" in page.text
-    assert before.count('"month"') == 1
+    assert before.count('billing = "month"') == 1
 
 
 def test_a_replay_says_what_it_found_also_after_a_new_start(auditor, site, folder):

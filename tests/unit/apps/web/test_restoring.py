@@ -14,6 +14,7 @@ from gridpact.community import backup
 from gridpact.community.backup import back_up
 from gridpact.community.office import Office
 from gridpact.community.periods.close import close
+from gridpact.community.restore import confirm_restore
 
 
 def test_members_sign_in_after_a_restore_and_the_next_month_closes(
@@ -41,6 +42,7 @@ def test_members_sign_in_after_a_restore_and_the_next_month_closes(
         office = Office.open(restored)
         days = (date(2026, 12, 2) + timedelta(days=n) for n in range(30))
         take(office, *(day_file(tmp_path, day) for day in days))
+        confirm_restore(office)
         close(office, "2026-12", unlock(restored / KEY), date(2027, 1, 3))
         assert client.get("/documents/2027-0003.pdf").content.startswith(b"%PDF")
     site.accounts.close()

@@ -97,7 +97,11 @@ def test_examples_are_valid() -> None:
         *(ROOT / "src" / "gridpact" / "data").rglob("*.toml"),
         *(ROOT / "examples").rglob("*.toml"),
     ]
-    scenarios = [path for path in files if path.name not in {"meter.toml", "pyproject.toml"}]
+    scenarios = [
+        path
+        for path in files
+        if path.name not in {"meter.toml", "pyproject.toml"} and path.parent.name != "tax-profiles"
+    ]
     texts = (
         {path.name: path.read_text("utf-8") for path in scenarios} | SCENARIOS | {"small": SMALL}
     )
