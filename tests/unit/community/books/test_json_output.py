@@ -20,7 +20,7 @@ def test_members_and_import(community, tmp_path):
     assert (report["consumption_wh"], report["feed_in_wh"]) == (72_000, 96_000)
 
 
-def test_cancel_close_and_status(community):
+def test_cancel_close_and_invoices(community):
     outcome = community.call("cancel", "2025-0005", "--json")
     assert "2025-0011" in outcome.err
     report = json.loads(outcome.out)
@@ -29,9 +29,7 @@ def test_cancel_close_and_status(community):
     report = community.json("close", "2024-12")
     assert report["new"] == ["2025-0012"]
     assert len(report["files"]) == len(report["invoices"]) == 6
-    report = community.json("status")
-    assert (report["members"], report["last_settled_day"]) == (3, "2024-12-31")
-    assert report["closed_periods"] == ["2024-11", "2024-12"]
+    report = community.json("invoices")
     assert sum(row["open_cents"] for row in report["invoices"]) == 6994
 
 

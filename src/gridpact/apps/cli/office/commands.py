@@ -282,11 +282,7 @@ def cancel(
     output.print_documents(office, {number, page.stem}, period=period, file=page)
 
 
-def status(
-    command: typer.Context,
-    folder: Folder,
-    as_json: Json = False,
-) -> None:
+def status(folder: Folder) -> None:
     """List missing readings, metering points that are not active yet, and unpaid documents.
 
     Example: `gridpact community status sonnfeld`
@@ -297,7 +293,6 @@ def status(
     from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days
     from gridpact.core.text.amounts import counted
 
-    output = JsonOutput(command, as_json)
     office = open_office(folder)
     days = office.open_days()
     people = read_people(folder)
@@ -314,15 +309,6 @@ def status(
         typer.echo(f"members with a key of their own: {', '.join(own)}")
     for line in open_lines(office, clock.today(office.settings)):
         typer.echo(line)
-    output.print_documents(
-        office,
-        None,
-        name=office.settings.name,
-        members=len(members),
-        last_settled_day=days[-1] if days else None,
-        closed_periods=sorted(office.issued_periods()),
-        warnings=warnings,
-    )
 
 
 def forget(

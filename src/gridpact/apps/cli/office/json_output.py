@@ -32,19 +32,13 @@ class JsonOutput:
             with redirect_stdout(self._stdout):
                 print_json(msgspec.to_builtins(values, enc_hook=str))
 
-    def print_documents(
-        self, office: Office, numbers: Collection[str] | None, **values: object
-    ) -> None:
-        """Print the object with the given documents, or with the open ones if `numbers` is None."""
+    def print_documents(self, office: Office, numbers: Collection[str], **values: object) -> None:
+        """Print the object with the documents that have the given numbers."""
         from gridpact.community import clock
         from gridpact.community.books.invoice_list import list_invoices
         from gridpact.community.books.records import read_records
 
         if self._stdout:
             rows = list_invoices(office, read_records(office), clock.today(office.settings))
-            invoices = [
-                row
-                for row in rows
-                if (row.open_cents if numbers is None else row.number in numbers)
-            ]
+            invoices = [row for row in rows if row.number in numbers]
             self.print(currency=office.settings.currency, **values, invoices=invoices)
