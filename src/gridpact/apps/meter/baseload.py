@@ -1,4 +1,4 @@
-"""What a home uses always, and which days were unlike others: medians, which anybody can check."""
+"""Estimate a household's base load and detect unusual days, using easily checked medians."""
 
 from __future__ import annotations
 
@@ -11,38 +11,38 @@ from gridpact.apps.meter.history import History, Place, clock_text
 from gridpact.apps.meter.slots import Direction
 
 NIGHT_HOURS = 5
-"""After midnight: nobody cooks, and no sun hides what is used."""
+"""Hours after midnight that count as night, when neither cooking nor PV distorts the load."""
 LOOKED_BACK_DAYS = 28
 FEWEST_DAYS = 7
-"""Fewer of them do not tell what is usual."""
+"""Minimum number of earlier days needed to establish a typical value."""
 _SPREADS = 4.0
-"""So many times the usual distance from the median is unusual."""
+"""A day is unusual beyond this many median absolute deviations from the median."""
 _LEAST_WH = 1000
 
 
 class Base(NamedTuple):
-    """Power that is always used."""
+    """A household's continuous power consumption."""
 
     base_w: int
-    """Median of the nights."""
+    """Median of the nightly mean power."""
     standby_w: int
-    """What the quietest hour of a night uses, median of all nights."""
+    """Mean power in the quietest hour of a night, as the median over all nights."""
     nights: int
 
 
 class Unusual(NamedTuple):
-    """A day unlike those before it."""
+    """A day whose energy is an outlier compared with the preceding days."""
 
     day: date
     direction: Direction
     energy_wh: int
     usual_wh: int
     hours: str
-    """When most of the difference arose."""
+    """Time range in which most of the deviation occurred."""
 
 
 def base_load(history: History, today: date) -> Base | None:
-    """Find the power that is always used, from the nights of the last weeks."""
+    """Estimate the base load from the nights of the last four weeks."""
     in_an_hour = 3600 // history.length_s
     nights = []
     for back in range(LOOKED_BACK_DAYS):
@@ -63,7 +63,7 @@ def base_load(history: History, today: date) -> Base | None:
 
 
 def unusual_days(history: History, last: date, count: int) -> list[Unusual]:
-    """Find which of the last days were unlike the weeks before each, the latest first."""
+    """Return the recent days that deviate from their preceding weeks, latest first."""
     whole = history.whole_days()
     found = []
     for day in sorted(whole, reverse=True):

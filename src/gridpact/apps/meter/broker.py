@@ -1,4 +1,4 @@
-"""The MQTT broker of the house: meters publish there, and this program does."""
+"""The household's MQTT broker, to which both meters and this program publish."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ class Broker(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     password: str = ""
     tls: bool = False
     publish: bool = True
-    """Whether Home Assistant and others may see there what this program finds out."""
+    """Whether to publish this program's results for Home Assistant and other subscribers."""
 
     @asynccontextmanager
     async def connect(self, will: Will | None = None) -> AsyncIterator[Client]:
-        """Connect until the block ends; aiomqtt's MqttError says why that is not possible."""
+        """Connect for the duration of the block; raises aiomqtt's MqttError on failure."""
         from aiomqtt import Client
 
         client = Client(

@@ -1,4 +1,4 @@
-"""Talk to a community's server: its market, public values of the ledger, signed transactions."""
+"""HTTP client for a community server: market details, public ledger values, transactions."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ if TYPE_CHECKING:
 
 Answer = TypeVar("Answer")
 MOST = 500
-"""Transactions of one request."""
+"""Maximum number of transactions per request."""
 TIMEOUT_S = 30.0
 
 
 class ServerError(GridpactError):
-    """The server does not answer, or not as agreed; what was asked is asked again later."""
+    """The server is unreachable or its response is invalid; the request is retried later."""
 
     def __init__(self, message: str, wait_s: float = 0) -> None:
         super().__init__(message)
         self.wait_s = wait_s
-        """How long the server asks to be left alone."""
+        """Delay before the next attempt, as requested by the server's Retry-After header."""
 
 
 class Market(msgspec.Struct, frozen=True):
-    """What a server says about its market."""
+    """The market description returned by the server."""
 
     name: str
     market: Name
@@ -41,7 +41,7 @@ class Market(msgspec.Struct, frozen=True):
     slot_length_s: Annotated[int, Meta(ge=1, le=86_400)]
     now_s: float
     speed: float = 1.0
-    """Seconds of the market in a second: above 1 in demonstrations."""
+    """Market seconds per real second; above 1 in demonstrations."""
 
 
 class _Values(msgspec.Struct, frozen=True):
@@ -57,7 +57,7 @@ class _Outcomes(msgspec.Struct, frozen=True):
 
 
 class Server:
-    """One server, over one connection that is kept."""
+    """Client for one server, using a persistent connection."""
 
     def __init__(self, address: str) -> None:
         import httpx
@@ -66,7 +66,7 @@ class Server:
         self._client = httpx.AsyncClient(base_url=address, timeout=TIMEOUT_S)
 
     async def __aenter__(self) -> Self:
-        """Open nothing yet: the first request does."""
+        """Return the client; the connection is opened by the first request."""
         return self
 
     async def __aexit__(
@@ -79,11 +79,11 @@ class Server:
         await self._client.aclose()
 
     async def market(self) -> Market:
-        """Ask for the market's name, ledger, slots and time."""
+        """Fetch the market's name, genesis hash, slot length and current time."""
         return await self._ask("GET", "/api/market", None, Market)
 
     async def values(self, kind: type[WireType], keys: Sequence[str]) -> list[WireType | None]:
-        """Ask for public values of one kind, in the order of their keys; None where none is."""
+        """Fetch public values of one type in key order, with None for missing keys."""
         found = await self._ask("POST", "/api/ledger/values", {"keys": list(keys)}, _Values)
         if len(found.values) != len(keys):
             raise ServerError(f"{self.address} answered {len(found.values)} of {len(keys)} keys")
@@ -93,7 +93,7 @@ class Server:
             raise ServerError(f"{self.address} sent what is {error}") from error
 
     async def submit(self, signed: Sequence[tuple[bytes, bytes]]) -> list[Verdict]:
-        """Send transactions with their payloads, and wait for what becomes of each."""
+        """Submit transactions with their payloads and wait for the verdict on each."""
         body = {
             "transactions": [
                 {"envelope": b64encode(envelope).decode(), "payload": b64encode(payload).decode()}

@@ -1,7 +1,7 @@
-"""Tell the market's time, and notice when a clock is set.
+"""Track market time and detect clock jumps.
 
-A Raspberry Pi has no clock of its own: after a power cut it goes on from when it was stopped, until
-it has found a time server.
+A Raspberry Pi has no real-time clock: after a power cut it resumes from the time of shutdown until
+it reaches a time server.
 """
 
 from __future__ import annotations
@@ -13,18 +13,18 @@ from gridpact.apps.meter.client import Market
 from gridpact.apps.meter.registers import MS_PER_S
 
 JUMP_MS = 30_000
-"""Clocks that are corrected gradually move less between two readings."""
+"""Threshold for a clock jump; gradual corrections between two readings stay below it."""
 
 
 def steady_ms() -> int:
-    """Return milliseconds that nobody sets, and that go on while the computer sleeps."""
+    """Return monotonic milliseconds, including suspended time where the system supports it."""
     if hasattr(time, "CLOCK_BOOTTIME"):
         return time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 10**6
     return time.monotonic_ns() // 10**6
 
 
 def wall_ms() -> int:
-    """Return what this computer's clock shows."""
+    """Return the system's wall-clock time in Unix milliseconds."""
     return time.time_ns() // 10**6
 
 
@@ -33,16 +33,16 @@ class Moment(NamedTuple):
 
     now_ms: int
     expected_ms: int
-    """What it would be, had nobody set a clock since the last reading."""
+    """Time expected if no clock had been adjusted since the last reading."""
 
     @property
     def jumped(self) -> bool:
-        """Whether a clock was set since."""
+        """Whether the clock jumped since the last reading."""
         return abs(self.now_ms - self.expected_ms) > JUMP_MS
 
 
 class Clock:
-    """The time that readings get: this computer's, or the market's where the two differ."""
+    """Source of reading timestamps: system time, or market time if the two differ."""
 
     def __init__(self) -> None:
         self.speed = 1.0
@@ -50,7 +50,7 @@ class Clock:
         self._last = wall_ms(), steady_ms()
 
     def follow(self, market: Market) -> None:
-        """Compare with the market's time, which runs faster in demonstrations."""
+        """Synchronize with market time, which runs faster in demonstrations."""
         now_ms = int(market.now_s * MS_PER_S)
         differs = market.speed != 1 or abs(wall_ms() - now_ms) > JUMP_MS
         self._market = (now_ms, steady_ms()) if differs else None
@@ -64,7 +64,7 @@ class Clock:
         return then_ms + int((steady_ms() - since_ms) * self.speed)
 
     def read(self) -> Moment:
-        """Return the time of a reading that has just come."""
+        """Return the timestamp for a reading that has just arrived."""
         last_ms, since_ms = self._last
         now_ms, steady = self.now_ms(), steady_ms()
         self._last = now_ms, steady

@@ -1,4 +1,4 @@
-"""What a day cost, what the community gave, and what moving a load would save."""
+"""Daily energy costs, the gain from sharing, and the savings from shifting a load."""
 
 from __future__ import annotations
 
@@ -9,31 +9,31 @@ from gridpact.apps.meter.prices import SlotPrice
 from gridpact.apps.meter.slots import SlotEnergy
 
 _MICRO_WH = 10**9
-"""Micro-currency per kWh times Wh, in a unit of the currency."""
+"""Divisor that converts micro-currency per kWh times Wh to currency units."""
 
 
 class Costs(NamedTuple):
-    """Money of some slots, in units of the currency."""
+    """Costs and revenue of a series of slots, in currency units."""
 
     paid: float
     received: float
     gained: float
-    """By sharing, against the same energy with the grid alone."""
+    """Gain from sharing, compared with trading the same energy with the grid only."""
     shared_wh: float
-    """Taken from members and given to them."""
+    """Energy imported from and exported to other members."""
 
 
 class Move(NamedTuple):
-    """A load at another time."""
+    """A suggested time window for a shiftable load."""
 
     start_s: int
     end_s: int
     saved: float
-    """Against starting now, in units of the currency."""
+    """Savings compared with starting now, in currency units."""
 
 
 def costs_of(slots: Iterable[SlotEnergy], prices: Mapping[int, SlotPrice]) -> Costs:
-    """Add up what energy cost and brought; slots without a price count as free."""
+    """Sum the costs and revenue of the slots, skipping those without a price."""
     paid = received = gained = total_wh = 0.0
     for slot in slots:
         price = prices.get(slot.start_s)
@@ -52,13 +52,13 @@ def costs_of(slots: Iterable[SlotEnergy], prices: Mapping[int, SlotPrice]) -> Co
 def best_time(
     load_wh: int, slots: int, expected: Sequence[SlotEnergy], prices: Mapping[int, SlotPrice]
 ) -> Move | None:
-    """Find when a load would cost least, within the slots that are forecast.
+    """Find the cheapest time to run a load within the forecast horizon.
 
     Args:
         load_wh: energy of the load.
-        slots: how many it takes.
-        expected: forecast of the home without it.
-        prices: of the same slots; those of the day before stand in for them.
+        slots: duration of the load, in slots.
+        expected: forecast of the household without the load.
+        prices: prices of the same slots, estimated from those of the previous day.
     """
     each_wh = load_wh / slots
     costs = [
@@ -74,7 +74,7 @@ def best_time(
 
 
 def _cost(load_wh: float, slot: SlotEnergy, price: SlotPrice) -> float:
-    """Price a load: first the home's own surplus, then what members have left, then the grid."""
+    """Price a load supplied by own surplus first, then the members' surplus, then the grid."""
     own_wh = min(load_wh, slot.export_wh)
     members_wh = min(load_wh - own_wh, price.surplus_wh - price.shared_wh)
     grid_wh = load_wh - own_wh - members_wh

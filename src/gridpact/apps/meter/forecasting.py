@@ -1,7 +1,7 @@
-"""Forecast the next 24 hours from the same time of day before, and measure how good that is.
+"""Forecast the next 24 hours from the same time on earlier days, and measure the error.
 
-Three plain rules compete on the last two weeks; the one that would have been nearest is used. The
-first, the same slot a week ago, is what the others have to beat.
+Three simple rules are backtested on the last two weeks, and the one with the lowest error is used.
+The first rule, the same slot a week ago, is the naive baseline.
 """
 
 from __future__ import annotations
@@ -16,36 +16,36 @@ from gridpact.apps.meter.slots import Direction
 TRIED_DAYS = 14
 _RECENT_DAYS = 14
 _FADING = 0.8
-"""Weight of a day against the next one."""
+"""Decay factor of a day's weight for each day of age."""
 _LIKE_TODAY = 3.0
-"""Weight of the same day of the week against others."""
+"""Weight of the same weekday relative to other days."""
 
 Rule = Callable[[History, Place, Direction], float | None]
 
 
 class Forecast(NamedTuple):
-    """Energy of the next slots, one direction."""
+    """Forecast energy of the next slots in one direction."""
 
     energy_wh: list[int]
     rule: str
     error_wh: float
-    """Mean distance of this rule from what came, in a slot, over the days it was tried on."""
+    """Mean absolute error of this rule per slot over the backtest period."""
     naive_error_wh: float
-    """The same of a week ago."""
+    """Mean absolute error of the naive baseline, the same slot a week ago."""
 
 
 def week_ago(history: History, place: Place, direction: Direction) -> float | None:
-    """Expect the same slot of a week ago."""
+    """Predict the value of the same slot a week ago."""
     return history.energy_wh(place._replace(day=place.day - timedelta(days=7)), direction)
 
 
 def day_ago(history: History, place: Place, direction: Direction) -> float | None:
-    """Expect the same slot of the day before."""
+    """Predict the value of the same slot on the previous day."""
     return history.energy_wh(place._replace(day=place.day - timedelta(days=1)), direction)
 
 
 def recent_days(history: History, place: Place, direction: Direction) -> float | None:
-    """Expect a mean of the last two weeks, in which later days and the same weekday weigh more."""
+    """Predict a two-week weighted mean that favours recent days and the same weekday."""
     total = weights = 0.0
     for back in range(1, _RECENT_DAYS + 1):
         then = place._replace(day=place.day - timedelta(days=back))
@@ -65,10 +65,10 @@ RULES: Mapping[str, Rule] = {
 
 
 def forecast(history: History, direction: Direction, from_s: int) -> Forecast | None:
-    """Forecast 24 hours; None before there is a day to look back on.
+    """Forecast 24 hours, or return None if there is no history to forecast from.
 
     Args:
-        from_s: start of the first slot. What came later is not looked at.
+        from_s: start of the first slot. Later data is ignored.
     """
     errors = {name: _error_wh(history, rule, direction, from_s) for name, rule in RULES.items()}
     tried = {name: error for name, error in errors.items() if error is not None}
@@ -94,7 +94,7 @@ def forecast(history: History, direction: Direction, from_s: int) -> Forecast | 
 
 
 def _error_wh(history: History, rule: Rule, direction: Direction, from_s: int) -> float | None:
-    """Measure a rule on slots that have passed, as if each of them were to come."""
+    """Backtest a rule on past slots and return its mean absolute error."""
     distances = []
     for start_s in range(from_s - TRIED_DAYS * DAY_S, from_s, history.length_s):
         place = history.place(start_s)
@@ -102,6 +102,6 @@ def _error_wh(history: History, rule: Rule, direction: Direction, from_s: int) -
         expected = rule(history, place, direction) if came is not None else None
         if came is not None and expected is not None:
             distances.append(abs(came - expected))
-    # Rules are compared on many slots, or one that knows three of them may win.
+    # Require a day's worth of slots, or a rule that covers only a few could win by chance.
     enough = len(distances) >= history.in_a_day
     return sum(distances) / len(distances) if enough else None

@@ -1,4 +1,4 @@
-"""Kept slots by day and time of day, as the wall clock of the home has them."""
+"""Stored slots indexed by the household's local date and time of day."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ DAY_S = 86_400
 
 
 class Place(NamedTuple):
-    """When a slot begins, by the wall clock."""
+    """The start of a slot in local time."""
 
     day: date
     time: int
-    """Number of the slot in a day without a change of clocks."""
+    """Index of the slot within a day without a daylight saving change."""
 
 
 class History:
-    """Energy by day and time of day; an hour that comes twice counts once, the later one."""
+    """Energy by day and time of day; of an hour repeated by daylight saving, the later is kept."""
 
     def __init__(self, slots: Iterable[SlotEnergy], zone: tzinfo, length_s: int) -> None:
         self.zone, self.length_s = zone, length_s
@@ -36,19 +36,19 @@ class History:
         return Place(start.date(), (start.hour * 60 + start.minute) * 60 // self.length_s)
 
     def energy_wh(self, place: Place, direction: Direction) -> int | None:
-        """Return what passed the meter then; None where nothing is known."""
+        """Return the metered energy of a slot, or None if it is unknown."""
         slot = self.days.get(place.day, {}).get(place.time)
         if slot is None:
             return None
         return slot.import_wh if direction is Direction.IMPORT else slot.export_wh
 
     def whole_days(self) -> list[date]:
-        """Return days of which nearly all is known: a change of clocks leaves out an hour."""
+        """Return the nearly complete days, allowing for the hour that daylight saving skips."""
         least = self.in_a_day - self.in_a_day // 20
         return sorted(day for day, slots in self.days.items() if len(slots) >= least)
 
     def sum_wh(self, day: date, direction: Direction) -> int:
-        """Add up a day."""
+        """Return the total energy of a day in one direction."""
         slots = self.days.get(day, {}).values()
         return sum(s.import_wh if direction is Direction.IMPORT else s.export_wh for s in slots)
 

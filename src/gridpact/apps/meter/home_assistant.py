@@ -1,4 +1,4 @@
-"""Messages by which Home Assistant finds a meter and shows it, without any configuration there."""
+"""MQTT discovery and state messages that add a meter to Home Assistant without configuration."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ ENTITIES: dict[str, tuple[str, str, dict[str, Any]]] = {
     "gained": ("sensor", "Gained by the community today", {"device_class": "monetary"}),
     "cheapest_start": ("sensor", "Best time for 2 kWh", {"device_class": "timestamp"}),
 }
-"""By their key in the state: kind, name and what else Home Assistant wants to know."""
+"""Component, name and further discovery options of each entity, by its key in the state."""
 
 
 def topic_of(name: str) -> str:
@@ -65,7 +65,7 @@ def discovery(name: str, currency: str) -> dict[str, dict[str, Any]]:
 
 
 def state_of(totals_wh: dict[Direction, float], surplus: bool, seen: Overview) -> dict[str, Any]:
-    """Return the state that all entities read; `None` is unknown to Home Assistant."""
+    """Return the state shared by all entities; Home Assistant shows `None` as unknown."""
     sums = {
         way.value: round(totals_wh[way] / 1000, 3) if way in totals_wh else None
         for way in Direction
@@ -90,5 +90,5 @@ def _instant(at_s: int) -> str:
 
 
 def _plain(name: str) -> str:
-    """Leave only signs that topics and ids of Home Assistant may have."""
+    """Replace characters that Home Assistant does not allow in topics and ids."""
     return re.sub(r"[^a-zA-Z0-9_-]", "_", name)

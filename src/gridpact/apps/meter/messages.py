@@ -1,7 +1,7 @@
-"""Find a meter's registers in what devices say: JSON of any shape, or a plain number.
+"""Extract meter registers from device messages: arbitrary JSON or a plain number.
 
-Each number has a place: the parts of its topic or address, then the keys that lead to it, such as
-`tele/meter/SENSOR/SML/E_in`. A register is named by the end of its place.
+Each number has a path: the segments of its topic or address, followed by its JSON keys, such as
+`tele/meter/SENSOR/SML/E_in`. A register is identified by a suffix of its path.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ Place = Annotated[str, Meta(min_length=1, max_length=200)]
 
 
 class Known(NamedTuple):
-    """Names that a kind of device gives its registers."""
+    """The register names used by one type of device."""
 
     device: str
     unit: str
@@ -62,11 +62,11 @@ KNOWN = (
     ),
     Known("Tasmota", "kWh", ("ENERGY/Total",), ("ENERGY/ExportActive",)),
 )
-"""The first that a device's messages have is taken."""
+"""Known device types; the first one that matches a device's messages is used."""
 
 
 class Names(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """Which numbers are registers; without names those of `KNOWN` devices are looked for."""
+    """Configured register names; if none are given, those of the `KNOWN` devices are tried."""
 
     import_: list[Place] = msgspec.field(default=[], name="import")
     export: list[Place] = []
@@ -85,10 +85,11 @@ class Finder:
         """Return the registers in a message, in thousandths of a Wh.
 
         Args:
-            message: as it came; what is no number and no JSON has none.
-            place: where it came from, such as the parts of its topic.
+            message: the raw message; anything other than a number or JSON has no registers.
+            place: path of the message's origin, such as the segments of its topic.
+
         Raises:
-            InputError: two numbers have the name of one register.
+            InputError: a register name matches two numbers.
         """
         numbers = dict(_numbers(_parsed(message), tuple(place)))
         for device in self._devices:
@@ -103,12 +104,12 @@ class Finder:
                 if (counted := milliwh(numbers[at], MILLIWH[device.unit])) is not None
             }
             if found:
-                self._devices = (device,)  # a sum and its parts, in two messages, count once
+                self._devices = (device,)  # never count both a total and its parts
                 return found
         return {}
 
     def _named(self, name: str, numbers: Iterable[tuple[str, ...]]) -> list[tuple[str, ...]]:
-        """Return the places that end with a name; several only where it has a `*`."""
+        """Return the paths that end with a name; only a name with `*` may match several."""
         parts = name.split("/")
         places = [place for place in numbers if _ends(place, parts)]
         if "*" not in parts:
@@ -121,7 +122,7 @@ class Finder:
 
 
 def milliwh(number: Decimal, unit_milliwh: int) -> int | None:
-    """Convert a register, or return None where no meter shows such a number."""
+    """Convert a register value to mWh, or return None if it is out of range."""
     if not number.is_finite() or not 0 <= number <= LARGEST_MILLIWH:
         return None
     counted = int(number * unit_milliwh)
@@ -138,7 +139,7 @@ def _parsed(message: bytes) -> object:
 
 
 def _numbers(value: object, place: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Decimal]]:
-    """Walk through JSON; numbers in quotes count too, as DSMR-reader writes them."""
+    """Yield all numbers in JSON with their paths, including DSMR-reader's quoted numbers."""
     if isinstance(value, Decimal):
         yield place, value
     elif isinstance(value, str):

@@ -1,7 +1,7 @@
-"""Place orders in a live market within limits that the member has set, from the forecast.
+"""Place orders in a live market from the forecast, within the member's price limits.
 
-An order is kept before it is sent. When the answer is lost, the member's nonce tells whether it
-arrived, so that none is placed twice.
+An order is stored before it is sent. If the response is lost, the member's nonce shows whether the
+order arrived, so no order is placed twice.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class StandingLimits(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The table `[orders]`: prices of energy, in cents per kWh, before network fees."""
 
     key: str
-    """File with the member's own key: who has it can sign for the member."""
+    """File with the member's private key; anyone who holds it can sign for the member."""
     passphrase_file: str = ""
     sell_above: Cents | None = None
     buy_below: Cents | None = None
@@ -51,10 +51,10 @@ class Wish(NamedTuple):
 
 
 def wish(limits: StandingLimits, expected: SlotEnergy, tariff: SlotTariff) -> Wish | None:
-    """Decide what to order in a slot; None where the limits allow nothing or nothing is needed.
+    """Choose the order for a slot, or return None if none is needed or the limits allow none.
 
-    The limit itself is quoted, moved to the nearest price that the market takes: it never takes an
-    offer below what the grid pays, nor a bid above what the grid asks.
+    The order is priced at the limit, clamped to the range that the market accepts: no offer below
+    the feed-in tariff, and no bid above the grid's price.
     """
     net_wh = expected.export_wh - expected.import_wh
     lowest, highest = price_limits(FeePayer.BUYER, tariff)
@@ -79,7 +79,7 @@ async def place_orders(
     """Send an order for each open slot that has none yet.
 
     Raises:
-        ServerError: there was no answer; what is unclear is cleared up the next time.
+        ServerError: there was no response; unconfirmed orders are reconciled on the next call.
         InputError: as `Signer.last_nonce`.
     """
     nonce = await signer.last_nonce(server)

@@ -1,4 +1,4 @@
-"""All that a home wants to know about its energy at a moment, for the page and for MQTT."""
+"""Summary of a household's energy at one moment, for the terminal view and MQTT."""
 
 from __future__ import annotations
 
@@ -18,30 +18,30 @@ from gridpact.core.model import Quality
 LOOKED_AT_S = 60 * DAY_S
 UNUSUAL_DAYS = 7
 LOAD_WH, LOAD_HOURS = 2000, 2
-"""Of the load whose best time is looked for: a boiler or a washing machine."""
+"""Size of the shiftable load to schedule, such as a boiler or a washing machine."""
 
 
 class Overview(NamedTuple):
-    """A home's energy."""
+    """A household's current energy figures, costs and forecasts."""
 
     now_s: int
     today: Sequence[SlotEnergy]
     costs: Costs | None
-    """Of today; None where no price is known."""
+    """Today's costs; None if no price is known."""
     base: Base | None
     standby_a_year: float
-    """What standby costs, in units of the currency."""
+    """Annual cost of standby consumption, in currency units."""
     unusual: Sequence[Unusual]
     forecasts: Mapping[Direction, Forecast]
     expected: Sequence[SlotEnergy]
     """Forecast of the next 24 hours, slot by slot."""
     move: Move | None
     waiting: int
-    """Readings that the market has not answered."""
+    """Number of readings that the market has not acknowledged."""
 
 
 def overview(kept: Kept, own: OwnPrices, zone: tzinfo, length_s: int, now_s: int) -> Overview:
-    """Compute everything from what is kept; nothing is asked of anybody."""
+    """Compute the overview from stored data, without network requests."""
     slots = [slot.energy for slot in kept.since(now_s - LOOKED_AT_S)]
     history = History(slots, zone, length_s)
     day = datetime.fromtimestamp(now_s, zone).date()
@@ -87,7 +87,7 @@ def _expected(
 
 
 def _price_ahead(start_s: int, known: Mapping[int, SlotPrice], own: OwnPrices) -> SlotPrice:
-    """Expect the prices of the last day of which they are known."""
+    """Estimate a future slot's prices from the last two days, or else from the settings."""
     for back in (1, 2):
         if found := known.get(start_s - back * DAY_S):
             return found._replace(start_s=start_s)

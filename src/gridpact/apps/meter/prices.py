@@ -1,4 +1,4 @@
-"""What energy costs in a slot: by the market's public values, or by the home's own settings."""
+"""Energy prices per slot, from the market's public values or the household's settings."""
 
 from __future__ import annotations
 
@@ -16,24 +16,24 @@ if TYPE_CHECKING:
     from gridpact.apps.meter.client import Market, Server
 
 Cents = Annotated[float, Meta(ge=-100, le=200)]
-"""Per kWh."""
+"""A price in cents per kWh."""
 
 
 class OwnPrices(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The table `[prices]`: for slots of which the market says nothing."""
+    """The table `[prices]`: fallback prices for slots without market prices."""
 
     retail: Cents = 0.0
-    """What your supplier charges, with taxes and fees."""
+    """The supplier's retail price, including taxes and fees."""
     feed_in: Cents = 0.0
-    """What you get for what you feed in."""
+    """The feed-in tariff."""
 
     def of_slot(self, start_s: int) -> SlotPrice:
-        """Return what holds where nothing is shared."""
+        """Return the prices of a slot in which no energy is shared."""
         return SlotPrice(start_s, round(self.retail * 10_000), round(self.feed_in * 10_000))
 
 
 class SlotPrice(NamedTuple):
-    """Prices of a slot in micro-currency per kWh, and what members shared in it."""
+    """Prices of a slot in micro-currency per kWh, and the energy that members shared in it."""
 
     start_s: int
     retail: int
@@ -45,16 +45,16 @@ class SlotPrice(NamedTuple):
     shared_wh: int = 0
 
     def shared_import(self, import_wh: int) -> float:
-        """Return the part of what a meter took that came from members."""
+        """Return the part of a meter's import that came from members."""
         return import_wh * self.shared_wh / self.need_wh if self.need_wh else 0.0
 
     def shared_export(self, export_wh: int) -> float:
-        """Return the part of what a meter gave that went to members."""
+        """Return the part of a meter's export that went to members."""
         return export_wh * self.shared_wh / self.surplus_wh if self.surplus_wh else 0.0
 
 
 async def market_prices(server: Server, market: Market, starts: Sequence[int]) -> list[SlotPrice]:
-    """Ask for the prices of settled slots; those that the market does not tell are left out."""
+    """Fetch the prices of settled slots, skipping those that the market does not publish."""
     states = await server.values(SlotState, [slot_key(market.market, one) for one in starts])
     keys = [shared_key(market.market, one) for one in starts]
     shares = await server.values(SharedEnergy, keys)

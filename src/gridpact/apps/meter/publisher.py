@@ -1,4 +1,4 @@
-"""Publish what a meter knows by MQTT, for Home Assistant and whoever else listens."""
+"""Publish a meter's state over MQTT for Home Assistant and other subscribers."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from gridpact.apps.meter.home_assistant import OFFLINE, ONLINE, discovery, topic
 State = Callable[[], dict[str, Any]]
 AT_MOST_EACH_S = 5.0
 PAUSE_S = 30.0
-"""Before a broker that is away is tried again."""
+"""Delay before reconnecting to an unreachable broker."""
 
 
 class Publisher:
@@ -27,7 +27,7 @@ class Publisher:
         self.changed = asyncio.Event()
 
     async def run(self) -> None:
-        """Publish until the task is cancelled; a broker that is away holds up nothing else."""
+        """Publish until the task is cancelled; an unreachable broker blocks no other task."""
         from aiomqtt import MqttError, Will
 
         base = topic_of(self._name)

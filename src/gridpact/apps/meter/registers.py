@@ -1,7 +1,7 @@
-"""Follow a register that only rises, and find what it stood at when each slot ended.
+"""Track a cumulative register and interpolate its value at each slot boundary.
 
-Registers are counted in thousandths of a Wh, so that no step of a meter is lost to rounding.
-Nothing here knows a clock or a disk.
+Registers are counted in thousandths of a Wh, so that no meter increment is lost to rounding. This
+module uses neither a clock nor storage.
 """
 
 from __future__ import annotations
@@ -13,47 +13,47 @@ MILLIWH_PER_WH = 1000
 _W_MS_PER_MILLIWH = 3600
 
 SURE_MS = 60_000
-"""Two readings at most this far apart measure the end of a slot between them."""
+"""A slot boundary counts as measured if the readings around it are at most this far apart."""
 LONGEST_GAP_MS = 31 * 86_400_000
-"""Energy of a longer gap is counted for no slot: an even part of a month tells nothing."""
+"""Energy of a longer gap is assigned to no slot, since interpolating it would be meaningless."""
 _NOISE = 10 * MILLIWH_PER_WH
-"""Devices that compute with 32 bits let a register of 20,000 kWh fall back by some Wh."""
+"""Tolerated decrease: on 32-bit devices a register of 20,000 kWh can fall back by a few Wh."""
 _STEP = 1000 * MILLIWH_PER_WH
-"""Some registers show whole kWh, and rise by one at once."""
+"""Tolerated jump: some registers show whole kWh and therefore rise by 1 kWh at once."""
 
 
 class Shown(NamedTuple):
-    """What a register showed at a moment."""
+    """A timestamped register reading."""
 
     at_ms: int
     milliwh: int
 
 
 class Count(NamedTuple):
-    """How far a register has been followed."""
+    """Tracking state of a register."""
 
     last: Shown
     total_milliwh: int
-    """What it showed at first, and all that it counted since, over resets and new meters."""
+    """The first reading plus all energy counted since, across resets and meter replacements."""
     lost: bool = False
-    """Energy since the last slot end is missing, as a meter was replaced."""
+    """Whether energy since the last slot boundary is missing because the meter was replaced."""
     doubted: Shown | None = None
-    """A reading that does not follow from the last; the next one decides."""
+    """An implausible reading, which the next reading confirms or discards."""
 
 
 class Edge(NamedTuple):
-    """What a register had counted when a slot ended, and the next one began."""
+    """A register's cumulative total at a slot boundary."""
 
     at_s: int
     total_milliwh: int
     estimated: bool
-    """No reading was near, and the register moved: the energy around it was divided evenly."""
+    """Whether the total was interpolated over a long gap in which the register rose."""
     lost: bool
-    """Energy of the slot that ended is missing."""
+    """Whether energy of the slot that ends here is missing."""
 
 
 class Step(NamedTuple):
-    """What one reading changes."""
+    """The result of processing one reading."""
 
     reached: Count
     edges: tuple[Edge, ...] = ()
@@ -61,16 +61,16 @@ class Step(NamedTuple):
 
 
 class Limits(NamedTuple):
-    """What readings are held against."""
+    """Slot length and plausibility limit for processing readings."""
 
     length_s: int
-    """Of a slot."""
+    """Slot length in seconds."""
     highest_w: int
-    """More than the connection can carry."""
+    """Upper bound on power, above the capacity of the grid connection."""
 
 
 def begin(seen: Shown, limits: Limits) -> Step:
-    """Start to follow a register."""
+    """Start tracking a register from its first reading."""
     count = Count(seen, seen.milliwh)
     exact = seen.at_ms % (limits.length_s * MS_PER_S) == 0
     edge = Edge(seen.at_ms // MS_PER_S, seen.milliwh, estimated=False, lost=False)
@@ -78,10 +78,10 @@ def begin(seen: Shown, limits: Limits) -> Step:
 
 
 def follow(count: Count, seen: Shown, limits: Limits) -> Step:
-    """Take the next reading of a register.
+    """Process the next reading of a register.
 
-    A reading that falls, or rises faster than the connection allows, counts only when the next one
-    goes on from it: devices show a single 0 when they start.
+    A reading that falls, or rises faster than the connection allows, is accepted only if the next
+    reading is consistent with it, because devices report a single 0 when they start.
     """
     if seen.at_ms <= count.last.at_ms:
         return Step(count)
@@ -96,28 +96,28 @@ def follow(count: Count, seen: Shown, limits: Limits) -> Step:
 
 
 def rewind(count: Count, edge: Edge) -> Count:
-    """Go back to the end of a slot, so that what was counted since is divided anew."""
+    """Rewind to a slot boundary, so that the energy counted since then is redistributed."""
     since = count.total_milliwh - edge.total_milliwh
     last = Shown(edge.at_s * MS_PER_S, count.last.milliwh - since)
     return Count(last, edge.total_milliwh, count.lost)
 
 
 def _follows(before: Shown, after: Shown, limits: Limits) -> bool:
-    """Whether a register could have come from one reading to the other."""
+    """Return whether the change between two readings is physically plausible."""
     risen = after.milliwh - before.milliwh
     span_ms = after.at_ms - before.at_ms
     return -_NOISE <= risen <= _STEP + limits.highest_w * span_ms // _W_MS_PER_MILLIWH
 
 
 def _restart(count: Count, first: Shown, seen: Shown, limits: Limits) -> Step:
-    """Go on with a register that began anew; what the old one counted unseen is lost."""
+    """Continue after a register reset; energy after the old register's last reading is lost."""
     from_nothing = Shown(count.last.at_ms, 0)
     counted = first.milliwh if _follows(from_nothing, first, limits) else 0
     remark = (
         f"the register went from {_kwh(count.last.milliwh)} to {_kwh(first.milliwh)}: a reset or "
         f"a new meter; what the old one counted after its last reading is missing"
     )
-    # The old register is read on as if it had counted what the new one shows.
+    # Extend the old register as if it had counted the new register's value.
     reached = first._replace(milliwh=count.last.milliwh + counted)
     before = _move(count._replace(lost=True, doubted=None), reached, limits)
     after = _move(before.reached._replace(last=first), seen, limits)
@@ -125,7 +125,7 @@ def _restart(count: Count, first: Shown, seen: Shown, limits: Limits) -> Step:
 
 
 def _move(count: Count, seen: Shown, limits: Limits) -> Step:
-    """Count what a register rose by, and divide it among the slots that ended meanwhile."""
+    """Add a register's increase and distribute it over the slots that ended in the meantime."""
     before, length_ms = count.last, limits.length_s * MS_PER_S
     shown = max(seen.milliwh, before.milliwh)
     risen, span_ms = shown - before.milliwh, seen.at_ms - before.at_ms

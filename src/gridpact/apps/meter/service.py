@@ -1,7 +1,7 @@
-"""Run a meter: read its registers, keep the energy of each slot, and tell who wants to know.
+"""Run a meter: read its registers, store the energy of each slot, and upload and publish it.
 
-Reading, sending and publishing are tasks that share only the file: a server or a broker that is
-away delays no reading.
+Reading, uploading and publishing are separate tasks that share only the database, so an unreachable
+server or broker never delays a reading.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _UNKNOWN = (
 
 
 class Runner:
-    """One meter while it runs."""
+    """The tasks and state of one running meter."""
 
     def __init__(self, meter: Meter, tell: Tell) -> None:
         self._meter, self._tell = meter, tell
@@ -42,7 +42,7 @@ class Runner:
         self._kept = Kept(meter.keep, meter.limits)
         self._surplus = Surplus(meter.settings.surplus_w)
         self._seen: Overview | None = None
-        """Computed when it is first needed after a slot has ended."""
+        """Cached overview, recomputed on first use after a slot has ended."""
         device = meter.device
         self._sender = Sender(meter, device, self._kept, self._clock, tell) if device else None
         name = device.device if device else "meter"
@@ -53,8 +53,8 @@ class Runner:
         """Run until the task is cancelled.
 
         Raises:
-            InputError: the settings do not fit what the source says, or another program runs
-                this meter.
+            InputError: the settings do not match the source's messages, or another process is
+                running this meter.
         """
         with locked(self._meter.keep):
             await self._run()
@@ -76,7 +76,7 @@ class Runner:
             self._kept.close()
 
     async def _read(self) -> None:
-        """Take readings as they come; a source that breaks off is opened again."""
+        """Process readings as they arrive, reopening the source when it fails."""
         pause_s, heard, puzzled = SOONEST_S, False, False
         if self._sender is not None:
             await self._sender.asked_time.wait()
@@ -112,7 +112,7 @@ class Runner:
         self._publisher.changed.set()
 
     def _state(self) -> dict[str, Any]:
-        """Return what is published."""
+        """Return the state to publish over MQTT."""
         if self._seen is None:
             settings, now_s = self._meter.settings, self._clock.now_ms() // 1000
             length_s = self._meter.limits.length_s
@@ -128,8 +128,8 @@ class Runner:
 
 @contextmanager
 def locked(keep: Path) -> Iterator[None]:
-    """Keep a second program from reading and sending for the same meter."""
-    # Not the file itself: closing it a second time would end SQLite's own locks.
+    """Hold a lock that stops a second process from running the same meter."""
+    # Use a separate file: closing another descriptor of the database would release SQLite's locks.
     with keep.with_name(f"{keep.name}.lock").open("ab") as file:
         if not take_lock(file.fileno()):
             text = "another program runs this meter; stop that one first"
@@ -138,7 +138,7 @@ def locked(keep: Path) -> Iterator[None]:
 
 
 def _first(readings: Mapping[Register, int]) -> str:
-    """Show which registers were found, so that a wrong one is seen at once."""
+    """List the detected registers, so that the user can spot a wrong one immediately."""
     shown = [
         f"{register.direction} {milliwh / 10**6:,.3f} kWh ({register.name})"
         for register, milliwh in readings.items()

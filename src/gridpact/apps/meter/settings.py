@@ -35,11 +35,11 @@ _FORMS = {
     "unit": "Wh, kWh or MWh",
     "url": "an address that begins with http:// or https://",
 }
-"""What belongs in a key, where the checker would show a pattern."""
+"""Expected format of each key, shown instead of the validator's regular expression."""
 
 
 class Device(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What a device needs to sign for its owner."""
+    """Credentials with which a device signs for its owner."""
 
     server: Annotated[str, Meta(pattern=r"^https?://[^\s/]+")]
     owner: Name
@@ -59,20 +59,20 @@ class Settings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     prices: OwnPrices = OwnPrices()
     orders: StandingLimits | None = None
     device: str = ""
-    """File from the community; without it readings are only kept."""
+    """Device file issued by the community; without it, readings are only stored locally."""
     keep: str = "meter.sqlite"
-    """File for the energy of each slot."""
+    """SQLite file that stores the energy of each slot."""
     time_zone: str = "Europe/Vienna"
     slot_minutes: Annotated[int, Meta(ge=1, le=60)] = 15
     currency: Annotated[str, Meta(pattern="^[A-Z]{3}$")] = "EUR"
     surplus_w: Annotated[float, Meta(gt=0, le=10**6)] = 1500
-    """So much has to be fed in before there is a surplus to switch something on by."""
+    """Minimum export power that signals a surplus for switching a load on."""
     highest_kw: Annotated[float, Meta(gt=0, le=100_000)] = 100
-    """More than the connection can carry: a register that rises faster is not believed."""
+    """Upper bound on the connection's power; a register that rises faster is implausible."""
 
 
 class Meter(msgspec.Struct, frozen=True):
-    """All that a run needs to know."""
+    """The validated configuration of a meter."""
 
     settings: Settings
     source: Source
@@ -81,23 +81,24 @@ class Meter(msgspec.Struct, frozen=True):
     keep: Path
     limits: Limits
     member_key: SigningKey | None
-    """To place orders with."""
+    """The member's key for signing orders."""
 
 
 def read_meter(path: Path, *, signing: bool = False) -> Meter:
-    """Read the settings, with the files that they name.
+    """Read the settings and the files that they refer to.
 
     Args:
-        path: of the settings.
-        signing: whether to unlock the member's key, which placing orders needs.
+        path: the settings file.
+        signing: whether to unlock the member's key, which is needed to place orders.
+
     Raises:
-        InputError: all that is wrong with them.
+        InputError: the settings are invalid; lists all problems.
     """
     settings = _settled(_table(path), Settings, path.name)
     problems = []
     try:
         zone = ZoneInfo(settings.time_zone)
-    except (KeyError, ValueError, OSError):  # by kind of nonsense
+    except (KeyError, ValueError, OSError):  # the type depends on how the name is invalid
         zone = None
     if zone is None:
         text = f"{settings.time_zone!r} is no time zone; write one such as Europe/Vienna"
@@ -118,7 +119,7 @@ def read_meter(path: Path, *, signing: bool = False) -> Meter:
 
 
 def read_device(path: Path) -> Device:
-    """Read what the community gave; only its owner may read the file, as a key is in it."""
+    """Read a device file, which must be readable only by its owner because it contains a key."""
     device = _settled(_table(path), Device, path.name)
     if path.stat().st_mode & (stat.S_IRWXG | stat.S_IRWXO):
         text = f"others can read the key in it; say: chmod 600 {path}"
@@ -145,7 +146,7 @@ def _table(path: Path) -> dict[str, Any]:
 
 
 def _settled(table: dict[str, Any], kind: type[Settled], where: str) -> Settled:
-    """Convert a table; the error names the key as it stands in the file."""
+    """Convert a TOML table to a struct; errors name the key as it is written in the file."""
     try:
         return msgspec.convert(table, kind)
     except msgspec.ValidationError as error:

@@ -1,7 +1,7 @@
-"""Sign the readings of finished slots with the device's key, and hand them to the market.
+"""Sign the readings of finished slots with the device's key and submit them to the market.
 
-A reading is noted as sent only after the market has answered. When that answer is lost, the same
-reading goes out once more, and the market says that it has it: nothing counts twice.
+A reading is marked as sent only after the market has responded. If the response is lost, the
+reading is sent again and the market rejects it as a duplicate, so nothing is counted twice.
 """
 
 from __future__ import annotations
@@ -22,22 +22,22 @@ from gridpact.ledger.rules.transactions import Kind, ReadingPayload, ReportReadi
 from gridpact.node.signer.keyfile import SigningKey
 
 NEVER_S = 2**40
-"""Expiry of a reading: none."""
+"""Expiry time far in the future, because readings never expire."""
 ENDINGS = {
     Verdict.ACCEPTED: "sent",
-    Verdict.VERSION_STALE: "sent",  # the answer to the first time was lost
+    Verdict.VERSION_STALE: "sent",  # the response to the first attempt was lost
     Verdict.READING_CLOSED: "too late",
     Verdict.UNKNOWN_SLOT: "not traded",
 }
-"""Verdicts after which a reading is not sent again; all others may change."""
+"""Final verdicts, after which a reading is not resent; all others are retried."""
 
 
 class Report(NamedTuple):
-    """What became of the readings that were sent."""
+    """The outcome of submitting a batch of readings."""
 
     answered: list[tuple[KeptSlot, str]]
     refused: Verdict | None
-    """Why others have to wait; None when none has to."""
+    """The first verdict that leaves a reading pending; None if all are final."""
 
 
 class Signer:
@@ -47,7 +47,7 @@ class Signer:
         self.party, self.key, self.market = party, key, market
 
     def sign(self, nonce: int, kind: Kind, body: Wire, payload: Wire) -> tuple[bytes, bytes]:
-        """Write a transaction; return its envelope and its sealed payload."""
+        """Build and sign a transaction; return its envelope and its sealed payload."""
         sealed = sealed_payload(random(SALT_BYTES), payload)
         envelope = envelope_signed_by(
             self.key.sign,
@@ -62,10 +62,10 @@ class Signer:
         return envelope, sealed
 
     async def last_nonce(self, server: Server) -> int:
-        """Ask for the last nonce that the party has used.
+        """Fetch the last nonce that the party has used.
 
         Raises:
-            InputError: the market does not know the party, or knows another key of it.
+            InputError: the party is unknown to the market or registered with a different key.
         """
         (party,) = await server.values(Party, [party_key(self.party)])
         if party is None or party.public_key != self.key.public:
@@ -76,10 +76,10 @@ class Signer:
 
 
 async def report(kept: Kept, server: Server, signer: Signer, owner: str) -> Report:
-    """Send the device's readings that wait, the oldest first, as many as one request takes.
+    """Submit one batch of the device's pending readings, oldest first.
 
     Raises:
-        ServerError: there was no answer, and all of it waits on.
+        ServerError: there was no response; all readings remain pending.
         InputError: as `Signer.last_nonce`.
     """
     waiting = kept.waiting(MOST)

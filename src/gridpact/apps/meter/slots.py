@@ -1,4 +1,4 @@
-"""Energy of a slot, from what each register had counted at its start and at its end."""
+"""Compute the energy of a slot from the register totals at its start and end."""
 
 from __future__ import annotations
 
@@ -11,21 +11,21 @@ from gridpact.core.model import Quality
 
 
 class Direction(StrEnum):
-    """Which way energy passed the meter."""
+    """Direction of energy flow through the meter."""
 
     IMPORT = "import"
     EXPORT = "export"
 
 
 class Register(NamedTuple):
-    """One of a meter's registers, such as the night tariff of what it took."""
+    """One of a meter's registers, such as import at the night tariff."""
 
     direction: Direction
     name: str
 
 
 class SlotEnergy(NamedTuple):
-    """What passed the meter in one slot."""
+    """Metered import and export of one slot."""
 
     start_s: int
     import_wh: int
@@ -36,14 +36,14 @@ class SlotEnergy(NamedTuple):
 def energy_of(
     start_s: int, before: Mapping[Register, Edge], after: Mapping[Register, Edge], *, silent: bool
 ) -> SlotEnergy | None:
-    """Add up what all registers counted in a slot; None where one began in the middle of it.
+    """Sum the energy of all registers in a slot; return None if one first appeared during it.
 
     Args:
-        start_s: of the slot.
-        before: what the registers had counted when it began.
-        after: the same when it ended.
-        silent: whether there is another register, not heard since. It counts as if it stood still;
-            when it is heard again the slot is computed anew.
+        start_s: start of the slot.
+        before: register totals at the start of the slot.
+        after: register totals at the end of the slot.
+        silent: whether another register has not reported since. It is treated as unchanged,
+            and the slot is recomputed when it reports again.
     """
     if not after or after.keys() - before.keys():
         return None

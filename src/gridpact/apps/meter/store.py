@@ -1,7 +1,7 @@
-"""Keep what a meter counted in one SQLite file, which a crash leaves whole.
+"""Crash-safe SQLite store of meter readings.
 
-Registers only rise, so nothing is lost between two writes: the next reading holds it all. The file
-is written when a slot ends, and once a minute besides, which spares memory cards.
+Registers are cumulative, so no energy is lost between two writes: the next reading includes it. The
+file is written when a slot ends and otherwise once a minute, which limits wear on memory cards.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Quality
 
 FORMAT = 1
-"""Of the file; `user_version` in SQLite."""
+"""File format version, stored as SQLite's `user_version`."""
 WRITTEN_EACH_MS = 60_000
 EDGES_KEPT_S = 40 * 86_400
-"""Longer than any gap whose energy is divided."""
+"""Retention of slot boundaries; longer than any gap that is interpolated."""
 GONE_S = 86_400
-"""A register that is silent for longer belonged to another device."""
+"""A register that is silent for longer is assumed to belong to a removed device."""
 REMARKS_KEPT = 1000
 _SCHEMA = """
 CREATE TABLE registers (
@@ -68,13 +68,13 @@ CREATE TABLE IF NOT EXISTS orders (
 
 
 class KeptSlot(NamedTuple):
-    """A slot's energy with what became of its reading."""
+    """A slot's energy with the submission status of its reading."""
 
     energy: SlotEnergy
     version: int
-    """Of the reading; a correction has the next one."""
+    """Version of the reading; each correction increments it."""
     outcome: str | None
-    """What the market said in the end; None while it has not."""
+    """Final outcome of the submission; None while it is pending."""
 
 
 class KeptOrder(NamedTuple):
@@ -86,18 +86,18 @@ class KeptOrder(NamedTuple):
     energy_wh: int
     nonce: int = 0
     outcome: str | None = None
-    """What the market said; None while its answer is missing."""
+    """The market's verdict; None until a response arrives."""
 
 
 class Kept:
-    """A meter's file."""
+    """The SQLite store of one meter."""
 
     def __init__(self, path: Path, limits: Limits) -> None:
-        """Open the file, or begin a new one.
+        """Open the database, creating it if necessary.
 
         Raises:
-            InputError: it is another kind of file, or of a later version.
-            StoreError: the disk refused.
+            InputError: the file has an unsupported format version.
+            StoreError: the file cannot be opened as a database.
         """
         self.path, self._limits = path, limits
         try:
@@ -129,11 +129,11 @@ class Kept:
         run(_ORDERS)
 
     def flush(self) -> None:
-        """Write what is known; only who takes readings does so."""
+        """Write the register states; only the process that takes readings may call this."""
         self._write((), ())
 
     def last_s(self) -> int:
-        """Return when the last reading came that is written; 0 before the first."""
+        """Return the time of the latest reading in Unix seconds, or 0 if there is none."""
         return max((count.last.at_ms for count in self._counts.values()), default=0) // MS_PER_S
 
     def close(self) -> None:
@@ -141,10 +141,10 @@ class Kept:
         self._database.close()
 
     def take(self, at_ms: int, readings: Mapping[Register, int]) -> list[SlotEnergy]:
-        """Take what registers showed at a moment, in thousandths of a Wh.
+        """Record register values at one moment, in thousandths of a Wh.
 
         Returns:
-            Slots whose energy is known now, or has changed.
+            The slots whose energy is newly known or has changed.
         """
         edges: list[tuple[Register, Edge]] = []
         remarks = []
@@ -161,11 +161,11 @@ class Kept:
         return []
 
     def clock_moved(self, before_ms: int, now_ms: int) -> None:
-        """Divide anew what was counted while the clock was wrong.
+        """Redistribute the energy that was counted while the clock was wrong.
 
         Args:
-            before_ms: what it showed until now.
-            now_ms: what it shows at the same moment.
+            before_ms: the current time according to the clock before the jump.
+            now_ms: the same moment according to the clock after the jump.
         """
         last_s = min(before_ms, now_ms) // MS_PER_S
         counted = "SELECT {} FROM edges WHERE direction = ? AND name = ? AND at_s <= ?".format
@@ -189,7 +189,7 @@ class Kept:
             self._remark([(now_ms // MS_PER_S, text)])
 
     def waiting(self, most: int) -> list[KeptSlot]:
-        """Return the oldest slots whose readings the market has not answered."""
+        """Return the oldest slots whose readings are pending."""
         return self._slots(
             "SELECT * FROM slots WHERE outcome IS NULL ORDER BY start_s LIMIT ?", most
         )
@@ -199,7 +199,7 @@ class Kept:
         return self._slots("SELECT * FROM slots WHERE start_s >= ? ORDER BY start_s", start_s)
 
     def answered(self, outcomes: Iterable[tuple[KeptSlot, str]]) -> None:
-        """Note what the market said; a slot that changed meanwhile goes on waiting."""
+        """Record submission outcomes; a slot that changed in the meantime stays pending."""
         rows = [(outcome, slot.energy.start_s, slot.version) for slot, outcome in outcomes]
         with self._database:
             self._database.execute("BEGIN IMMEDIATE")
@@ -208,19 +208,19 @@ class Kept:
             )
 
     def count_waiting(self) -> int:
-        """Count slots whose readings the market has not answered."""
+        """Count the slots whose readings are pending."""
         query = "SELECT count(*) FROM slots WHERE outcome IS NULL"
         return int(self._database.execute(query).fetchone()[0])
 
     def keep_prices(self, prices: Iterable[SlotPrice]) -> None:
-        """Keep what the market said about slots, in place of what it said before."""
+        """Store the market prices of slots, replacing earlier values."""
         query = "INSERT OR REPLACE INTO prices VALUES (?, ?, ?, ?, ?, ?, ?, ?)"
         with self._database:
             self._database.execute("BEGIN IMMEDIATE")
             self._database.executemany(query, prices)
 
     def prices(self, since_s: int) -> list[SlotPrice]:
-        """Return what the market said about slots from a moment on."""
+        """Return the stored market prices of the slots that start at or after `since_s`."""
         query = "SELECT * FROM prices WHERE start_s >= ? ORDER BY start_s"
         return [SlotPrice(*row) for row in self._database.execute(query, (since_s,))]
 
@@ -230,21 +230,21 @@ class Kept:
         return {row[0]: KeptOrder(*row) for row in rows}
 
     def keep_orders(self, orders: Iterable[KeptOrder]) -> None:
-        """Keep orders that are about to be sent."""
+        """Store orders before they are sent."""
         with self._database:
             self._database.execute("BEGIN IMMEDIATE")
             query = "INSERT OR REPLACE INTO orders VALUES (?, ?, ?, ?, ?, ?)"
             self._database.executemany(query, orders)
 
     def answer_orders(self, outcomes: Iterable[tuple[int, str]]) -> None:
-        """Note what the market said about orders, by the start of their slot."""
+        """Record the verdicts on orders, keyed by the start of their slot."""
         rows = [(outcome, start_s) for start_s, outcome in outcomes]
         with self._database:
             self._database.execute("BEGIN IMMEDIATE")
             self._database.executemany("UPDATE orders SET outcome = ? WHERE start_s = ?", rows)
 
     def clear_up_orders(self, last_nonce: int) -> None:
-        """Forget orders without an answer that never arrived: their nonce is still free."""
+        """Reconcile unconfirmed orders: delete those whose nonce is unused, mark the rest sent."""
         with self._database:
             self._database.execute("BEGIN IMMEDIATE")
             self._database.execute(
@@ -256,14 +256,14 @@ class Kept:
             )
 
     def remarks(self, since_s: int) -> list[tuple[int, str]]:
-        """Return what was noticed from a moment on, the latest first."""
+        """Return the warnings logged at or after `since_s`, latest first."""
         found = self._database.execute(
             "SELECT at_s, text FROM remarks WHERE at_s >= ? ORDER BY number DESC", (since_s,)
         )
         return list(found)
 
     def totals(self) -> dict[Direction, float]:
-        """Return all that was counted each way, in Wh; it never falls."""
+        """Return the cumulative energy per direction in Wh, which never decreases."""
         sums: dict[Direction, float] = {}
         for register, count in self._counts.items():
             total_wh = count.total_milliwh / MILLIWH_PER_WH
@@ -280,7 +280,7 @@ class Kept:
     def _write(
         self, edges: Sequence[tuple[Register, Edge]], remarks: Iterable[tuple[int, str]]
     ) -> list[SlotEnergy]:
-        """Write registers, edges and the slots that they change, all or nothing."""
+        """Atomically write the registers, the slot boundaries and the slots that they change."""
         run = self._database
         with run:
             run.execute("BEGIN IMMEDIATE")
@@ -312,12 +312,12 @@ class Kept:
         )
 
     def _settle(self, start_s: int) -> SlotEnergy | None:
-        """Compute a slot from its edges; None where that tells nothing new."""
+        """Compute and store a slot's energy; return None if it is incomplete or unchanged."""
         end_s = start_s + self._limits.length_s
         before, after = self._edges(start_s), self._edges(end_s)
         newest_ms = max(count.last.at_ms for count in self._counts.values())
         if before.keys() - after.keys() and newest_ms < (end_s + self._limits.length_s) * MS_PER_S:
-            return None  # a register may still be heard
+            return None  # a missing register may still report
         gone_ms = (end_s - GONE_S) * MS_PER_S
         silent = any(
             register not in after and count.last.at_ms > gone_ms

@@ -1,4 +1,4 @@
-"""Tell whether a home has energy left over now, calmly enough to switch a boiler by it."""
+"""Detect a household's current surplus, with enough smoothing to switch a boiler."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from collections.abc import Mapping
 from gridpact.apps.meter.slots import Direction
 
 WINDOW_MS = 120_000
-"""Power is a mean over this time: clouds and kettles pass."""
+"""Power is averaged over this window to smooth out passing clouds and short loads."""
 _LEAST_MS = 30_000
 _TAKEN_W = 100
-"""More than this taken from the grid ends a surplus."""
+"""Grid import above this power ends a surplus."""
 
 
 class Surplus:
-    """On when more than a number of watts is fed in, off when the home takes energy again.
+    """Surplus signal with hysteresis: on above an export threshold, off when import resumes.
 
-    So a load of that power, switched on by it, does not switch itself off.
+    A load of the threshold power that this signal switches on therefore does not switch itself off.
     """
 
     def __init__(self, least_w: float) -> None:
@@ -26,10 +26,10 @@ class Surplus:
         self.now = False
 
     def take(self, at_ms: int, totals_wh: Mapping[Direction, float]) -> bool:
-        """Take what was counted so far in each direction; return whether there is a surplus."""
+        """Record the cumulative energy per direction and return whether there is a surplus."""
         taken, given = (totals_wh.get(way, 0) for way in (Direction.IMPORT, Direction.EXPORT))
         if self._seen and not 0 <= at_ms - self._seen[-1][0] <= WINDOW_MS:
-            self._seen.clear()  # a gap or a clock that was set tells nothing about now
+            self._seen.clear()  # samples before a gap or a clock jump are stale
             self.now = False
         self._seen.append((at_ms, int(taken * 1000), int(given * 1000)))
         while len(self._seen) > 2 and at_ms - self._seen[1][0] >= WINDOW_MS:

@@ -1,4 +1,4 @@
-"""Draw a home's energy in a terminal."""
+"""Render a household's energy overview in the terminal."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 _BARS = " ▁▂▃▄▅▆▇█"
 _PLAIN_BARS = " .:-=+*#%"
 _COLUMNS = 48
-"""Of a chart: half hours, or hours where there is little room."""
+"""Chart width: one column per half hour, or per hour on narrow terminals."""
 _STYLES = {Direction.IMPORT: "yellow", Direction.EXPORT: "green"}
 _WORDS = {Direction.IMPORT: "took", Direction.EXPORT: "fed in"}
 _LABEL = 10
@@ -28,17 +28,17 @@ _LABEL = 10
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """What `gridpact meter show` prints, at any width."""
+    """The output of `gridpact meter show`, adapted to the terminal width."""
 
     seen: Overview
     zone: tzinfo
     title: str
     currency: str
     connected: bool
-    """Whether a market gets its readings."""
+    """Whether readings are sent to a market."""
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
-        """Print everything."""
+        """Yield the charts and text lines of the overview."""
         utf = options.encoding.startswith("utf")
         columns = _COLUMNS if options.max_width >= _COLUMNS + _LABEL else _COLUMNS // 2
         now = datetime.fromtimestamp(self.seen.now_s, self.zone)

@@ -1,4 +1,4 @@
-"""Hand to the market what waits, ask it what energy cost, and keep trying while it is away."""
+"""Upload pending readings and fetch prices, retrying while the server is unreachable."""
 
 from __future__ import annotations
 
@@ -19,24 +19,24 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.node.signer.keyfile import SigningKey
 
 Tell = Callable[[str], None]
-"""Prints a line for people."""
+"""Callback that prints a status line for the user."""
 SOONEST_S, LATEST_S = 2.0, 300.0
-"""Bounds of the pause before something is tried again; it doubles each time."""
+"""Minimum and maximum retry delay; the delay doubles after each failure."""
 
 
 class Sender:
-    """A device's side of the market."""
+    """The task that connects a device to the market."""
 
     def __init__(self, meter: Meter, device: Device, kept: Kept, clock: Clock, tell: Tell) -> None:
         self._meter, self._device, self._kept = meter, device, kept
         self._clock, self._tell = clock, tell
         self.currency = ""
-        """Of the market; empty until it has answered."""
+        """The market's currency; empty until the server has responded."""
         self.finished = asyncio.Event()
-        """Set when a slot may wait to be sent."""
+        """Set when a slot may be ready to send."""
         self.finished.set()
         self.asked_time = asyncio.Event()
-        """Set when the market was asked for its time, whether it answered or not."""
+        """Set once the market's time has been requested, whether or not the request succeeded."""
 
     async def run(self) -> None:
         """Send until the task is cancelled."""
@@ -50,7 +50,7 @@ class Sender:
                     reason = await self._send(server, signer)
                 except ServerError as error:
                     reason, pause_s = str(error), max(pause_s, error.wait_s)
-                except InputError as error:  # the meter is read on, whatever the market says
+                except InputError as error:  # keep reading the meter despite the error
                     reason, pause_s = str(error), LATEST_S
                 if not reason:
                     pause_s = SOONEST_S
@@ -61,13 +61,13 @@ class Sender:
                 self.finished.set()
 
     async def _greet(self, server: Server, known: Signer | None) -> Signer:
-        """Ask for the market, its ledger and its time; demonstrations begin a ledger each run."""
+        """Fetch the market's genesis hash and time; each demo run starts a new ledger."""
         try:
             market = await server.market()
         finally:
             self.asked_time.set()
         if known is not None and known.market.genesis == market.genesis:
-            if market.speed == 1:  # faster ones have gone on while the answer was on its way
+            if market.speed == 1:  # in a faster market the response time is already stale
                 self._clock.follow(market)
             return known
         self._clock.follow(market)
@@ -80,7 +80,7 @@ class Sender:
         return Signer(self._device.device, SigningKey(bytes.fromhex(self._device.key)), market)
 
     async def _send(self, server: Server, signer: Signer) -> str:
-        """Send all that waits; return why some of it has to wait on, or nothing."""
+        """Send all pending readings; return the reason if some remain, else an empty string."""
         answers: Counter[str] = Counter()
         while True:
             found = await report(self._kept, server, signer, self._device.owner)
@@ -95,7 +95,7 @@ class Sender:
         return f"the market answers {found.refused.name.lower()}" if found.refused else ""
 
     async def _order(self, server: Server, signer: Signer) -> None:
-        """Place orders for the member, where its key is here."""
+        """Place orders for the member if the member's key is configured."""
         orders, key = self._meter.settings.orders, self._meter.member_key
         if orders is None or key is None:
             return
@@ -112,7 +112,7 @@ class Sender:
             self._tell(f"orders: {', '.join(f'{n} {outcome}' for outcome, n in told.items())}")
 
     async def _ask_prices(self, server: Server, signer: Signer) -> None:
-        """Ask for prices of the last two days that are not known yet."""
+        """Fetch the missing prices of the last two days."""
         since_s = self._clock.now_ms() // 1000 - 2 * DAY_S
         known = {price.start_s for price in self._kept.prices(since_s)}
         starts: Sequence[int] = [

@@ -1,4 +1,4 @@
-"""Where readings come from: a module for each kind, all with the interface `Source`.
+"""Sources of meter readings: one module per kind, each implementing `Source`.
 
 A new kind is a class with its settings as fields and the method `readings`, added to `SOURCES`.
 Packages that only one kind needs are imported when it is used.
@@ -18,4 +18,4 @@ from gridpact.apps.meter.sources.source import Source, SourceError
 __all__ = ["SOURCES", "Source", "SourceError"]
 
 SOURCES: dict[str, type[Any]] = {"mqtt": Mqtt, "http": Http, "p1": P1, "mbus": MBus, "file": File}
-"""Classes by the name that `kind` has in the settings."""
+"""Source classes by the value of `kind` in the settings."""

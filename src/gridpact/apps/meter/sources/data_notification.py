@@ -1,4 +1,4 @@
-"""Values of a DLMS data notification, in their order, whatever structures they are in."""
+"""Decode a DLMS data notification into a flat sequence of values."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ _NUMBERS = {
     0x15: ">Q",
     0x16: ">B",
 }
-"""By the tag before them; the rest has no use in a meter's registers."""
+"""Struct formats by DLMS type tag; other types are not used in meter registers."""
 _HEADER_BYTES = 5
-"""Kind of message, and its number."""
+"""Length of the header: the message type and the invoke id."""
 
 
 def items(notification: bytes) -> Iterator[int | bytes]:
-    """Yield numbers and texts; ends where the message does, or where it is damaged."""
+    """Yield numbers and byte strings until the message ends or is malformed."""
     if len(notification) <= _HEADER_BYTES:
         return
     at = _HEADER_BYTES + 1 + notification[_HEADER_BYTES]  # a date, which begins with its length

@@ -1,4 +1,4 @@
-"""A file that grows by a line for each reading, as other programs write it."""
+"""Read from a log file to which another program appends one line per reading."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class File(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
     every_s: Annotated[float, Meta(ge=0.01, le=60)] = 1
 
     async def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
-        """Yield what lines say that are written from now on; see `Source.readings`."""
+        """Yield the registers of lines appended from now on; see `Source.readings`."""
         finder, path = Finder(self), Path(self.path)
         try:
             with _at_its_end(path) as file:
@@ -57,6 +57,6 @@ def _as_json(line: bytes) -> bytes:
 
 
 def _replaced(file: BinaryIO, path: Path) -> bool:
-    """Whether the name now belongs to another file, or the file was emptied."""
+    """Return whether the file was rotated or truncated."""
     now = path.stat()
     return now.st_size < file.tell() or now.st_ino != os.fstat(file.fileno()).st_ino

@@ -17,13 +17,13 @@ TIMEOUT_S = 10.0
 
 
 class Http(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """An address that is asked again and again."""
+    """A URL that is polled periodically."""
 
     url: Annotated[str, Meta(pattern=r"^https?://[^\s/]+")]
     every_s: Annotated[float, Meta(ge=1, le=60)] = 10
 
     async def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
-        """See `Source.readings`."""
+        """Poll the URL and yield the registers in each response."""
         import httpx
 
         finder = Finder(self)

@@ -1,8 +1,8 @@
-"""The customer interface of Austrian meters: encrypted DLMS messages in frames of M-Bus.
+"""The customer interface of Austrian meters: encrypted DLMS messages in M-Bus frames.
 
-A meter pushes its registers each few seconds; the grid operator gives the key. A message may take
-several frames, and comes without a proof of who wrote it, so a wrong key shows only in its first
-byte.
+The meter pushes its registers every few seconds, and the grid operator supplies the key. A message
+may span several frames. It has no authentication tag, so a wrong key can be detected only from the
+first decrypted byte.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _LAST_FRAME = 0x10
 """Bit of the control information in the last frame of a message."""
 _CIPHERED, _NOTIFICATION = 0xDB, 0x0F
 _WH = 30
-"""Number of the unit in DLMS."""
+"""DLMS unit code for Wh."""
 _REGISTERS = {
     bytes((1, 0, 1, 8, 0, 255)): Register(Direction.IMPORT, "1.8.0"),
     bytes((1, 0, 2, 8, 0, 255)): Register(Direction.EXPORT, "2.8.0"),
@@ -38,13 +38,13 @@ class MBus(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True
     """A serial port with an M-Bus adapter."""
 
     key: Annotated[str, Meta(pattern=r"^[0-9a-fA-F]{32}\Z")]
-    """From the grid operator."""
+    """AES-128 key supplied by the grid operator, in hexadecimal."""
     port: str = "/dev/ttyUSB0"
     baud: int = 2400
     parity: Literal["N", "E"] = "N"
 
     async def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
-        """See `Source.readings`."""
+        """Reassemble and decrypt messages from the serial port, and yield their registers."""
         rest, message = b"", b""
         async for data in received(self.port, self.baud, parity=self.parity):
             rest = (rest + data)[-LONGEST_BYTES:]
@@ -61,7 +61,7 @@ class MBus(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True
 
 
 def next_frame(data: bytes) -> tuple[int, bytes, bytes] | None:
-    """Take the first whole frame: its control information, its content, and what follows."""
+    """Return the first complete frame's control information and content, and the remaining data."""
     start = data.find(_START)
     while start >= 0 and len(data) >= start + 4:
         length = data[start + 1]
@@ -77,7 +77,7 @@ def next_frame(data: bytes) -> tuple[int, bytes, bytes] | None:
 
 
 def decrypted(message: bytes, key: bytes) -> bytes:
-    """Decrypt a message of the form general-glo-ciphering; nothing where it is another one.
+    """Decrypt a general-glo-ciphering message; return empty bytes for any other message.
 
     Raises:
         InputError: the key is wrong.
@@ -104,7 +104,7 @@ def decrypted(message: bytes, key: bytes) -> bytes:
 
 
 def registers(notification: bytes) -> dict[Register, int]:
-    """Find the energy registers: each number follows its name, and is followed by its scale."""
+    """Extract the energy registers, each encoded as OBIS code, value, scaler and unit."""
     found = {}
     values = list(items(notification))
     for name, value, *scale in zip(values, values[1:], values[2:], values[3:], strict=False):

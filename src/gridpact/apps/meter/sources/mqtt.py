@@ -19,10 +19,10 @@ class Mqtt(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """Topics with JSON or with plain numbers."""
 
     topic: Topic | list[Topic]
-    """One or several; `+` and `#` as in MQTT."""
+    """One or more topics, which may contain the MQTT wildcards `+` and `#`."""
 
     async def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
-        """See `Source.readings`."""
+        """Subscribe to the topics and yield the registers in each new message."""
         from aiomqtt import MqttError
 
         finder = Finder(self)
@@ -32,7 +32,8 @@ class Mqtt(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
                 for topic in topics:
                     await client.subscribe(topic, qos=1)
                 async for message in client.messages:
-                    # The broker keeps a retained message for ever: nobody knows how old it is.
+                    # Skip retained messages: the broker keeps them indefinitely, so their age is
+                    # unknown.
                     if message.retain or not isinstance(message.payload, bytes):
                         continue
                     yield finder.find(message.payload, message.topic.value.split("/"))

@@ -21,14 +21,14 @@ _POLYNOMIAL = 0xA001
 
 
 class P1(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """A serial port with telegrams of DSMR 4 or later, or what is like them."""
+    """A serial port that receives telegrams in DSMR 4 or later, or a compatible format."""
 
     port: str = "/dev/ttyUSB0"
-    """Or `socket://` with address and port of a gateway."""
+    """Serial device, or `socket://` with the address and port of a gateway."""
     baud: int = 115_200
 
     async def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
-        """See `Source.readings`."""
+        """Yield the registers of each telegram that has a valid checksum."""
         rest = b""
         async for data in received(self.port, self.baud):
             rest += data
@@ -41,7 +41,7 @@ class P1(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
 
 
 def registers(telegram: bytes) -> Iterator[tuple[Register, int]]:
-    """Find the energy registers of a telegram: the sum of all tariffs, or each where none is."""
+    """Yield a telegram's energy registers: the total if present, otherwise one per tariff."""
     found = {
         (number, tariff): milliwh(Decimal(value.decode()), MILLIWH[unit.decode()])
         for number, tariff, value, unit in _REGISTER.findall(telegram)

@@ -1,4 +1,4 @@
-"""Bytes from a serial port, or from a gateway that hands one on over the network."""
+"""Read bytes from a serial port or a serial-to-network gateway."""
 
 from __future__ import annotations
 
@@ -9,19 +9,20 @@ from contextlib import closing
 from gridpact.apps.meter.sources.source import SourceError
 
 SILENT_S = 60.0
-"""Meters send at least each ten seconds; a port that is silent for longer is opened again."""
+"""Meters send at least every ten seconds; a port that is silent for this long is reopened."""
 _WAIT_S = 0.5
 
 
 async def received(port: str, baud: int, *, parity: str = "N") -> AsyncIterator[bytes]:
-    """Yield what a port receives, as it comes.
+    """Yield bytes from a port as they arrive.
 
     Args:
-        port: such as `/dev/ttyUSB0`, or `socket://192.168.1.20:8088` of a gateway.
-        baud: bits a second.
+        port: such as `/dev/ttyUSB0`, or `socket://192.168.1.20:8088` for a gateway.
+        baud: bits per second.
         parity: `N` or `E`, as in pyserial.
+
     Raises:
-        SourceError: there is no such port, it went away, or it is silent.
+        SourceError: the port does not exist, was disconnected, or is silent.
     """
     import serial
 

@@ -1,4 +1,4 @@
-"""What all kinds of sources have in common."""
+"""The interface and error type shared by all reading sources."""
 
 from __future__ import annotations
 
@@ -11,21 +11,22 @@ from gridpact.core.errors import GridpactError
 
 
 class SourceError(GridpactError):
-    """A source does not answer now; it is tried again."""
+    """A source is temporarily unavailable and will be retried."""
 
 
 class Source(Protocol):
-    """A table of `meter.toml` that can read what it describes."""
+    """A source of readings, configured by the `[source]` table of `meter.toml`."""
 
     def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
-        """Yield what registers show, in thousandths of a Wh, as soon as it is known.
+        """Yield register values in thousandths of a Wh as they arrive.
 
-        A message without a register that is known gives an empty mapping.
+        A message without a known register yields an empty mapping.
 
         Args:
-            broker: for a source that reads from it.
+            broker: the MQTT broker, for sources that read from it.
+
         Raises:
-            SourceError: it broke off.
-            InputError: it says what its settings do not fit.
+            SourceError: the connection failed or was lost.
+            InputError: the messages do not match the source's settings.
         """
         ...
