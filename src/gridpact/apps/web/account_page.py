@@ -1,4 +1,4 @@
-"""The page on which people see how they sign in, and end their sessions."""
+"""Account page: sign-in name, passkeys and signing out of all sessions."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ GUARDS = [only(*Role)]
 
 @get(ACCOUNT, guards=GUARDS)
 async def show_account(request: Request[Any, Any, Any]) -> Response[Any]:
-    """Say with which name somebody signs in, and offer to sign out everywhere."""
+    """Show the user's sign-in name, passkeys and a button to sign out everywhere."""
     visit = visit_of(request)
     words, name = visit.words, visit.account.name if visit.account else ""
     return page(
@@ -43,7 +43,7 @@ async def show_account(request: Request[Any, Any, Any]) -> Response[Any]:
 
 
 def _passkeys(visit: Visit) -> Html:
-    """Say how many passkeys there are, and offer to remove them."""
+    """Render the number of passkeys and a button that removes them."""
     accounts, account = visit.site.accounts, visit.account
     known = passkeys_of(accounts.file, account.id) if account else []
     if not known:
@@ -54,7 +54,7 @@ def _passkeys(visit: Visit) -> Html:
 
 @post(f"{ACCOUNT}/sign-out", guards=GUARDS)
 async def sign_out_everywhere(request: Request[Any, Any, Any]) -> Redirect:
-    """End all sessions of who is signed in."""
+    """End all sessions of the current user."""
     visit = visit_of(request)
     if visit.account is not None:
         visit.site.accounts.end_sessions(visit.account)

@@ -1,7 +1,7 @@
-"""Who may sign in: `accounts.sqlite` with people, invitations and sessions.
+"""Account store: `accounts.sqlite` with users, invitations and sessions.
 
-Tokens are kept as hashes only, so that a copy of the file opens no session. Passwords are hashed
-with argon2id.
+Only hashes of tokens are stored, so a copy of the file gives no access to a session. Passwords are
+hashed with argon2id.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 FILE = "accounts.sqlite"
 DAY_S = 86_400
 INVITED_S, SIGNED_IN_S, KNOWN_S = 14 * DAY_S, 30 * DAY_S, 365 * DAY_S
-"""How long an invitation and a session hold, and how long a browser is known."""
+"""Lifetimes of invitation, session and known-browser tokens, in seconds."""
 PASSWORD_LETTERS, PASSWORD_LETTERS_MAX = 10, 200
 PASSWORD_BYTES_MAX = 4 * PASSWORD_LETTERS_MAX
 _SCHEMA = """
@@ -46,7 +46,7 @@ _SELECT = "SELECT id, name, role, member, password FROM accounts"
 
 
 class Role(StrEnum):
-    """What an account may do."""
+    """Access role of an account."""
 
     MEMBER = "member"
     OPERATOR = "operator"
@@ -61,14 +61,14 @@ class Account(NamedTuple):
     """E-mail address, or name where there is none."""
     role: Role
     member: str
-    """Number on the ledger, such as `m1`; empty for who is no member."""
+    """Member id on the ledger, such as `m1`; empty if the user is not a member."""
 
 
 class Accounts:
     """The accounts of one server. Its methods may be called from any thread."""
 
     def __init__(self, path: Path) -> None:
-        """Open the file, or make it; only its owner may read it."""
+        """Open the file, or create it with owner-only permissions."""
         path.touch(OWNER_ONLY)
         self.file = path
         self._db = sqlite3.connect(path, check_same_thread=False)
@@ -80,13 +80,13 @@ class Accounts:
         self._db.close()
 
     def everyone(self) -> list[Account]:
-        """Return all accounts by name."""
+        """Return all accounts, sorted by name."""
         return [_account(row) for row in self._all(f"{_SELECT} ORDER BY name", ())]
 
     def invite(self, name: str, role: Role, member: str, now_s: int) -> str:
-        """Make an account, or let its owner choose another password; return the link's token.
+        """Create an account or start a password reset, and return the invitation token.
 
-        An older invitation of the account no longer holds.
+        This invalidates any earlier invitation for the account.
         """
         with self._lock, self._db:
             self._db.execute(
@@ -99,10 +99,10 @@ class Accounts:
             return self._token(account[0], "invitation", now_s + INVITED_S)
 
     def guest(self, name: str, role: Role, member: str) -> Account:
-        """Return an account without a password, as demonstrations have them.
+        """Return a guest account without a password, as used in demonstrations.
 
         Raises:
-            InputError: it has one, so that only its owner may use it.
+            InputError: the account has a password, so only its owner may use it.
         """
         with self._lock, self._db:
             self._db.execute(
@@ -116,11 +116,11 @@ class Accounts:
         return _account(found)
 
     def invited(self, token: str, now_s: int) -> Account | None:
-        """Return whom an invitation is for, while it holds."""
+        """Return the account of a valid invitation token, or None."""
         return self._holder(token, "invitation", now_s)
 
     def accept(self, token: str, password: str, now_s: int) -> Account | None:
-        """Set the password of who was invited, and end all other ways in: sessions, passkeys.
+        """Set the invited user's password and revoke the account's tokens and passkeys.
 
         Raises:
             InputError: the password is too short or too long.
@@ -138,9 +138,9 @@ class Accounts:
         return account
 
     def with_password(self, name: str, password: str) -> Account | None:
-        """Return the account that a name and a password belong to.
+        """Return the account that matches the name and password, or None.
 
-        It takes as long for a name that nobody has, so that nobody learns who is a member.
+        An unknown name takes just as long, so timing does not reveal who is a member.
         """
         rows = self._all(f"{_SELECT} WHERE name = ?", (name.strip(),))
         hashed = rows[0][-1] if rows and rows[0][-1] else _nobodys_password()
@@ -157,7 +157,7 @@ class Accounts:
             return self._token(account.id, "session", now_s + SIGNED_IN_S)
 
     def session(self, token: str, now_s: int) -> Account | None:
-        """Return whose session a token is, while it holds."""
+        """Return the account of a valid session token, or None."""
         return self._holder(token, "session", now_s)
 
     def end_session(self, token: str) -> None:
@@ -166,19 +166,19 @@ class Accounts:
             self._db.execute("DELETE FROM tokens WHERE hash = ?", (_hash(token),))
 
     def end_sessions(self, account: Account) -> None:
-        """Sign out everywhere, and forget all browsers; an invitation stays."""
+        """Revoke all session and browser tokens of an account; an invitation stays valid."""
         with self._lock, self._db:
             self._db.execute(
                 "DELETE FROM tokens WHERE account = ? AND use != 'invitation'", (account.id,)
             )
 
     def remember_browser(self, account: Account, now_s: int) -> str:
-        """Return a token for a browser in which somebody has signed in."""
+        """Return a token that marks the browser as known for this account."""
         with self._lock, self._db:
             return self._token(account.id, "browser", now_s + KNOWN_S)
 
     def knows_browser(self, token: str, name: str, now_s: int) -> bool:
-        """Tell whether the owner of a name has signed in with a browser."""
+        """Return whether a browser token belongs to the account with this name."""
         account = self._holder(token, "browser", now_s)
         return account is not None and account.name.casefold() == name.strip().casefold()
 
@@ -206,10 +206,10 @@ class Accounts:
 
 
 def check_password(password: str) -> None:
-    """Refuse passwords that are quickly guessed, or so long that hashing them takes long.
+    """Reject passwords that are short enough to guess or too long to hash quickly.
 
     Raises:
-        InputError: it is one of these.
+        InputError: the length is out of range.
     """
     if not PASSWORD_LETTERS <= len(password) <= PASSWORD_LETTERS_MAX:
         text = f"has {len(password)} letters; choose {PASSWORD_LETTERS} to {PASSWORD_LETTERS_MAX}"

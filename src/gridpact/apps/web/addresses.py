@@ -1,4 +1,4 @@
-"""Tell who can open an address of the server: others too, or only its own machine."""
+"""Distinguish local server addresses from those that other machines can reach."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ _ANY = "0.0.0.0"  # noqa: S104 - taken as an address that nobody can type, not l
 
 
 def is_local(address: str) -> bool:
-    """Tell whether only programs on the server's machine can open an address.
+    """Return whether an address is reachable only from the server's own machine.
 
     >>> is_local("http://127.0.0.1:8420"), is_local("https://energie.example.org")
     (True, False)

@@ -1,4 +1,4 @@
-"""Put the parts of a server together, with what all of them need: errors, headers, limits."""
+"""Litestar application with the error handlers, headers and limits that all routes share."""
 
 from __future__ import annotations
 
@@ -40,23 +40,22 @@ HEADERS = {
     "x-content-type-options": "nosniff",
     "cache-control": "no-store",
 }
-"""What each answer tells the browser, errors too, unless its page has something else."""
+"""Default headers of every response, including errors. A handler may override them."""
 API = "/api/"
 SOON = 503
-"""Status while the server begins."""
+"""HTTP status while the server is starting."""
 WORDS = {403: "frame.not_yours", 404: "frame.not_found", 413: "frame.too_large"}
-"""What pages say of a status."""
+"""Translation key of the error text for each HTTP status."""
 _log = structlog.get_logger(__name__)
 
 
 def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
-    """Return the server's application.
+    """Create the server's application.
 
     Args:
-        site: what is served.
-        hosts: names under which it may be asked.
-        address: under which others reach it, for links that are handed on; empty: that of the
-            request.
+        site: the site to serve.
+        hosts: allowed values of the Host header.
+        address: public base URL for links that are shared; if empty, the request's base URL.
     """
     return _App(
         [send_asset, *(handler for part in site.parts for handler in part.handlers)],
@@ -80,7 +79,7 @@ def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
 
 
 class _App(Litestar):
-    """Answers HEAD as GET; the server leaves the body out."""
+    """Application that handles HEAD like GET; the ASGI server omits the body."""
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
         """Serve a request."""
@@ -101,10 +100,10 @@ class _Request(Request[Any, Any, Any]):
 
 
 async def refuse_foreign(request: Request[Any, Any, Any]) -> None:
-    """Refuse what a page of another site sends in the name of who is signed in here.
+    """Reject cross-site requests that would act on behalf of the signed-in user.
 
     Raises:
-        PermissionDeniedException: it names another site, or another name for this machine.
+        PermissionDeniedException: the Origin is another site, or the Host is not allowed.
     """
     host = urlsplit(f"//{request.headers.get('host', '')}").hostname
     if host not in request.app.state.hosts:
@@ -115,7 +114,7 @@ async def refuse_foreign(request: Request[Any, Any, Any]) -> None:
 
 
 async def add_headers(message: Message, _: Scope) -> None:
-    """Tell the browser what pages may do."""
+    """Add the default security and cache headers to a response."""
     if message["type"] == "http.response.start":
         headers = MutableScopeHeaders.from_message(message)
         for name, value in HEADERS.items():
@@ -123,7 +122,7 @@ async def add_headers(message: Message, _: Scope) -> None:
 
 
 def explain(request: Request[Any, Any, Any], error: HTTPException) -> Response[Any]:
-    """Answer a request that cannot be served, as a page or as JSON."""
+    """Render an HTTP error as a page, or as JSON for API routes."""
     if request.url.path.startswith(API):
         return Response(
             request_problems(error), status_code=error.status_code, headers=error.headers
@@ -143,9 +142,10 @@ def explain(request: Request[Any, Any, Any], error: HTTPException) -> Response[A
 
 
 def explain_input(request: Request[Any, Any, Any], error: InputError) -> Response[Any]:
-    """Name all that is wrong with what a program sent.
+    """Render an InputError, listing all problems for API routes.
 
-    Pages check what people send, so there it is a file of the server that cannot be read.
+    Pages handle invalid user input themselves, so on a page this error means that a file on the
+    server is unreadable.
     """
     if request.url.path.startswith(API):
         return Response(input_problems(error), status_code=422)
@@ -156,7 +156,7 @@ def explain_input(request: Request[Any, Any, Any], error: InputError) -> Respons
 
 
 def explain_bug(request: Request[Any, Any, Any], error: Exception) -> Response[Any]:
-    """Log our own error, and tell only that there was one."""
+    """Log an unexpected exception and respond with status 500, without details."""
     _log.error("request failed", path=request.url.path, exc_info=error)
     return Response(
         "Something went wrong here; the server's log says what.",

@@ -1,4 +1,4 @@
-"""The page on which auditors replay a ledger, and take it along."""
+"""Audit page, on which auditors replay and download the ledger."""
 
 from __future__ import annotations
 
@@ -33,20 +33,20 @@ if TYPE_CHECKING:
 PATH = "/record"
 ROLES = (Role.AUDITOR, Role.OPERATOR)
 WAIT_S = 1.0
-"""Before a page says that a replay goes on: most have ended then."""
+"""Seconds to wait for a replay before showing progress; most finish within this time."""
 VIOLATIONS_SHOWN = 10
-"""The first wrong blocks matter: later ones build on them."""
+"""Number of violations listed. The first ones matter, because later blocks build on them."""
 
 
 class ToCheck(NamedTuple):
-    """What the page says of a ledger."""
+    """Description of a ledger for the audit page."""
 
     codes: Html
-    """To compare with those that others have."""
+    """Check codes to compare with those that other people hold."""
     size: str
-    """How much there is to check."""
+    """Sentence that states the size of the ledger."""
     zone: tzinfo | None
-    """Of times on the page; None: that of this machine."""
+    """Time zone for displayed times; None means the server's local zone."""
 
 
 class _Last(NamedTuple):
@@ -54,23 +54,23 @@ class _Last(NamedTuple):
 
     height: int
     record: str
-    """Hash of its record, hexadecimal."""
+    """Block hash, hexadecimal."""
     base: Base | None
-    """Where a replay can begin, if not at the first block."""
+    """Starting point of a replay, if it cannot start at the first block."""
 
 
 def record_pages(folder: Path, describe: Callable[[Words, int], Awaitable[ToCheck]]) -> Part:
-    """Make the page for auditors, which the office sees too.
+    """Create the audit page, which operators can see too.
 
     Args:
-        folder: has the ledger in it, and keeps what the last replay found.
-        describe: what the page says, given the number of blocks.
+        folder: directory that contains the ledger and stores the last replay result.
+        describe: returns the page's description of the ledger, given the number of blocks.
     """
     replays, guards = Replays(folder), [only(*ROLES)]
 
     @get(PATH, guards=guards)
     async def show_record(request: Request[Any, Any, Any]) -> Response[Any]:
-        """Show what to compare, and what the last replay found."""
+        """Show the check codes and the result of the last replay."""
         visit, last = visit_of(request), await sync_to_thread(_last, folder / LEDGER)
         to_check = await describe(visit.words, last.height)
         if replays.is_running:
@@ -88,7 +88,7 @@ def record_pages(folder: Path, describe: Callable[[Words, int], Awaitable[ToChec
 
     @post(f"{PATH}/replay", guards=guards)
     async def replay(request: Request[Any, Any, Any]) -> Redirect:
-        """Begin to replay everything."""
+        """Start a replay of the ledger."""
         replays.begin(visit_of(request).site.now_s)
         return Redirect(PATH, status_code=303)
 
@@ -111,7 +111,7 @@ def _last(ledger: Path) -> _Last:
 
 
 def _replay(words: Words, to_check: ToCheck, base: Base | None, replays: Replays) -> Html:
-    """Offer to replay what can be, or say how far that is; the last result stays."""
+    """Render the last replay result, followed by a start button or a progress bar."""
     what = tag("p", _what(words, base), " ", to_check.size)
     said = [tag("h2", words("record.replay")), what]
     if replays.last is not None:
@@ -127,7 +127,7 @@ def _replay(words: Words, to_check: ToCheck, base: Base | None, replays: Replays
 
 
 def _what(words: Words, base: Base | None) -> str:
-    """Say what a replay checks, and from which block on."""
+    """Return the sentence that explains the scope and first block of a replay."""
     if base is None:
         return words("record.what")
     before = "not_here" if base.first > base.height else "removed"
@@ -153,7 +153,7 @@ def _finding(words: Words, zone: tzinfo | None, found: Finding) -> Html:
 
 
 def _download(words: Words, last: _Last) -> Html:
-    """Offer the ledger, and say what is in it and how it is checked."""
+    """Render the ledger download link, a privacy note and the audit command."""
     command = f"gridpact audit {LEDGER}" + f" --root {last.record}" * bool(last.record)
     return tag(
         "section",

@@ -26,13 +26,13 @@ from gridpact.core.text.markup import Html, tag
 Asked = Request[Any, Any, Any]
 YEAR_S = 365 * 86_400
 HOME = {Role.MEMBER: "/me", Role.OPERATOR: "/office", Role.AUDITOR: "/record"}
-"""Where people begin."""
+"""Landing page of each role."""
 HASHING = ThreadPoolExecutor(2, "passwords")
-"""Hashing a password takes 64 MB, and would keep the threads busy that read files for pages."""
+"""Separate thread pool: a password hash takes 64 MB and would block the threads that read files."""
 
 
 class SignIn(msgspec.Struct, forbid_unknown_fields=True):
-    """Fields of the form."""
+    """Fields of the sign-in form."""
 
     name: Annotated[str, msgspec.Meta(max_length=200)]
     password: Annotated[str, msgspec.Meta(max_length=1000)]
@@ -40,7 +40,7 @@ class SignIn(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class NewPassword(msgspec.Struct, forbid_unknown_fields=True):
-    """Field of the form."""
+    """Form for choosing a password."""
 
     password: Annotated[str, msgspec.Meta(max_length=1000)]
 
@@ -77,7 +77,7 @@ async def sign_in(request: Asked, data: URLEncodedBody[SignIn]) -> Response[Any]
 
 @get("/invitation/{token:str}")
 async def show_invitation(request: Asked, token: FromPath[str]) -> Response[Any]:
-    """Ask who was invited for a new password."""
+    """Show the form in which an invited user chooses a password."""
     return _invitation_page(visit_of(request), token)
 
 
@@ -111,13 +111,13 @@ async def sign_out(request: Asked) -> Redirect:
 async def choose_language(
     request: Asked, key: FromPath[str], back: FromQuery[str] = "/"
 ) -> Redirect:
-    """Keep a language for this browser."""
+    """Store the chosen language in a cookie."""
     cookies = [_cookie(request, LANGUAGE, key, YEAR_S)] if key in LANGUAGES else []
     return Redirect(own_path(back), cookies=cookies, status_code=303)
 
 
 def own_path(address: str) -> str:
-    """Return an address if it is on this server, else the first page.
+    """Return the address if it is a path on this server, otherwise `/`.
 
     >>> own_path("/me?day=2026-11-03"), own_path("//example.org/"), own_path("https://example.org")
     ('/me?day=2026-11-03', '/', '/')
@@ -128,7 +128,7 @@ def own_path(address: str) -> str:
 
 
 def signed_in(request: Asked, account: Account, back: str) -> Redirect:
-    """Begin a session, and lead to the page that somebody came for or begins with."""
+    """Start a session and redirect to the requested page or the role's landing page."""
     accounts, now_s = visit_of(request).site.accounts, visit_of(request).site.now_s()
     token = accounts.begin_session(account, now_s)
     cookies = [_cookie(request, SESSION, token, SIGNED_IN_S)]
@@ -140,12 +140,12 @@ def signed_in(request: Asked, account: Account, back: str) -> Redirect:
 
 
 def signed_out(request: Asked) -> Redirect:
-    """Lead to the first page without a session."""
+    """Clear the session cookie and redirect to the home page."""
     return Redirect("/", cookies=[_cookie(request, SESSION, "", 0)], status_code=303)
 
 
 def _cookie(request: Asked, name: str, value: str, seconds: int) -> Cookie:
-    """Write a cookie that scripts cannot read and other sites cannot send with a form."""
+    """Return a cookie that scripts cannot read and cross-site forms do not send."""
     secure = request.url.scheme == "https"
     return Cookie(
         name, value=value, max_age=seconds, httponly=True, samesite="lax", secure=secure, path="/"

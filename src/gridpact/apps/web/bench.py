@@ -1,4 +1,4 @@
-"""What pages cost: a community's members sign in and look at their energy, several at a time."""
+"""Web benchmark: members of a community sign in and load their energy page concurrently."""
 
 from __future__ import annotations
 
@@ -36,9 +36,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 MEMBERS, VISITS, CONNECTIONS = 1000, 20, 8
-"""Members, pages that each looks at in a day, and how many are asked for at the same time."""
+"""Number of members, page views per member and day, and concurrent connections."""
 WITH_PASSWORD = 80
-"""Members who choose a password and are signed in, which is slow on purpose; others are already."""
+"""Number of members who set a password, which is slow by design. The others have a session."""
 FIRST_DAY = date(2025, 1, 1)
 SLOTS = 96
 HOST = "127.0.0.1"
@@ -47,16 +47,17 @@ START_S = 60.0
 
 
 def bench_web(days: int = 7, members: int = MEMBERS, visits: int = VISITS) -> dict[str, Figures]:
-    """Serve a community whose members sign in, and look at their pages as often as in a day.
+    """Serve a community and measure sign-ins and one day's page views of its members.
 
     Args:
-        days: that are settled; up to 90 stay in memory.
-        members: a quarter of them feed in, the others take.
-        visits: pages that each member looks at.
+        days: number of settled days; up to 90 stay in memory.
+        members: number of members; a quarter feed in and the others consume.
+        visits: page views per member.
+
     Returns:
-        requests a second of several connections and the milliseconds they took; the median of one
-        connection alone; the server's memory with the first page, after the last one, and the most
-        that it had, which is while people sign in.
+        Requests per second and latency in milliseconds with concurrent connections, the median
+        latency of a single connection, and the server's memory after the first page, after the
+        last page and at its peak, which occurs during sign-in.
     """
     with tempfile.TemporaryDirectory(prefix="gridpact-") as place:
         folder = Path(place) / "community"
@@ -89,7 +90,7 @@ def bench_web(days: int = 7, members: int = MEMBERS, visits: int = VISITS) -> di
 
 
 def _write_community(folder: Path, days: int, members: int) -> None:
-    """Make a community as its commands do, but for files of meters."""
+    """Create a community as the commands do, but without meter files."""
     create(folder, example("Village", "UTC", "en"), SharingKey.DYNAMIC, None)
     office, key = Office.open(folder), unlock(folder / KEY)
     points = [f"AT{number:031}" for number in range(members)]
@@ -105,7 +106,7 @@ def _write_community(folder: Path, days: int, members: int) -> None:
 
 
 def _accounts(folder: Path) -> tuple[list[str], list[str]]:
-    """Return the links with which some members choose a password, and cookies of the others."""
+    """Return invitation tokens for some members and session cookies for the others."""
     people, now_s = read_people(folder), int(time.time())
     with closing(Accounts(folder / FILE)) as accounts:
         links = [
@@ -116,7 +117,7 @@ def _accounts(folder: Path) -> tuple[list[str], list[str]]:
 
 
 def _readings(points: Sequence[str], days: int) -> Readings:
-    """Make up what meters saw: up to 1.2 kW, another power in each interval."""
+    """Generate random meter readings of up to 1.2 kW in each interval."""
     slots = days * SLOTS
     wh = np.zeros((4, len(points), slots), dtype=np.int64)
     seen_wh = np.random.default_rng(1).integers(0, 300, wh.shape[1:])
@@ -134,7 +135,7 @@ def _readings(points: Sequence[str], days: int) -> Readings:
 
 @contextmanager
 def _server(folder: Path) -> Iterator[tuple[int, int]]:
-    """Run `gridpact serve`; give its port and the number of its process."""
+    """Run `gridpact serve` and yield its port and process id."""
     (port,) = free_ports(HOST, 1)
     command = [sys.executable, "-m", "gridpact", "serve", str(folder), "--port", str(port)]
     with Popen(command, stdin=DEVNULL, stdout=DEVNULL) as server:  # noqa: S603
@@ -159,7 +160,7 @@ def _answers(port: int) -> bool:
 
 
 def _sign_in(port: int, link: str) -> str:
-    """Choose a password, as who was invited does; return the cookie of the session."""
+    """Accept an invitation by setting a password, and return the session cookie."""
     with closing(HTTPConnection(HOST, port)) as connection:
         form = urlencode({"password": PASSWORD})
         kind = {"content-type": "application/x-www-form-urlencoded"}
@@ -169,7 +170,7 @@ def _sign_in(port: int, link: str) -> str:
 
 
 def _looks(port: int, sessions: Sequence[str]) -> list[float]:
-    """Ask for members' pages one after the other; return how many milliseconds each took."""
+    """Request the members' pages sequentially and return each latency in milliseconds."""
     spent_ms = []
     with closing(HTTPConnection(HOST, port)) as connection:
         for cookie in sessions:
@@ -183,7 +184,7 @@ def _looks(port: int, sessions: Sequence[str]) -> list[float]:
 
 
 def _memory_mb(process: int, field: str) -> int:
-    """Return what Linux says of a process, such as VmRSS, the memory that it has now."""
+    """Return a memory field of a Linux process, such as VmRSS (resident size), in MB."""
     status = Path(f"/proc/{process}/status").read_text("utf-8")
     found = re.search(rf"^{field}:\s+(\d+) kB", status, re.MULTILINE)
     return int(found[1]) // 1024 if found else 0

@@ -1,4 +1,4 @@
-"""Draw a day of a member: taken energy upwards, given energy downwards."""
+"""Chart of a member's day, with consumption drawn upwards and feed-in downwards."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ if TYPE_CHECKING:
     from gridpact.apps.web.words import Words
 
 HEIGHT = 1000
-"""Of the tallest bar, in units of the drawing."""
+"""Height of the tallest bar, in SVG units."""
 SERIES = ("community", "elsewhere")
-"""From whom energy came, or to whom it went, in the order of the legend."""
+"""Sources or destinations of energy, in legend order."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,12 +24,12 @@ class DayCurve:
 
     taken: Sequence[int]
     from_community: Sequence[int]
-    """Part of what was taken."""
+    """Part of the consumption that the community supplied."""
     given: Sequence[int]
     to_community: Sequence[int]
-    """Part of what was given."""
+    """Part of the feed-in that the community used."""
     estimated: Sequence[int] = ()
-    """Places of intervals without a reading."""
+    """Indices of intervals without a reading."""
 
 
 def day_chart(words: Words, curve: DayCurve) -> Html:

@@ -21,28 +21,28 @@ PATH = "/me/device"
 
 
 class DeviceKeys(Protocol):
-    """Lets devices report for members."""
+    """Registry of the devices that may report readings for members."""
 
     def has_device(self, member: str) -> bool:
-        """Tell whether a member's device may report."""
+        """Return whether the member has a registered device."""
 
     def connect(self, member: str) -> DeviceKey:
-        """Let a new device report for a member; an earlier one may no longer.
+        """Register a new device for a member and revoke any earlier one.
 
         Raises:
-            InputError: a device cannot report here.
+            InputError: this market does not accept device readings.
         """
 
     def disconnect(self, member: str) -> None:
-        """End that."""
+        """Revoke the member's device."""
 
 
 def device_pages(keys: DeviceKeys) -> Part:
-    """Make the page for members' devices."""
+    """Create the device page."""
 
     @get(PATH, guards=[only(Role.MEMBER)])
     async def show_device(request: Request[Any, Any, Any]) -> Response[Any]:
-        """Say what a device is good for, and whether there is one."""
+        """Explain the purpose of a device and show whether one is connected."""
         visit = visit_of(request)
         words, has_one = visit.words, keys.has_device(_member(visit))
         return page(
@@ -63,7 +63,7 @@ def device_pages(keys: DeviceKeys) -> Part:
 
     @post(PATH, guards=[only(Role.MEMBER)])
     async def connect_device(request: Request[Any, Any, Any]) -> Response[str]:
-        """Send the new device's file, which nobody can get a second time."""
+        """Register a device and serve its credentials file, which is available only once."""
         visit = visit_of(request)
         found = keys.connect(_member(visit))
         text = "\n".join(
@@ -80,7 +80,7 @@ def device_pages(keys: DeviceKeys) -> Part:
 
     @post(f"{PATH}/end", guards=[only(Role.MEMBER)])
     async def end_device(request: Request[Any, Any, Any]) -> Redirect:
-        """Take a device's right to report."""
+        """Revoke the member's device."""
         keys.disconnect(_member(visit_of(request)))
         return Redirect(PATH, status_code=303)
 

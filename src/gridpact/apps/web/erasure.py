@@ -1,4 +1,4 @@
-"""What a server keeps of members beside the ledger goes when they are forgotten."""
+"""Deletion of the web server's off-ledger data about erased members."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ if TYPE_CHECKING:
 
 
 def remove_forgotten(folder: Path) -> None:
-    """Delete accounts, sessions and devices of all forgotten members; a server may run meanwhile.
+    """Delete accounts, sessions and devices of all erased members. The server may be running.
 
-    All of them, so that a command that was interrupted after the ledger is made good by the next.
+    Every call covers all erased members, so it also completes an earlier erasure that was
+    interrupted after the ledger write.
     """
     if not (folder / FILE).exists():  # the pages were never served, and may not be installed
         return

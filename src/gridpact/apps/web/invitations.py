@@ -1,4 +1,4 @@
-"""Invite people: find the member that a name means, and change no other account."""
+"""Invitations: resolve a name to a member without modifying any other account."""
 
 from __future__ import annotations
 
@@ -20,18 +20,19 @@ if TYPE_CHECKING:
 def invite(
     accounts: Accounts, people: Sequence[Person], name: str, role: Role, now_s: int
 ) -> tuple[str, str]:
-    """Invite a person; return the name for signing in, and the path of the invitation.
+    """Invite a person and return the sign-in name and the invitation path.
 
-    A member signs in with its e-mail address, or with its own name where it has none or shares one.
+    Members sign in with their e-mail address, or with their name if the address is missing or
+    shared.
 
     Args:
         people: members of the community.
-        name: for signing in; of a member also its own name, or its number on the ledger.
-        role: what the account may do.
-        now_s: the time.
+        name: sign-in name; for a member, also the member's name or ledger id.
+        role: role of the account.
+        now_s: current time in Unix seconds.
+
     Raises:
-        InputError: no member has the name or several do, or an account of another kind signs in
-            with it.
+        InputError: the name matches no member or several, or belongs to a different account.
     """
     name, member = name.strip(), ""
     if not name:
@@ -47,7 +48,7 @@ def invite(
 
 
 def _name_for(accounts: Accounts, person: Person) -> str:
-    """Return the name with which a member signs in already, else one that nobody has."""
+    """Return the member's existing sign-in name, or else an unused one."""
     everyone, party = accounts.everyone(), person.member.party
     known = (one.name for one in everyone if (one.member, one.role) == (person.id, Role.MEMBER))
     taken = {one.name.casefold() for one in everyone}

@@ -1,4 +1,4 @@
-"""The frame that all pages have: head, links, language, who is signed in."""
+"""Common page layout: head, navigation, language switch and current user."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ POLICY = (
     "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; "
     "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 )
-"""Nothing comes from other hosts, and what people write never runs."""
+"""Content security policy: no resources from other hosts, and no inline scripts."""
 ACCOUNT = "/account"
-"""Address of the page on which people see how they sign in."""
+"""Path of the account page."""
 
 
 def page(visit: Visit, title: str, *body: str, status: int = 200) -> Response[str]:
@@ -47,13 +47,13 @@ def page(visit: Visit, title: str, *body: str, status: int = 200) -> Response[st
 
 
 def form(action: str, button: str, *fields: str, class_: str = "") -> Html:
-    """Write a form that sends its fields."""
+    """Render a POST form with a submit button."""
     parts = (*fields, tag("button", button))
     return tag("form", *parts, action=action, method="post", class_=class_ or False)
 
 
 def field(label: str, name: str, kind: str = "text", **attributes: str | bool) -> Html:
-    """Write a field with its label above it."""
+    """Render an input field with its label above it."""
     settings = {"type": kind, "name_": name, **attributes}
     written = tag("input", **settings).removesuffix("</input>")
     return tag("label", tag("span", label), Html(written))

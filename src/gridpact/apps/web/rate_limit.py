@@ -1,8 +1,8 @@
-"""How often passwords may be tried: a few times, then after a pause that grows.
+"""Rate limit for password attempts, with exponential backoff after a few failures.
 
-Tries count for the name and for the address they come from. With nothing else, anybody could keep a
-member out by wrong passwords; so tries in a browser in which the member has signed in before count
-for that browser alone.
+Attempts are counted per name and per client address. That alone would let anyone lock a member out
+with wrong passwords, so attempts from a browser in which the member has signed in before are
+counted for that browser only.
 """
 
 from __future__ import annotations
@@ -11,15 +11,15 @@ from collections import OrderedDict
 from ipaddress import IPv6Address, ip_address
 
 FREE, FREE_OF_ADDRESS = 5, 30
-"""Wrong passwords before the first pause; several people may share an address."""
+"""Failures allowed before the first delay, per name and per address, which users may share."""
 FIRST_PAUSE_S, LONGEST_PAUSE_S = 60, 3600
 KEYS_MAX = 10_000
 HOST_BITS = 64
-"""Of an IPv6 address: who has one of them has all."""
+"""Host bits of an IPv6 address. They are ignored, because one client controls a whole /64."""
 
 
 class TooManyTriesError(Exception):
-    """Somebody has to wait."""
+    """The client must wait before the next attempt."""
 
     def __init__(self, wait_s: int) -> None:
         super().__init__(f"try again in {wait_s} s")
@@ -27,20 +27,21 @@ class TooManyTriesError(Exception):
 
 
 class Tries:
-    """Tries without success, by name or known browser, and by address."""
+    """Counters of failed attempts by name or known browser, and by address."""
 
     def __init__(self) -> None:
         self._names, self._addresses = _Counts(FREE), _Counts(FREE_OF_ADDRESS)
 
     def begin(self, name: str, address: str, now_s: int) -> None:
-        """Count a try.
+        """Count an attempt.
 
         Args:
-            name: as typed, or the token of a known browser.
-            address: from where; empty for a known browser.
-            now_s: the time.
+            name: the name as entered, or the token of a known browser.
+            address: client address; empty for a known browser.
+            now_s: current time in Unix seconds.
+
         Raises:
-            TooManyTriesError: it came too soon after others, and does not count.
+            TooManyTriesError: the attempt came too early and is not counted.
         """
         counts = [(self._names, name)]
         if address:
@@ -51,19 +52,19 @@ class Tries:
             each.add(key, now_s)
 
     def succeed(self, name: str, address: str) -> None:
-        """Begin anew for a name; other tries from the address were for other names, and stay."""
+        """Reset the name's counter. The address keeps its other failures, for other names."""
         self._names.forget(name)
         if address:
             self._addresses.take_back(_network(address))
 
 
 class _Counts:
-    """Tries by key; those longest ago are forgotten first."""
+    """Attempt counters by key; the least recently used are evicted first."""
 
     def __init__(self, free: int) -> None:
         self._free = free
         self._known: OrderedDict[str, tuple[int, int]] = OrderedDict()
-        """Key -> number of tries, time of the last one."""
+        """Number of attempts and time of the last one, by key."""
 
     def wait_s(self, key: str, now_s: int) -> int:
         """Return how long the next try has to wait."""
@@ -93,7 +94,7 @@ class _Counts:
 
 
 def _network(address: str) -> str:
-    """Return what all addresses of one owner have in common."""
+    """Return the rate-limit key of an address: its /64 prefix for IPv6, else the address."""
     try:
         found = ip_address(address)
     except ValueError:  # what a proxy calls its client may be no address

@@ -1,4 +1,4 @@
-"""Who asks for a page, and in which language: what all pages and guards know of a request."""
+"""Request context shared by pages and guards: site, user and language."""
 
 from __future__ import annotations
 
@@ -23,19 +23,19 @@ Connection = "ASGIConnection[Any, Any, Any, Any]"
 
 
 class Visit(NamedTuple):
-    """A request for a page."""
+    """Context of one request."""
 
     site: Site
     account: Account | None
-    """None of who has not signed in."""
+    """The current user's account; None if not signed in."""
     words: Words
     path: str
     address: str
-    """Of the server, without a path, for links that people hand on."""
+    """Base URL of the server, for links that are shared."""
 
 
 def visit_of(connection: ASGIConnection[Any, Any, Any, Any]) -> Visit:
-    """Find out who asks; the answer is kept for all that handle the request."""
+    """Return the request context, which is computed once per request."""
     known: Visit | None = connection.scope["state"].get("visit")
     if known is None:
         site: Site = connection.app.state.site
@@ -52,10 +52,10 @@ def visit_of(connection: ASGIConnection[Any, Any, Any, Any]) -> Visit:
 
 
 def only(*roles: Role) -> Callable[[Any, BaseRouteHandler], None]:
-    """Let only people with one of these roles pass.
+    """Return a guard that admits only users with one of these roles.
 
-    The guard raises NotAuthorizedException for who has yet to sign in, else
-    PermissionDeniedException.
+    The guard raises NotAuthorizedException if the user is not signed in, and
+    PermissionDeniedException for any other role.
     """
 
     def guard(connection: ASGIConnection[Any, Any, Any, Any], _: BaseRouteHandler) -> None:

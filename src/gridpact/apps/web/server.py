@@ -1,4 +1,4 @@
-"""Serve pages until the process is told to stop, to this machine or to others."""
+"""Network configuration and start-up of the web server."""
 
 from __future__ import annotations
 
@@ -24,37 +24,37 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where pages are served."""
+    """Listen address, public URL and TLS settings of the server."""
 
     host: str = "127.0.0.1"
-    """Address of this machine on which requests are taken."""
+    """Local address to listen on."""
     port: int = 8420
     url: str = ""
-    """Address that people type, if it is another one: `https://energie.example.org`."""
+    """Public URL, if it differs from the listen address: `https://energie.example.org`."""
     proxies: tuple[str, ...] = ()
-    """Addresses of programs that pass requests on, and whose word on the sender counts."""
+    """Addresses of reverse proxies whose forwarded headers are trusted."""
     certificate: Path | None = None
     key: Path | None = None
 
     @property
     def address(self) -> str:
-        """Return what people type."""
+        """Public base URL of the server."""
         scheme = "https" if self.certificate else "http"
         return self.url.rstrip("/") or f"{scheme}://{self.host}:{self.port}"
 
     @property
     def hosts(self) -> list[str]:
-        """Return the names under which the server answers.
+        """Allowed values of the Host header.
 
-        Any other name that leads here is one that somebody else has pointed at this machine.
+        Any other name that resolves to this machine was pointed here by a third party.
         """
         return [*LOCAL, self.host, urlsplit(self.address).hostname or ""]
 
     def check(self) -> None:
-        """Refuse to be reached from elsewhere without encryption.
+        """Reject a configuration that serves other machines without encryption.
 
         Raises:
-            InputError: passwords and bills would be readable on the way, or the address is none.
+            InputError: passwords and bills would be sent in plain text, or the URL is invalid.
         """
         parts = urlsplit(self.address)
         if parts.scheme not in {"http", "https"} or not parts.hostname or parts.path:
@@ -68,10 +68,10 @@ class Place:
             raise InputError([Problem("--host", text)])
 
     def check_port(self) -> None:
-        """Refuse a port that another program has, before its address is shown to anybody.
+        """Check that the port is available, before the server's address is shown to the user.
 
         Raises:
-            InputError: the port is taken, or this user may not take it.
+            InputError: the port is in use, or this user may not bind to it.
         """
         try:
             found = socket.getaddrinfo(self.host, self.port, type=socket.SOCK_STREAM)
@@ -82,7 +82,7 @@ class Place:
             try:
                 socket.create_server(address, family=family).close()
             except OSError as error:
-                # Others are left to the server: it does without IPv6 where there is none.
+                # Other errors are left to the server, which works without IPv6 if necessary.
                 if error.errno in {errno.EADDRINUSE, errno.EACCES}:
                     text = (
                         f"{self.port} cannot be used on {self.host}: {os.strerror(error.errno)}; "

@@ -1,4 +1,4 @@
-"""What one server has for all its pages: accounts, clock, language, links to its parts."""
+"""Configuration shared by all pages of a server: accounts, clock, language and navigation."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ if TYPE_CHECKING:
 
 
 class Link(NamedTuple):
-    """A way from every page to a part."""
+    """A navigation link shown on every page."""
 
     path: str
     text: str
-    """Key of its words."""
+    """Translation key of the label."""
     roles: frozenset[Role]
-    """Who sees it; empty: everybody."""
+    """Roles that see the link; if empty, everybody does."""
 
 
 class Part(NamedTuple):
@@ -34,17 +34,17 @@ class Part(NamedTuple):
     handlers: Sequence[ControllerRouterHandler]
     links: Sequence[Link] = ()
     running: Callable[[Litestar], AbstractAsyncContextManager[None]] | None = None
-    """What works beside the pages while the server runs."""
+    """Lifespan context for background work while the server runs."""
 
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """What one server has for all its pages."""
+    """Configuration and state shared by all pages of a server."""
 
     name: str
-    """Of the community or the market."""
+    """Name of the community or the market."""
     language: str
-    """Of pages for browsers that ask for none that there is."""
+    """Default language, used if the browser requests no supported one."""
     country: str
     accounts: Accounts
     now_s: Callable[[], int]
@@ -54,6 +54,6 @@ class Site:
     currency: str = "EUR"
 
     def links(self, role: Role | None) -> list[Link]:
-        """Return the links that somebody sees."""
+        """Return the navigation links that are visible to a role."""
         links = (link for part in self.parts for link in part.links)
         return [link for link in links if not link.roles or role in link.roles]

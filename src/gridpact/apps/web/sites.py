@@ -1,4 +1,4 @@
-"""Put together what is served: a community, a validator's ledger, or a market that trades."""
+"""Site factories for a community, a validator's ledger and a live market."""
 
 from __future__ import annotations
 
@@ -43,18 +43,19 @@ if TYPE_CHECKING:
 
 
 def now_s() -> int:
-    """Return the time of this machine, seconds UTC."""
+    """Return the system time in Unix seconds."""
     return int(time.time())
 
 
 def community_site(folder: Path, key: SigningKey | None = None, mail_password: str = "") -> Site:
-    """Put together the pages of a community.
+    """Create the site of a community.
 
     Args:
-        key: of the office; without it nothing can be changed.
-        mail_password: of the community's e-mail account.
+        key: the office key; without it, the site is read-only.
+        mail_password: password of the community's e-mail account.
+
     Raises:
-        InputError: no community there, or its settings are wrong.
+        InputError: the folder contains no community, or its settings are invalid.
     """
     office, source = Office.open(folder), Source(folder)
     devices = Devices(
@@ -88,12 +89,12 @@ def community_site(folder: Path, key: SigningKey | None = None, mail_password: s
 def live_site(
     folder: Path, scenario: Scenario, clock_at: Callable[[int], LiveClock], begins_at: int = 8
 ) -> Site:
-    """Put together the pages of a market that trades while they are served.
+    """Create the site of a market that trades while the server runs.
 
     Args:
-        folder: keeps the ledger and guests' accounts.
-        clock_at: makes the market's clock, given the time at which people begin to watch.
-        begins_at: hour of that time; at 8 there is sun to share soon.
+        folder: directory for the ledger and the guest accounts.
+        clock_at: creates the market clock from the time at which live trading starts.
+        begins_at: local hour at which live trading starts; PV generation rises soon after 8.
     """
     source = LiveSource(folder, scenario, clock_at, begins_at)
     make_folder(folder)
@@ -117,10 +118,11 @@ def live_site(
 
 
 def validator_site(home: Path) -> Site:
-    """Put together the pages beside a validator, which runs in another process.
+    """Create the site of a validator that runs in another process.
 
     Args:
-        home: the validator's folder, which also keeps accounts.
+        home: the validator's folder, which also stores the accounts.
+
     Raises:
         InputError: the validator has no ledger yet.
     """

@@ -1,4 +1,4 @@
-"""Hand in signed transactions, and read what everybody may know of the ledger."""
+"""HTTP API for submitting signed transactions and reading public ledger state."""
 
 from __future__ import annotations
 

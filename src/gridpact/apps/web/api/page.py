@@ -1,6 +1,6 @@
-"""The description of the interface: OpenAPI for programs, a page of our own for people.
+"""API documentation as an OpenAPI document and as an HTML page.
 
-The usual pages for OpenAPI load their scripts from other hosts.
+The page is rendered here because the usual OpenAPI viewers load scripts from other hosts.
 """
 
 from __future__ import annotations

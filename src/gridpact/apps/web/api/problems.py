@@ -1,4 +1,4 @@
-"""What is wrong with a request, as programs are told."""
+"""Error responses of the HTTP API."""
 
 from __future__ import annotations
 

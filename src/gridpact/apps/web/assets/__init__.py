@@ -1,4 +1,4 @@
-"""Style and scripts of the pages, under addresses that change with their content."""
+"""Stylesheet and scripts, served under URLs that contain a hash of their content."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def asset_address(name: str) -> str:
 
 @get("/assets/{version:str}/{name:str}", include_in_schema=False)
 async def send_asset(version: FromPath[str], name: FromPath[str]) -> Response[str]:
-    """Send a file, which browsers keep."""
+    """Serve a static file with long-lived cache headers."""
     kind = KINDS.get(name.rpartition(".")[2])
     if kind is None or name not in {each.name for each in files(__name__).iterdir()}:
         raise NotFoundException

@@ -1,7 +1,7 @@
-"""The page on which members check their documents: `checker_page` returns it.
+"""Page on which members verify their invoices, built by `checker_page`.
 
-`scripts` has its JavaScript, a module for each job; `words` a file for each language, which is all
-that another language needs.
+`scripts` holds its JavaScript modules. `words` holds one translation file per language; adding a
+language needs nothing else.
 """
 
 from gridpact.apps.web.checker.page import checker_page

@@ -1,4 +1,4 @@
-"""Puts the page together: one HTML file, whose policy allows its own script and nothing else."""
+"""Build the checker as one HTML file whose content security policy allows only its own script."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from gridpact.simulation.reports.page.palette import css_variables
 
 HOME = files(__package__)
 ON_DISK, SERVED = "page.js", "served.js"
-"""The modules that begin everything. Only the second one opens a connection."""
+"""Entry modules of the offline and the served page. Only the latter opens a connection."""
 
 _IMPORT = re.compile(r'^import (\{.*?\}) from "\./([\w-]+\.js)";\n', re.MULTILINE | re.DOTALL)
 _EXPORT = re.compile(r"^export ((?:async )?(?:function|const|class) (\w+))", re.MULTILINE)
@@ -23,10 +23,10 @@ def checker_page(documents: str = "", back: str = "") -> str:
     """Return the page on which members check invoices, credit notes and saved proofs.
 
     Args:
-        documents: address of the PDFs on the server that shows the page, such as `documents/`. Then
-            `?document=2026-0017` chooses `documents/2026-0017.pdf`. A page for the disk has none,
-            and may connect to nothing.
-        back: address of the page from which members come.
+        documents: URL of the PDFs on the server that hosts the page, such as `documents/`. With
+            it, `?document=2026-0017` selects `documents/2026-0017.pdf`. Empty for the offline
+            page, which may open no connections.
+        back: URL of the back link.
     """
     script = "\n" + _script(SERVED if documents else ON_DISK)
     style = "\n" + css_variables() + _read("page.css")
@@ -54,7 +54,7 @@ def checker_page(documents: str = "", back: str = "") -> str:
 
 
 def _script(name: str) -> str:
-    """Join a module and all that it imports, each once and with names of its own."""
+    """Bundle a module with its imports, each included once and in its own scope."""
     order: list[str] = []
 
     def add(module: str) -> None:
@@ -68,7 +68,7 @@ def _script(name: str) -> str:
 
 
 def _enclosed(module: str) -> str:
-    """Write a module as a function that returns what it exports: one file has no others."""
+    """Wrap a module in a function that returns its exports, because one file cannot import."""
     source = _read(f"scripts/{module}")
     exported = ", ".join(name for _, name in _EXPORT.findall(source))
     source = _EXPORT.sub(r"\1", _IMPORT.sub(r'const \1 = modules["\2"];' + "\n", source))
@@ -76,7 +76,7 @@ def _enclosed(module: str) -> str:
 
 
 def _words() -> Html:
-    """Return the words of all languages; `<` cannot end the element early."""
+    """Return all translations as JSON, with `<` escaped so that it cannot close the element."""
     names = sorted(path.name for path in (HOME / "words").iterdir() if path.name.endswith(".json"))
     words = {name.removesuffix(".json"): json.loads(_read(f"words/{name}")) for name in names}
     text = json.dumps(words, ensure_ascii=False, separators=(",", ":"))
@@ -88,5 +88,5 @@ def _read(name: str) -> str:
 
 
 def _hash(text: str) -> str:
-    """Name what may run, or style the page, as content security policies do."""
+    """Return the content security policy hash of an inline script or style."""
     return f"sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}"

@@ -1,1 +1,1 @@
-"""Pages of a community that bills: for members, the office, auditors and visitors."""
+"""Pages of a billing community for members, operators, auditors and visitors."""

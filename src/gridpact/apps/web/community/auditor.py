@@ -1,4 +1,4 @@
-"""The page for who checks a community: codes to compare, a replay, the ledger to take along."""
+"""Audit page of a community: check codes, replay and ledger download."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def auditor_pages(source: Source) -> Part:
-    """Make the page for auditors, which the office sees too."""
+    """Create the audit page, which operators can see too."""
 
     async def describe(words: Words, blocks: int) -> ToCheck:
         copy = await source.copy()
@@ -28,7 +28,7 @@ def auditor_pages(source: Source) -> Part:
 
 
 def _codes(words: Words, copy: Copy) -> Html:
-    """List the code that the documents of each billing period have in common."""
+    """Render the check code that the invoices of each billing period share."""
     found = {  # with the days on the documents: the settings may have other periods by now
         (one.first_day, one.last_day, one.check_code)
         for issued in copy.documents.values()
@@ -47,7 +47,7 @@ def _codes(words: Words, copy: Copy) -> Html:
 
 
 def _size(words: Words, office: Office, blocks: int) -> str:
-    """Say how much there is to check."""
+    """Return a sentence with the number of blocks and the first settled day."""
     prefix = f"day/{MARKET}/"
     days = [key.removeprefix(prefix) for key in office.entries if key.startswith(prefix)]
     if not days:

@@ -1,7 +1,7 @@
-"""Readings of members' own devices, kept beside the ledger until the grid operator's come.
+"""Readings from members' own devices, stored off the ledger until the grid operator's arrive.
 
-A device signs them as it would for a market that trades, and they are judged alike, so that one
-program serves both. They are shown to the member alone, and billed to nobody.
+Devices sign readings as they do in a live market, and validation is the same, so one device program
+serves both. The readings are shown only to the member and are never billed.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 FILE = "devices.sqlite"
 KEPT_S = 7 * 86_400
-"""How long readings stay: the grid operator's come the next day, or some days later."""
+"""Retention time of readings in seconds. The grid operator's arrive one or several days later."""
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS devices (
   name TEXT PRIMARY KEY, member TEXT NOT NULL UNIQUE, public_key BLOB NOT NULL,
@@ -45,7 +45,7 @@ CREATE TABLE IF NOT EXISTS readings (
 
 
 class Seen(NamedTuple):
-    """What a device saw in an interval."""
+    """A device's reading of one interval."""
 
     start_s: int
     import_wh: int
@@ -53,7 +53,7 @@ class Seen(NamedTuple):
 
 
 class Devices:
-    """The devices of a community's members; an `EnginePort` that takes readings alone."""
+    """Store of members' devices, and an `EnginePort` that accepts only readings."""
 
     def __init__(
         self,
@@ -71,7 +71,7 @@ class Devices:
         self._db.executescript(_SCHEMA)
 
     def describe(self) -> Market:
-        """Tell devices what they have to know."""
+        """Return the market parameters that a device needs for signing."""
         genesis = self.genesis_hash.hex()
         return Market(
             self._name, MARKET, genesis, self._currency, INTERVAL_S, self._now_s(), speed=1
@@ -82,11 +82,11 @@ class Devices:
         self._db.close()
 
     def has_device(self, member: str) -> bool:
-        """See `DeviceKeys`."""
+        """Return whether the member has a registered device."""
         return bool(self._all("SELECT 1 FROM devices WHERE member = ?", member))
 
     def connect(self, member: str) -> DeviceKey:
-        """See `DeviceKeys`."""
+        """Register a new device for the member, replacing any earlier one, and return its key."""
         seed = random(SEED_BYTES)
         name = f"{member}.{random(3).hex()}"  # another name for each, so that nonces begin anew
         with self._lock, self._db:
@@ -96,19 +96,19 @@ class Devices:
         return DeviceKey(member, name, seed)
 
     def disconnect(self, member: str) -> None:
-        """See `DeviceKeys`; what it sent goes too."""
+        """Delete the member's device and its readings."""
         with self._lock, self._db:
             self._db.execute("DELETE FROM devices WHERE member = ?", (member,))
             self._db.execute("DELETE FROM readings WHERE member = ?", (member,))
 
     def seen(self, member: str, since_s: int) -> list[Seen]:
-        """Return a member's readings from a time on."""
+        """Return a member's readings that start at or after `since_s`."""
         query = "SELECT start_s, import_wh, export_wh FROM readings WHERE member = ?"
         rows = self._all(f"{query} AND start_s >= ? ORDER BY start_s", member, since_s)
         return [Seen(*row) for row in rows]
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
-        """Judge a reading as a market would, and keep it."""
+        """Validate a reading as a market would, and store it."""
         try:
             found = decode(Envelope, envelope)
             if found.kind != Kind.READING:
@@ -158,11 +158,11 @@ class Devices:
         return Verdict.ACCEPTED
 
     async def receipts(self, ids: Sequence[bytes]) -> list[Receipt | Refusal]:
-        """See `EnginePort.receipts`: what was accepted is on the disk."""
+        """Return an accepted receipt for each id; `submit` has already stored the readings."""
         return [Receipt(one, int(Verdict.ACCEPTED), b"") for one in ids]
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
-        """Return devices as parties, with the nonces that they have used, and nothing else."""
+        """Return the party entry of each device, with its last nonce; None for other keys."""
         return [self._party(key.removeprefix("party/")) for key in keys]
 
     def _party(self, name: str) -> Party | None:
@@ -170,7 +170,7 @@ class Devices:
         return Party(rows[0][0], int(Role.METER), rows[0][1], 0) if rows else None
 
     async def query(self, key: str) -> QueryResult:
-        """Refuse: readings of devices are in no ledger."""
+        """Reject the query, because device readings are not on a ledger."""
         raise InputError([Problem(key, "readings of members' own devices are on no ledger")])
 
     def _all(self, query: str, *values: object) -> list[tuple[Any, ...]]:

@@ -1,4 +1,4 @@
-"""A member's energy of one day by interval, and what it gained by sharing it."""
+"""A member's energy per interval of a day, and the savings from sharing it."""
 
 from __future__ import annotations
 
@@ -32,20 +32,23 @@ if TYPE_CHECKING:
     from gridpact.core.model import BillLine
 
 DAYS_KEPT = 31
-"""Splits in memory, as many members save a month's energy: 3 MB a day for 1,000 metering points."""
+"""Number of cached daily allocations: a month, as members download it.
+
+One day takes 3 MB for 1,000 metering points.
+"""
 
 
 class Energies:
-    """Energy of members on settled days. The split of a day among all is kept for the next one."""
+    """Members' energy on settled days, with a cache of each day's allocation."""
 
     def __init__(self, office: Office) -> None:
         self._office = office
         self._open_days = office.open_days()
-        # Not a method, which would keep all of an office in memory after the files have changed.
+        # Caching a method would keep the whole office in memory after the files have changed.
         self._split = lru_cache(DAYS_KEPT)(partial(_split, office))
 
     def days_of(self, member: str) -> list[date]:
-        """Return the settled days on which a member took part, if its readings are still there."""
+        """Return the settled days on which a member took part and whose readings still exist."""
         return [
             day
             for day in self._open_days
@@ -70,7 +73,7 @@ class Energies:
 
 
 def _split(office: Office, day: date) -> dict[str, tuple[array[int], ...]]:
-    """Split a settled day among all metering points; return their registers as small as can be."""
+    """Allocate a settled day among all metering points and return their registers as arrays."""
     settled = office.value(day_key(MARKET, day.isoformat()), CommunityDay)
     if settled is None:
         return {}
@@ -98,7 +101,7 @@ def _rules(office: Office) -> SharingRules:
 
 
 def gain_nano(lines: Sequence[BillLine], settings: Settings, member_vat: str) -> int:
-    """Return how much less a member paid, or more it got, than without the community, with VAT.
+    """Return a member's gain from the community in lower costs or higher revenue, with VAT.
 
     Raises:
         InputError: the tax profile has no rate for a line.
@@ -122,6 +125,6 @@ def gain_nano(lines: Sequence[BillLine], settings: Settings, member_vat: str) ->
 
 
 def lines_of_day(office: Office, member: str, day: date) -> Sequence[BillLine]:
-    """Return what a settled day came to for a member."""
+    """Return a member's bill lines for a settled day."""
     found = office.value(member_day_key(member, MARKET, day.isoformat()), MemberDay)
     return found.lines if found is not None else []

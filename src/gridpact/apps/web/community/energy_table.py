@@ -1,4 +1,4 @@
-"""Let a member save its own energy of a month as a table that spreadsheets open."""
+"""CSV download of a member's energy for one month."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from gridpact.apps.web.words import Words
 
 WH_DIGITS = 3
-"""Of a number of kWh."""
+"""Decimal places of a kWh value."""
 
 
 def energy_table_page(source: Source) -> Part:
-    """Make the address of the table: `/me/energy/2026-06.csv`."""
+    """Create the download route, such as `/me/energy/2026-06.csv`."""
 
     @get("/me/energy/{name:str}", guards=[only(Role.MEMBER)], media_type="text/csv")
     async def send_energy(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[bytes]:
@@ -49,7 +49,7 @@ COLUMNS = ("begins", "taken", "from_community", "given", "to_community", "estima
 
 
 def _rows(copy: Copy, member: str, month: str, words: Words) -> list[list[str]]:
-    """Return the intervals of a month's settled days: local time, energies, kWh, no reading."""
+    """Return a row per interval of a month's settled days: local time, kWh, estimate flag."""
     rows, zone = [], copy.office.settings.zone
     for day in copy.energies.days_of(member):
         found = copy.energies.curve(member, day) if day.isoformat()[:7] == month else None
@@ -67,6 +67,6 @@ def _rows(copy: Copy, member: str, month: str, words: Words) -> list[list[str]]:
 
 
 def _kwh(energy_wh: int, words: Words) -> str:
-    """Write a number as the reader's spreadsheet expects it."""
+    """Format energy in kWh with the decimal mark of the reader's language."""
     text = f"{energy_wh / 10**WH_DIGITS:.{WH_DIGITS}f}"
     return text.replace(".", ",") if words.language == "de" else text

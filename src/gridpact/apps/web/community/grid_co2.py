@@ -1,4 +1,4 @@
-"""What electricity from the grid would have caused in place of the community's."""
+"""CO2 that grid electricity would have emitted in place of the community's."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ if TYPE_CHECKING:
 
 UG_PER_G = 1_000_000
 LARGE_WH = 100_000
-"""From here on energy is written in whole kWh."""
+"""Threshold from which energy is rounded to whole kWh."""
 
 
 def grid_co2(words: Words, settings: Settings, energy_wh: int) -> Html:
-    """Say how much CO2 it is, and what that leaves out; nothing without a figure for it."""
+    """Render the CO2 mass and a note on its limits; empty without an emission factor."""
     mg_per_kwh = settings.grid_co2_mg_per_kwh
     if mg_per_kwh is None or not energy_wh:
         return Html()
@@ -32,7 +32,7 @@ def grid_co2(words: Words, settings: Settings, energy_wh: int) -> Html:
 
 
 def _mass(words: Words, mass_ug: int) -> str:
-    """Write a mass in grams, or from a kilogram on with one decimal.
+    """Format a mass in grams, or from 1 kg upwards in kilograms with one decimal.
 
     >>> from gridpact.apps.web.words import Words
     >>> _mass(Words("en", "AT"), 780_400_000), _mass(Words("en", "AT"), 1_250_000_000_000)

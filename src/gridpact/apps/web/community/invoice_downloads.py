@@ -1,4 +1,4 @@
-"""Send documents to those whom they are for, and the page that checks them to everybody."""
+"""Invoice downloads for their recipients, and the public checker page."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def document_pages(source: Source) -> Part:
-    """Make the addresses of documents."""
+    """Create the routes for invoice downloads and the checker."""
 
     @get(
         "/documents/{name:str}",
@@ -50,8 +50,8 @@ def document_pages(source: Source) -> Part:
 
 @get("/check", media_type=MediaType.HTML)
 async def check_document(request: Request[Any, Any, Any]) -> Response[str]:
-    """Send the page that checks documents; `?document=2026-0017` has one chosen already."""
-    # The page has a policy of its own in it, for a script that is not a file of this server.
+    """Serve the checker page; `?document=2026-0017` preselects an invoice."""
+    # The page embeds its own content security policy, which allows its inline script.
     headers = {"content-security-policy": "frame-ancestors 'none'"}
     account = visit_of(request).account
     back = "/me" if account is not None and account.role is Role.MEMBER else "/"

@@ -1,4 +1,4 @@
-"""A member's invoices and credit notes, each with how far it is paid."""
+"""List of a member's invoices and credit notes with their payment status."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def paper_list(words: Words, copy: Copy, member: str) -> Html:
-    """List documents, the latest first, with the day up to which payments are known."""
+    """Render the invoices, newest first, and the date up to which payments are booked."""
     papers = [paper for _, one in copy.documents.get(member, []) for paper in one.documents]
     cancelled = {paper.cancels for paper in papers}
     rows = (_row(words, copy, paper, cancelled) for paper in papers)
@@ -50,8 +50,8 @@ def _row(words: Words, copy: Copy, paper: Document, cancelled: set[str]) -> Html
 
 
 def _payments(words: Words, copy: Copy, paper: Document) -> Iterator[str]:
-    """Say whether a document is paid, else what is open of it and when it is due."""
-    # What is open of a cancelled document and of those in its place is shown at the last of them.
+    """Yield the payment status of an invoice: paid, or its open amount and due date."""
+    # The open amount of a cancelled invoice and its replacements is shown on the last one.
     found = [one for one in copy.dues if one.item.documents[-1] == paper.number]
     if not found and paper.owed_cents > 0:
         yield words("papers.paid")
@@ -64,7 +64,7 @@ def _payments(words: Words, copy: Copy, paper: Document) -> Iterator[str]:
 
 
 def _gets(words: Words, copy: Copy, paper: Document, due: Due) -> str:
-    """Say what the member gets and, as its PDF does, by when if it is for energy delivered."""
+    """Describe an amount owed to the member; for delivered energy, with the PDF's due date."""
     writing, item = words.writing, due.item
     money = writing.money(-due.cents)
     if due.sent is not None:
@@ -80,7 +80,7 @@ def _gets(words: Words, copy: Copy, paper: Document, due: Due) -> str:
 
 
 def _owes(words: Words, copy: Copy, paper: Document, due: Due) -> str:
-    """Say what the member has yet to pay, and by when."""
+    """Describe the amount that the member still owes, and its due date."""
     day, until = due.sent or due.item.due, copy.booked_until
     if due.sent is not None:
         key = "collection"

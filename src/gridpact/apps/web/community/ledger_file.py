@@ -1,4 +1,4 @@
-"""The whole ledger as one file, to be audited elsewhere."""
+"""Export of the ledger as a ZIP file for auditing elsewhere."""
 
 from __future__ import annotations
 
@@ -17,13 +17,14 @@ PART_BYTES = 2**18
 
 
 def packed(ledger: Path, name: str) -> IO[bytes]:
-    """Copy the ledger as it is at one moment into a ZIP file that vanishes once it is closed.
+    """Copy a snapshot of the ledger into a temporary ZIP file that is deleted on close.
 
     Args:
-        ledger: its folder; a command may write it meanwhile.
-        name: of the folder in the file.
+        ledger: ledger directory; a command may write to it concurrently.
+        name: name of the directory inside the archive.
+
     Raises:
-        StoreError: the disk refused, or has damaged the ledger.
+        StoreError: a disk operation failed, or the ledger is corrupt.
     """
     with TemporaryDirectory(prefix="gridpact-") as place:
         copy = Path(place) / name
@@ -36,7 +37,7 @@ def packed(ledger: Path, name: str) -> IO[bytes]:
 
 
 def parts(file: IO[bytes]) -> Iterator[bytes]:
-    """Read a file from its beginning, a part at a time, and close it."""
+    """Yield a file in chunks from its start, then close it."""
     with file:
         file.seek(0)
         while part := file.read(PART_BYTES):

@@ -1,4 +1,4 @@
-"""The page on which a member sees its energy, its money and its documents."""
+"""Member page with energy, savings and invoices."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ NANO_PER_CENT = 10_000_000
 
 
 def member_pages(source: Source, devices: Devices) -> Part:
-    """Make the pages for members."""
+    """Create the member pages."""
 
     @get("/me", guards=[only(Role.MEMBER)])
     async def show_member(
@@ -71,7 +71,7 @@ def _page(
 
 
 def _today(visit: Visit, copy: Copy, devices: Devices, person: Person) -> Html:
-    """Draw what the member's own device has seen today; nothing without one."""
+    """Render today's readings from the member's own device; empty if there are none."""
     words, zone = visit.words, copy.office.settings.zone
     day = datetime.fromtimestamp(visit.site.now_s(), zone).date()
     first_s, end_s = (midnight_s(day + timedelta(days=n), zone) for n in (0, 1))
@@ -94,7 +94,7 @@ def _today(visit: Visit, copy: Copy, devices: Devices, person: Person) -> Html:
 
 
 def _energy(visit: Visit, copy: Copy, person: Person, day: date) -> Html:
-    """Say in a sentence how much came from and went to the community, and draw the day."""
+    """Render a day's energy bought from and sold to the community, with its chart."""
     words, writing, office = visit.words, visit.words.writing, copy.office
     lines = lines_of_day(office, person.id, day)
     found = copy.energies.curve(person.id, day)
@@ -127,7 +127,7 @@ def _table_link(visit: Visit, day: date) -> Html:
 
 
 def _others(visit: Visit, days: list[date], shown: date | None = None) -> Html:
-    """Link the days before and after."""
+    """Render links to the previous and the next day."""
     if shown is None or len(days) < 2:
         return Html()
     place, links = days.index(shown), []
@@ -145,7 +145,7 @@ def _day_link(visit: Visit, day: date, key: str) -> Html:
 
 
 def _contact(visit: Visit, copy: Copy) -> Html:
-    """Say whom to ask."""
+    """Render the community's contact and the link to the device page."""
     words, settings = visit.words, copy.office.settings
     address = settings.sender.email
     link = tag("a", address, href=f"mailto:{address}") if address else settings.name

@@ -1,4 +1,4 @@
-"""Replays of a whole ledger: one at a time, in a thread, with the last result on the disk."""
+"""Background replay of a ledger, one at a time, with the last result stored on disk."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ FILE = "last-audit.json"
 
 
 class Finding(msgspec.Struct, frozen=True):
-    """What a replay found."""
+    """Result of a replay."""
 
     ended_s: int
     blocks: int
@@ -34,33 +34,33 @@ class Finding(msgspec.Struct, frozen=True):
 
 
 class Replays:
-    """Begins replays and knows the last result; `begin` is for the server's event loop only."""
+    """Runs replays and holds the last result. Call `begin` only from the server's event loop."""
 
     def __init__(self, folder: Path) -> None:
-        """Take over the result of an earlier server."""
+        """Load the last stored result, if any."""
         self._folder = folder
         self._thread: Thread | None = None
         self.progress = (0, 0)
-        """Blocks done, blocks in all; the latter is 0 until it is known."""
+        """Replayed and total number of blocks; the total is 0 until it is known."""
         self.last: Finding | None = None
         with suppress(GridpactError):  # a damaged file is as good as none: the next replay mends it
             self.last = next(iter(read_list(folder / FILE, Finding)), None)
 
     @property
     def is_running(self) -> bool:
-        """Tell whether a replay has not ended."""
+        """Whether a replay is in progress."""
         return self._thread is not None and self._thread.is_alive()
 
     def begin(self, now_s: Callable[[], int]) -> None:
         """Begin a replay, unless one is running."""
         if not self.is_running:
             self.progress = (0, 0)
-            # A daemon, as it writes nothing that a stopped server would miss.
+            # A daemon thread is safe, because nothing important is lost if the server stops.
             self._thread = Thread(target=self._run, args=(now_s,), name="replay", daemon=True)
             self._thread.start()
 
     def wait(self, seconds: float) -> None:
-        """Wait until the replay ends, at most so long."""
+        """Wait up to `seconds` for the replay to finish."""
         if self._thread is not None:
             self._thread.join(seconds)
 

@@ -1,4 +1,4 @@
-"""A community as pages read it: kept in memory until one of its files changes."""
+"""In-memory snapshot of a community, reloaded when one of its files changes."""
 
 from __future__ import annotations
 
@@ -34,26 +34,26 @@ Marks = tuple[tuple[int, int, int] | None, ...]
 
 @dataclass(frozen=True)
 class Copy:
-    """What the files said at one moment."""
+    """Snapshot of a community's files."""
 
     office: Office
     people: dict[str, Person]
-    """By number on the ledger."""
+    """People by member id."""
     marks: Marks
 
     @cached_property
     def members(self) -> list[Person]:
-        """Members that are not forgotten."""
+        """Members whose data has not been erased."""
         return [one for one in self.people.values() if not one.is_forgotten]
 
     @cached_property
     def plans(self) -> dict[str, list[ClosedBill]]:
-        """All that was written down to be issued, by period."""
+        """Bills recorded for issuing, by billing period."""
         return plans(self.office)
 
     @cached_property
     def dues(self) -> list[Due]:
-        """What members and the community owe each other."""
+        """Open amounts between the members and the community."""
         return list(dues(self.office))
 
     @cached_property
@@ -87,7 +87,7 @@ class Copy:
 
 
 class Source:
-    """Gives the latest copy of a community's folder."""
+    """Provides the latest snapshot of a community folder."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -95,11 +95,11 @@ class Source:
         self._reading = asyncio.Lock()
 
     async def copy(self) -> Copy:
-        """Return the community, read again if a command has changed it.
+        """Return the snapshot, reloading it if a command has changed the files.
 
         Raises:
-            InputError: settings or members cannot be read.
-            StoreError: the disk refused.
+            InputError: the settings or members cannot be read.
+            StoreError: a disk operation failed.
         """
         async with self._reading:
             if self._copy is None or self._copy.marks != self._marks():
@@ -112,7 +112,7 @@ class Source:
         return Copy(office, {one.id: one for one in read_people(self.folder)}, marks)
 
     def _marks(self) -> Marks:
-        """Return what changes with the files."""
+        """Return the inode, size and modification time of each file, to detect changes."""
         ledger = self.folder / LEDGER / DATABASE
         log = ledger.with_name(f"{DATABASE}-wal")
         periods = sorted((self.folder / DOCUMENTS).glob("*"))  # what is sent is noted there

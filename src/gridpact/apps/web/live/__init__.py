@@ -1,1 +1,1 @@
-"""Pages of a market that trades while people watch."""
+"""Pages of a live market simulation."""

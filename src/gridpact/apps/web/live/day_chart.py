@@ -1,4 +1,4 @@
-"""The chart of a day in a live market, in which each slot stands at its own time."""
+"""Day chart of a live market, with each slot placed at its local time."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ DAY_S = 86_400
 def curve_by_clock(
     zone: tzinfo, slot_length_s: int, slots: Iterable[tuple[int, tuple[int, int, int, int]]]
 ) -> DayCurve:
-    """Put the energies of slots where members' clocks have them, and zero into all others.
+    """Place each slot's energies at its local time of day, and fill the other slots with zero.
 
     A member's day has no slots from before it first took or gave energy. On the day on which
     clocks go back, the second of two equal hours is drawn.

@@ -1,4 +1,4 @@
-"""The first page of a live market: what happens now, and homes to look at."""
+"""Home page of a live market: its current state and a choice of households."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ HOMES_SHOWN = 6
 
 
 def market_pages(source: LiveSource) -> Part:
-    """Make the pages that everybody sees."""
+    """Create the public pages."""
 
     @get("/")
     async def show_market(request: Request[Any, Any, Any]) -> Response[Any]:
@@ -49,7 +49,7 @@ def market_pages(source: LiveSource) -> Part:
 
     @post("/homes/{name:str}")
     async def take_over(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[Any]:
-        """Let a guest be one of the simulated homes."""
+        """Sign a guest in as one of the simulated households."""
         if name not in source.market.members:
             raise NotFoundException
         site = visit_of(request).site
@@ -70,7 +70,7 @@ def market_pages(source: LiveSource) -> Part:
 
 
 def _now(source: LiveSource, words: Words, now: MarketNow) -> Html:
-    """Say how far the day is, and draw what was shared."""
+    """Render the market's clock, current slot and chart of shared energy."""
     writing, said = words.writing, []
     if now.problem:
         said.append(tag("p", words("market.stopped", now.problem), class_="problem"))
@@ -93,14 +93,14 @@ def _now(source: LiveSource, words: Words, now: MarketNow) -> Html:
 
 
 def clock(source: LiveSource, words: Words, now: MarketNow) -> Html:
-    """Show the market's time; while it trades the hours before people watch, say that it does."""
+    """Render the market time, or a notice while the market catches up to its start time."""
     if now.time_s < source.begins_s and not now.problem:
         return tag("p", words("market.morning", source.clock_text(source.begins_s)), role="status")
     return tag("p", source.clock_text(now.time_s), class_="clock")
 
 
 def _shared_curve(source: LiveSource, now: MarketNow) -> DayCurve:
-    """Return what members shared in each slot of the day, zero where it is to come."""
+    """Return the shared energy in each slot of the day, with zero for future slots."""
     shared = ((slot.start_s, slot.shared_wh or 0) for slot in now.slots)
     slots = ((start_s, (shared_wh, shared_wh, 0, 0)) for start_s, shared_wh in shared)
     return curve_by_clock(source.zone, source.scenario.slot_length_s, slots)
@@ -112,7 +112,7 @@ def _price(words: Words, slot: SlotNow) -> str:
 
 
 def cents_text(words: Words, price_micro_per_kwh: int) -> str:
-    """Write a price as people talk about it.
+    """Format a price in cents per kWh, with one decimal.
 
     >>> from gridpact.apps.web.words import Words
     >>> cents_text(Words("en", "AT"), 123_456)
@@ -122,7 +122,7 @@ def cents_text(words: Words, price_micro_per_kwh: int) -> str:
 
 
 def _homes(words: Words, members: Sequence[Member]) -> Html:
-    """Offer some homes to take over, with and without a roof of their own."""
+    """Render buttons for a sample of households with and without PV."""
     shown = []
     for title, homes in (
         ("market.with_roof", [one for one in members if one.pv_column]),

@@ -30,20 +30,20 @@ if TYPE_CHECKING:
 
 ORDERS_SHOWN = 8
 Cents = Annotated[str, msgspec.Meta(max_length=12)]
-"""As typed; empty for none."""
+"""Price in cents per kWh as entered; empty for no limit."""
 
 
 class Limits(msgspec.Struct, forbid_unknown_fields=True):
-    """Fields of the form."""
+    """Form with a member's price limits."""
 
     sell_above: Cents = ""
     buy_below: Cents = ""
 
 
 def member_pages(source: LiveSource) -> Part:
-    """Make the pages for members."""
+    """Create the member pages."""
 
-    # Also where a refusal is answered: its page is brought up to date from its own address.
+    # A rejected form is shown at /me/limits, and the page refreshes itself from that URL.
     @get(["/me", "/me/limits"], guards=[only(Role.MEMBER)])
     async def show_member(request: Request[Any, Any, Any]) -> Response[Any]:
         """Show a member's own day."""
@@ -53,7 +53,7 @@ def member_pages(source: LiveSource) -> Part:
     async def set_limits(
         request: Request[Any, Any, Any], data: URLEncodedBody[Limits]
     ) -> Response[Any]:
-        """Change the prices at which a member trades; both empty: its home decides again."""
+        """Set a member's price limits. If both are empty, the household's agent decides again."""
         if not source.market.takes_limits:
             raise NotFoundException
         visit = visit_of(request)
@@ -79,7 +79,7 @@ def _own_name(visit: Visit) -> str:
 
 
 def _micro(text: str) -> int | None:
-    """Read cents per kWh as people type them; ValueError or OverflowError for others."""
+    """Parse a price in cents per kWh; raise ValueError or OverflowError if it is invalid."""
     text = text.strip().replace(",", ".")
     return round(float(text) * MICRO_PER_CENT) if text else None
 
@@ -87,7 +87,7 @@ def _micro(text: str) -> int | None:
 def _page(
     source: LiveSource, visit: Visit, refused: Limits | None = None, problem: str = ""
 ) -> Response[Any]:
-    """Write the member's page, with what was typed if that was refused, and why."""
+    """Render the member page, with the rejected input and the reason if there are any."""
     name, words = _own_name(visit), visit.words
     day = source.market.member(name)
     return page(
@@ -103,7 +103,7 @@ def _page(
 
 
 def _today(source: LiveSource, words: Words, day: MemberDay) -> Html:
-    """Show the day so far, brought up to date by the page's script."""
+    """Render the day so far; the page's script keeps it up to date."""
     gained = words.translator.format_money(day.money.gained_nano, "EUR")
     pays = day.money.total_nano <= 0
     money = [
@@ -140,7 +140,7 @@ def _orders(source: LiveSource, words: Words, day: MemberDay) -> Html:
 
 
 def _order(source: LiveSource, words: Words, order: MemberOrder) -> Html:
-    """Say in a sentence what was ordered and what came of it."""
+    """Render a sentence about an order and its traded quantity."""
     key = "home.sells" if order.side == Side.OFFER else "home.buys"
     energies = (words.writing.energy(wh) for wh in (order.traded_wh, order.energy_wh))
     price = cents_text(words, order.price_micro_per_kwh)
@@ -148,7 +148,7 @@ def _order(source: LiveSource, words: Words, order: MemberOrder) -> Html:
 
 
 def _own_limits(words: Words, day: MemberDay) -> Limits:
-    """Write the limits that count as the member would type them."""
+    """Format the active price limits as form values."""
     if day.limits is None:
         return Limits()
     prices = day.limits.sell_above_micro_per_kwh, day.limits.buy_below_micro_per_kwh
@@ -156,7 +156,7 @@ def _own_limits(words: Words, day: MemberDay) -> Limits:
 
 
 def _limits(source: LiveSource, words: Words, shown: Limits, problem: str) -> Html:
-    """Offer the member's own limits."""
+    """Render the form for the member's price limits."""
     shares = source.scenario.settlement is Settlement.METERED
     lowest, highest = (cents_text(words, price) for price in source.market.price_range)
     fields = (
@@ -169,7 +169,7 @@ def _limits(source: LiveSource, words: Words, shown: Limits, problem: str) -> Ht
         tag("p", problem, class_="problem", role="alert") if problem else Html(),
         tag("p", words("limits.explained", lowest, highest)),
         tag("p", words("limits.shared")) if shares else Html(),
-        # The answer opens at the form, so that a refusal is in view.
+        # The anchor scrolls the response to the form, so that an error is visible.
         form("/me/limits#limits", words("limits.save"), *fields),
         id="limits",
     )

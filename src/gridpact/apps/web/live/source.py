@@ -1,4 +1,4 @@
-"""The market behind the pages, which takes some seconds to begin."""
+"""Lifecycle of the live market behind the pages, which takes a few seconds to start."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ _log = structlog.get_logger(__name__)
 
 
 class LiveSource:
-    """Runs a market as long as the server runs.
+    """Runs a market for the lifetime of the server.
 
     Args:
-        folder: gets the ledger.
-        scenario: what to trade.
-        clock_at: makes the market's clock, given the time at which people begin to watch.
-        begins_at: hour of that time.
+        folder: directory for the ledger.
+        scenario: the scenario to trade.
+        clock_at: creates the market clock from the time at which live trading starts.
+        begins_at: local hour at which live trading starts.
     """
 
     def __init__(
@@ -49,7 +49,7 @@ class LiveSource:
         day = scenario.first_day
         begins = datetime(day.year, day.month, day.day, begins_at, tzinfo=self.zone)
         self.begins_s = int(begins.timestamp())
-        """Time at which people begin to watch; slots before it are traded at once."""
+        """Start of live trading, in Unix seconds. Earlier slots are traded without delay."""
         self._market: LiveMarket | None = None
 
     @property
@@ -60,19 +60,19 @@ class LiveSource:
         return self._market
 
     def has_device(self, member: str) -> bool:
-        """See `DeviceKeys`."""
+        """Return whether the member has a registered device."""
         return self.market.member(member).has_device
 
     def connect(self, member: str) -> DeviceKey:
-        """See `DeviceKeys`."""
+        """Register a new device for the member and return its key."""
         return self.market.connect_device(member)
 
     def disconnect(self, member: str) -> None:
-        """See `DeviceKeys`."""
+        """Revoke the member's device."""
         self.market.disconnect_device(member)
 
     def describe(self) -> Market:
-        """Tell devices what they have to know."""
+        """Return the market parameters that a device needs for signing."""
         now = self.market.now()
         return Market(
             name=now.name,
@@ -85,12 +85,12 @@ class LiveSource:
         )
 
     def clock_text(self, time_s: int) -> str:
-        """Write a time of the market as its members' clocks show it."""
+        """Format a market time in the members' time zone."""
         return f"{datetime.fromtimestamp(time_s, self.zone):%H:%M}"
 
     @asynccontextmanager
     async def running(self, _: Litestar) -> AsyncIterator[None]:
-        """Begin to trade while the first pages are served; stop with the server."""
+        """Start the market in the background, and stop it when the server shuts down."""
         starting = asyncio.create_task(self._start())
         try:
             yield

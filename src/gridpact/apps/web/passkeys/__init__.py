@@ -1,1 +1,1 @@
-"""Sign in without a password: with the fingerprint, face or PIN that opens a phone."""
+"""Passwordless sign-in with passkeys (WebAuthn)."""

@@ -12,13 +12,13 @@ if TYPE_CHECKING:
 
 
 def passkey_button(words: Words, text: str, address: str, *before: str) -> Html:
-    """Write a button that sends what the device answers to an address.
+    """Render a button that posts the authenticator's response to an address.
 
     Args:
-        words: of the page.
-        text: on the button.
-        address: `ADDRESS/options` gives what to ask the device.
-        before: shown above the button, where passkeys work.
+        words: the page's translations.
+        text: label of the button.
+        address: target URL; `ADDRESS/options` returns the WebAuthn options.
+        before: content above the button, shown only where passkeys work.
     """
     return joined(
         tag(

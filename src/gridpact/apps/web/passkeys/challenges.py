@@ -1,4 +1,4 @@
-"""Random bytes that a passkey signs: each is good for one answer, within minutes."""
+"""Single-use WebAuthn challenges that expire after a few minutes."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ WAITING_MAX = 10_000
 
 
 class Challenges:
-    """Challenges without an answer yet; the oldest are forgotten first."""
+    """Pending challenges; the oldest are evicted first."""
 
     def __init__(self) -> None:
         self._waiting: OrderedDict[bytes, tuple[int, int]] = OrderedDict()
-        """Challenge -> account, last second."""
+        """Account id and expiry time in Unix seconds, by challenge."""
 
     def new(self, account: int, now_s: int) -> bytes:
-        """Return a challenge for an account, or for 0 while it is unknown who signs in."""
+        """Return a new challenge for an account id, or for 0 if the user is not known yet."""
         challenge = secrets.token_bytes(CHALLENGE_BYTES)
         self._waiting[challenge] = account, now_s + VALID_S
         if len(self._waiting) > WAITING_MAX:
@@ -26,6 +26,6 @@ class Challenges:
         return challenge
 
     def take(self, challenge: bytes, account: int, now_s: int) -> bool:
-        """Tell whether a challenge was for an account and still holds; it does so once."""
+        """Consume a challenge and return whether it is unexpired and belongs to the account."""
         known, until_s = self._waiting.pop(challenge, (-1, 0))
         return known == account and now_s <= until_s

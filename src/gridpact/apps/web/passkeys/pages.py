@@ -1,4 +1,4 @@
-"""What browsers ask for to make a passkey, and to sign in with one."""
+"""WebAuthn routes for registering a passkey and signing in with it."""
 
 from __future__ import annotations
 
@@ -34,17 +34,17 @@ from gridpact.apps.web.site import Part
 Asked = Request[Any, Any, Any]
 GUARDS = [only(*Role)]
 ANYBODY = 0
-"""Account of challenges for who has yet to sign in."""
+"""Account id for challenges of users who are not signed in yet."""
 ITSELF = AuthenticatorSelectionCriteria(
     resident_key=ResidentKeyRequirement.REQUIRED,
     user_verification=UserVerificationRequirement.REQUIRED,
 )
-"""A passkey is enough to sign in: it knows the account, and asks for finger, face or PIN."""
+"""Require a discoverable credential and user verification, so that a passkey alone suffices."""
 
 
 @post(f"{ACCOUNT}/passkey/options", guards=GUARDS, status_code=200)
 async def new_passkey_options(request: Asked) -> dict[str, Any]:
-    """Say what a new passkey is for."""
+    """Return the WebAuthn registration options."""
     site, account = visit_of(request).site, _account(request)
     known = passkeys_of(site.accounts.file, account.id)
     options = webauthn.generate_registration_options(
@@ -60,7 +60,7 @@ async def new_passkey_options(request: Asked) -> dict[str, Any]:
 
 @post(f"{ACCOUNT}/passkey", guards=GUARDS)
 async def add_passkey(request: Asked, data: JSONBody[dict[str, Any]]) -> Redirect:
-    """Keep a new passkey of who is signed in."""
+    """Verify and store a new passkey of the current user."""
     account = _account(request)
     try:
         found = webauthn.verify_registration_response(
@@ -81,14 +81,14 @@ async def add_passkey(request: Asked, data: JSONBody[dict[str, Any]]) -> Redirec
 
 @post(f"{ACCOUNT}/passkey/remove", guards=GUARDS)
 async def remove_all(request: Asked) -> Redirect:
-    """Delete all passkeys of who is signed in."""
+    """Delete all passkeys of the current user."""
     remove_passkeys(visit_of(request).site.accounts.file, _account(request).id)
     return Redirect(ACCOUNT, status_code=303)
 
 
 @post("/sign-in/passkey/options", status_code=200)
 async def sign_in_options(request: Asked) -> dict[str, Any]:
-    """Ask for any passkey of this server."""
+    """Return the WebAuthn authentication options, which allow any passkey of this server."""
     site = visit_of(request).site
     options = webauthn.generate_authentication_options(
         rp_id=_host(request),
@@ -102,7 +102,7 @@ async def sign_in_options(request: Asked) -> dict[str, Any]:
 async def sign_in_with_passkey(
     request: Asked, data: JSONBody[dict[str, Any]], back: FromQuery[str] = ""
 ) -> Redirect:
-    """Check what a passkey has signed, and begin a session."""
+    """Verify a passkey assertion and start a session."""
     accounts = visit_of(request).site.accounts
     try:
         passkey = passkey_with(accounts.file, base64url_to_bytes(data.get("id", "")))
@@ -125,7 +125,7 @@ async def sign_in_with_passkey(
 
 
 def _account(request: Asked) -> Account:
-    """Return who is signed in, as the guard has seen to."""
+    """Return the current account, which the route guard has already required."""
     account = visit_of(request).account
     if account is None:
         raise PermissionDeniedException
@@ -133,7 +133,7 @@ def _account(request: Asked) -> Account:
 
 
 def _challenge(request: Asked, data: dict[str, Any], account: int) -> bytes:
-    """Return the challenge that was signed, if it was for the account and is still open."""
+    """Consume and return the signed challenge, if it is valid for the account."""
     answer = data.get("response")
     sent = answer.get("clientDataJSON", "") if isinstance(answer, dict) else ""
     challenge = parse_client_data_json(base64url_to_bytes(sent)).challenge

@@ -1,4 +1,4 @@
-"""Passkeys, in the file of the accounts: they end with these, or with a new password."""
+"""Passkeys in the accounts database, deleted with their account or on a password reset."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ if TYPE_CHECKING:
 
 
 class Passkey(NamedTuple):
-    """What a browser made for an account."""
+    """A WebAuthn credential of an account."""
 
     id: bytes
     account: int
     """Id of the account."""
     public_key: bytes
     uses: int
-    """As the device counts them; 0 where it does not. A copied key is seen by it."""
+    """The authenticator's signature counter, which reveals cloned keys; 0 if unsupported."""
 
 
 def passkeys_of(file: Path, account: int) -> list[Passkey]:
@@ -37,7 +37,7 @@ def passkey_with(file: Path, id_: bytes) -> Passkey | None:
 
 
 def keep_passkey(file: Path, passkey: Passkey) -> None:
-    """Add a passkey, or note how often it was used."""
+    """Insert a passkey, or update its signature counter."""
     with _opened(file) as db:
         db.execute(
             "INSERT INTO passkeys VALUES (?, ?, ?, ?) "

@@ -1,4 +1,4 @@
-"""Refusals, hints and remarks in the reader's language.
+"""Translation of errors, hints and warnings into the reader's language.
 
 A `Message` is translated through the gettext catalogue. Plain English strings are matched against
 the patterns in `de.toml`; that table shrinks as their sources are converted to messages.
@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 __all__ = ["reason"]
 
 BETWEEN = "; "
-"""Between parts of a text: what is wrong, what is allowed, what to do."""
+"""Separator between the parts of a message: problem, allowed values and remedy."""
 VALUE = r"\{(\w*)\}"
-"""Place of a value, with its kind."""
+"""Pattern of a placeholder, which captures the kind of its value."""
 VALUES = {
     "": ".+?",
     "number": r"-?[0-9][0-9,]*(?:\.[0-9]+)?",
@@ -39,8 +39,10 @@ VALUES = {
     "word": r"\S+",
     "file": r".+\.\w+",
 }
-"""Patterns of values by their kind. The terms of a catalogue are further kinds, which may have
-several with commas between them."""
+"""Patterns of values by kind.
+
+A catalogue's term lists define further kinds, whose values may be comma-separated lists.
+"""
 
 
 class _Known(NamedTuple):
@@ -53,7 +55,7 @@ class _Known(NamedTuple):
 
 
 def reason(words: Words, said: Problem | Translatable | str) -> str:
-    """Write a text in the reader's language; one without a translation is marked as English."""
+    """Translate a message; if it has no translation, mark it up as English."""
     problem = said if isinstance(said, Problem) else Problem("", said)
     english = ": ".join(filter(None, (problem.where, problem.message)))
     if words.language == SOURCE_LANGUAGE:
@@ -93,7 +95,7 @@ def _part(words: Words, text: str) -> str | None:
 
 
 def _value(words: Words, kind: str, value: str) -> str | None:
-    """Write a value as the language does; None for no day, and a text without a translation."""
+    """Localise a value; return None for an invalid date or an untranslatable text."""
     if kind == "number":
         number = value.replace(",", "")
         return words.translator.format_number(Decimal(number), len(number.partition(".")[2]))
@@ -111,7 +113,7 @@ def _value(words: Words, kind: str, value: str) -> str | None:
 
 @cache
 def _texts(language: str) -> list[_Known]:
-    """Return a language's texts, those with most letters of their own first, as they fit best."""
+    """Return a language's patterns, most specific (longest literal text) first."""
     catalogue = _catalogue(language)
     patterns = dict(VALUES)
     for kind, terms in catalogue["terms"].items():

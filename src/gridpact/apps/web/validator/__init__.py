@@ -1,1 +1,1 @@
-"""Pages and interface beside a validator, which runs in another process."""
+"""Pages and HTTP API for a validator that runs in another process."""

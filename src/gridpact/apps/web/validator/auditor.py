@@ -1,4 +1,4 @@
-"""What auditors compare, beside a validator: the code of its last block."""
+"""Audit page of a validator, with a link to the block hash that auditors compare."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def auditor_pages(source: ValidatorSource) -> Part:
-    """Make the page for auditors."""
+    """Create the audit page."""
 
     async def describe(words: Words, blocks: int) -> ToCheck:
         compare = tag(

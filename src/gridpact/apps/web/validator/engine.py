@@ -1,4 +1,4 @@
-"""The engine of a validator in another process, for requests that cannot wait for ever."""
+"""Client for the engine of a validator in another process, with request timeouts."""
 
 from __future__ import annotations
 
@@ -28,16 +28,16 @@ if TYPE_CHECKING:
     from gridpact.node.engine.port import QueryResult, Refusal
 
 PATIENCE_S = 10.0
-"""How long a request waits: a network that has to find another leader decides again by then."""
+"""Request timeout in seconds, long enough for the network to elect a new leader."""
 Answer = TypeVar("Answer")
 
 
 class TimelyEngine:
-    """The engine port of a running validator, which answers in time or says why it cannot.
+    """Engine port of a running validator that responds within a timeout or raises an error.
 
     Args:
         home: the validator's folder.
-        genesis_hash: name of its chain.
+        genesis_hash: identifier of its chain.
     """
 
     def __init__(self, home: Path, genesis_hash: bytes) -> None:
@@ -46,18 +46,18 @@ class TimelyEngine:
         self._remote = RemoteEngine([door_path(home)])
         self._asking: set[asyncio.Task[Any]] = set()
         self._was_there = False
-        """Whether it has been asked in this turn of the loop, in which a request hands all in."""
+        """Whether the socket was probed in this loop iteration, which covers a whole batch."""
 
     async def close(self) -> None:
-        """End the connection; what was handed in stays with the validator."""
+        """Close the connection. Submitted transactions remain with the validator."""
         for task in self._asking:
             task.cancel()
         await self._remote.close()
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
-        """See `EnginePort.submit`; one that the validator has already counts as taken in.
+        """Submit a transaction; one that the validator already has counts as accepted.
 
-        So who got no answer sends the same again, and learns what became of it.
+        A client that got no response can therefore resubmit to learn the outcome.
         """
         self._require_running()
         verdict = await self._in_time(self._remote.submit(envelope, payload))
@@ -68,13 +68,14 @@ class TimelyEngine:
         return verdict
 
     async def receipts(self, ids: Sequence[bytes]) -> list[Receipt | Refusal]:
-        """See `EnginePort.receipts`."""
+        """Wait for the receipts of transactions, up to the timeout."""
         return await self._in_time(self._remote.receipts(ids))
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
-        """Return public values as they are after the last block that this validator has.
+        """Return public values as of this validator's last block.
 
-        From its ledger, as the Byzantine engines decide a block for each answer of the validator.
+        They are read from its ledger, because the BFT engines commit a block for each query that
+        the validator answers.
         """
 
         def read() -> list[Wire | None]:
@@ -84,12 +85,12 @@ class TimelyEngine:
         return await sync_to_thread(read)
 
     async def query(self, key: str) -> QueryResult:
-        """See `EnginePort.query`."""
+        """Query the validator for a state entry, waiting up to the timeout."""
         self._require_running()
         return await self._in_time(self._remote.query(key))
 
     def _require_running(self) -> None:
-        """Refuse at once what the remote engine would hand in whenever the validator is back.
+        """Fail at once if the validator is down, since the remote engine would submit later.
 
         Raises:
             ServiceUnavailableException: nothing listens on its socket.
@@ -106,13 +107,13 @@ class TimelyEngine:
         asyncio.get_running_loop().call_soon(setattr, self, "_was_there", False)
 
     async def _in_time(self, asking: Coroutine[Any, Any, Answer]) -> Answer:
-        """Wait for an answer.
+        """Await a request, up to the timeout.
 
         Raises:
-            ServiceUnavailableException: there is none in time; says why.
+            ServiceUnavailableException: no response arrived in time; the message gives the cause.
         """
-        # It goes on when nobody waits any longer: the remote engine keeps a transaction until its
-        # receipt has come.
+        # The task continues after a timeout, because the remote engine keeps a transaction until
+        # its receipt arrives.
         task = asyncio.create_task(asking)
         self._asking.add(task)
         task.add_done_callback(self._ended)

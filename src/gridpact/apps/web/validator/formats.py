@@ -20,7 +20,7 @@ def money_text(words: Words, money_nano: int, currency: str) -> str:
 
 
 def day_text(words: Words, day: str) -> str:
-    """Write a billing day, which most ledgers name by its date.
+    """Format a billing day, which on most ledgers is an ISO date.
 
     >>> from gridpact.apps.web.words import Words
     >>> day_text(Words("en", "AT"), "round-7")

@@ -1,4 +1,4 @@
-"""Ask a validator at `/health` who decides and who is away."""
+"""Client for a validator's `/health` endpoint, which lists voting and unreachable peers."""
 
 from __future__ import annotations
 
@@ -16,29 +16,29 @@ WAITS_S = 1.0
 
 
 class Health(NamedTuple):
-    """What a validator knows of the others."""
+    """A validator's view of its peers."""
 
     voters: list[str]
     away: frozenset[str]
-    """Of the voters, those that it does not reach."""
+    """Voters that the validator cannot reach."""
 
 
 class _Metrics(msgspec.Struct):
-    """Where `node.json` says that figures are served."""
+    """Address of the metrics endpoint, as configured in `node.json`."""
 
     metrics_host: str = "127.0.0.1"
     metrics_port: int = 0
 
 
 class _Said(msgspec.Struct):
-    """What `/health` answers."""
+    """Response of `/health`."""
 
     reason: str
     voters: list[str]
 
 
 def ask_health(home: Path) -> Health | None:
-    """Ask a validator; None when it serves no figures, or does not answer."""
+    """Query a validator; return None if it has no metrics endpoint or does not respond."""
     try:
         where = msgspec.json.decode((home / NODE).read_bytes(), type=_Metrics)
         if not where.metrics_port:
@@ -51,6 +51,6 @@ def ask_health(home: Path) -> Health | None:
             connection.close()
     except (OSError, HTTPException, msgspec.MsgspecError):
         return None
-    # The reason has addresses too, which are nobody else's business.
+    # The reason also contains network addresses, which must not be published.
     named = {part.partition(" at ")[0] for part in said.reason.split("; ")}
     return Health(said.voters, frozenset(named & set(said.voters)))

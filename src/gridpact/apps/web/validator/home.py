@@ -1,4 +1,4 @@
-"""The first page beside a validator: what all of them have decided, for everybody."""
+"""Public home page of a validator, with the committed state of the ledger."""
 
 from __future__ import annotations
 
@@ -26,26 +26,26 @@ if TYPE_CHECKING:
 
 
 class _Seen(NamedTuple):
-    """What everybody may know, at one moment."""
+    """Snapshot of the public data shown on the page."""
 
     last: Record | None
     """Record of the last block."""
     day: TradedDay | None
     health: Health
     block: int
-    """For which somebody wants the code."""
+    """Height of the block whose hash is requested."""
     code: str
-    """Hash of its record, hexadecimal; empty when it is not there."""
+    """Hash of that block, hexadecimal; empty if the block is not available."""
 
 
 def visitor_pages(source: ValidatorSource) -> Part:
-    """Make the page for visitors."""
+    """Create the public home page."""
 
     @get("/")
     async def show_market(
         request: Request[Any, Any, Any], block: FromQuery[int] = 0
     ) -> Response[Any]:
-        """Show what the validators have decided, and the code of a block to compare."""
+        """Show the committed state and a block hash to compare."""
         visit, seen = visit_of(request), await sync_to_thread(_seen, source, block)
         words = visit.words
         return page(
@@ -75,7 +75,7 @@ def _seen(source: ValidatorSource, block: int) -> _Seen:
 
 
 def _decided(words: Words, last: Record | None) -> str:
-    """Say how long the ledger is, and when it last went on."""
+    """Return a sentence with the height of the ledger and the time of its last block."""
     if last is None:
         return words("validator.nothing")
     time = datetime.fromtimestamp(last.time_s).astimezone()
@@ -84,7 +84,7 @@ def _decided(words: Words, last: Record | None) -> str:
 
 
 def _traded(words: Words, day: TradedDay | None, currency: str) -> Html:
-    """Say what members traded last."""
+    """Render the trading totals of the latest day."""
     if day is None:
         return Html()
     amounts = words.writing.energy(day.traded_wh), money_text(words, day.turnover_nano, currency)
@@ -97,7 +97,7 @@ def _traded(words: Words, day: TradedDay | None, currency: str) -> Html:
 
 
 def _voters(words: Words, health: Health) -> Html:
-    """List who decides, and say who is away."""
+    """Render the voting validators and mark the unreachable ones."""
     rows = (
         tag("li", name, f" {words('validator.away')}" if name in health.away else "")
         for name in health.voters
@@ -106,7 +106,7 @@ def _voters(words: Words, health: Health) -> Html:
 
 
 def _code(words: Words, seen: _Seen) -> Html:
-    """Show the code of a block, which is the same beside each validator."""
+    """Render a block's hash, which is the same on every validator."""
     if seen.last is None:
         return Html()
     found = tag("code", seen.code) if seen.code else words("block.none", seen.block)

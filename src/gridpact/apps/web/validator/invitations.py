@@ -1,4 +1,4 @@
-"""Invite people to the pages beside a validator: members of its ledger, and auditors."""
+"""Invitations to a validator's site, for members of its ledger and for auditors."""
 
 from __future__ import annotations
 
@@ -20,17 +20,19 @@ if TYPE_CHECKING:
 
 
 def invite(accounts: Accounts, home: Path, name: str, role: Role, now_s: int) -> tuple[str, str]:
-    """Invite a person; return the name for signing in, and the path of the invitation.
+    """Invite a person and return the sign-in name and the invitation path.
 
     Args:
-        accounts: of the pages.
+        accounts: the site's account store.
         home: the validator's folder.
-        name: of a member its id on the ledger, with which it signs in; of an auditor its e-mail
-            address, which can be nobody's id.
-        role: what the account may do.
-        now_s: the time.
+        name: sign-in name: a member's ledger id, or an auditor's e-mail address, which cannot
+            collide with an id.
+        role: role of the account.
+        now_s: current time in Unix seconds.
+
     Raises:
-        InputError: no member has this id, it is no address, or there are no pages for the role.
+        InputError: the member id is unknown, the auditor's name is not an e-mail address, or the
+            site has no pages for the role.
     """
     if role is Role.OPERATOR:
         text = "'office' has pages in communities only; give member or auditor"

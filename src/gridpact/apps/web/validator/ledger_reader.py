@@ -1,4 +1,4 @@
-"""Read single entries of a ledger that a validator writes meanwhile."""
+"""Read individual entries of a ledger while a validator writes to it."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 AFTER = "\x7f"
-"""Comes after all that keys are made of."""
+"""Sorts after every character that a key can contain."""
 
 
 class OpenLedger(LedgerStore):
-    """A ledger of which pages need a few entries: the state may have hundreds of thousands."""
+    """Ledger reader that loads entries on demand, as the state may hold hundreds of thousands."""
 
     def value(self, key: str) -> Wire | None:
         """Return a public entry; None where there is none."""
@@ -26,11 +26,11 @@ class OpenLedger(LedgerStore):
         return None if found is None else decode(LEAVES[key.partition("/")[0]].wire_type, found)
 
     def has(self, key: str) -> bool:
-        """Tell whether there is a personal entry."""
+        """Return whether a private entry exists."""
         return bool(self._rows("SELECT 1 FROM private_state WHERE key = ?", key))
 
     def between(self, kind: type[WireType], first: str, last: str) -> dict[str, WireType]:
-        """Return the entries of one kind from one key to another, in their order."""
+        """Return the entries of one type in an inclusive key range, sorted by key."""
         rows = self._rows(
             "SELECT key, value FROM state WHERE key BETWEEN ?1 AND ?2 UNION ALL "
             "SELECT key, value FROM private_state WHERE key BETWEEN ?1 AND ?2 ORDER BY key",
@@ -40,16 +40,16 @@ class OpenLedger(LedgerStore):
         return {key: decode(kind, value) for key, value in rows}
 
     def beginning(self, kind: type[WireType], start: str) -> dict[str, WireType]:
-        """Return the entries of one kind whose keys begin so."""
+        """Return the entries of one type whose keys have this prefix."""
         return self.between(kind, start, start + AFTER)
 
 
 @contextmanager
 def reading(ledger: Path) -> Iterator[OpenLedger]:
-    """Open a ledger for a moment, as it is now.
+    """Open a short-lived read snapshot of a ledger.
 
-    SQLite lets others read while the validator writes, and a reader that stays would keep its log
-    from being written back.
+    SQLite allows reads while the validator writes, but a long-lived reader would block checkpoints
+    of the write-ahead log.
     """
     store = cast("OpenLedger", OpenLedger.open(ledger, writable=False))
     with closing(store), store.one_moment():

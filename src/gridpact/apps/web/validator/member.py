@@ -1,4 +1,4 @@
-"""A member's bills beside a validator, each with a proof for the page that checks it."""
+"""A member's bills on a validator's site, each with a proof for the checker page."""
 
 from __future__ import annotations
 
@@ -29,22 +29,22 @@ if TYPE_CHECKING:
     from gridpact.apps.web.words import Words
 
 SHOWN = 31
-"""Of the latest papers."""
+"""Number of recent bills shown."""
 CORRECTED, PROOF = "-corrected", ".proof"
-"""Ends of names, as in `2016-06-09-corrected.proof`."""
+"""File name suffixes, as in `2016-06-09-corrected.proof`."""
 
 
 class _Paper(NamedTuple):
-    """A bill of one day, or what corrections made of it."""
+    """The original or corrected bill of one day."""
 
     day: str
     is_corrected: bool
     total_nano: int
-    """+ when the member gets it."""
+    """Total amount; positive if the member receives it."""
 
 
 def member_pages(source: ValidatorSource) -> Part:
-    """Make the pages for members."""
+    """Create the member pages."""
     proving = asyncio.Lock()  # a proof takes the whole state into memory
 
     @get("/me", guards=[only(Role.MEMBER)])
@@ -61,7 +61,7 @@ def member_pages(source: ValidatorSource) -> Part:
 
     @get("/documents/{name:str}", guards=[only(Role.MEMBER)], media_type="application/json")
     async def send_proof(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[bytes]:
-        """Send the proof of a member's own bill; its name says under which block's code."""
+        """Serve the proof of a member's own bill; the file name includes the block height."""
         day, end, _ = name.partition(PROOF)
         key = credit_key if day.endswith(CORRECTED) else bill_key
         member = _member(visit_of(request))
@@ -84,7 +84,7 @@ def _member(visit: Visit) -> str:
 
 
 def _papers(source: ValidatorSource, member: str) -> list[_Paper]:
-    """List a member's bills, the latest first, each after what corrections made of it."""
+    """Return a member's bills, newest first, with each correction before its original."""
     with source.ledger() as ledger:
         bills = ledger.beginning(Bill, bill_key(member, ""))
         notes = ledger.beginning(CreditNote, credit_key(member, ""))
@@ -100,7 +100,7 @@ def _day(key: str) -> str:
 
 
 def _prove(source: ValidatorSource, key: str) -> tuple[bytes, int] | None:
-    """Prove an entry; return the file and the number of its block, None where there is none."""
+    """Return the proof file and block height for an entry, or None if it does not exist."""
     with source.ledger() as ledger:
         last = ledger.last_filled()
         if last is None or not ledger.has(key):

@@ -26,10 +26,10 @@ if TYPE_CHECKING:
 
 
 class ValidatorSource:
-    """Reads a validator's ledger, and hands transactions in at its socket."""
+    """Reads a validator's ledger and submits transactions through its socket."""
 
     def __init__(self, home: Path) -> None:
-        """Read what never changes.
+        """Load the genesis configuration.
 
         Raises:
             InputError: the validator has no ledger yet.
@@ -54,7 +54,7 @@ class ValidatorSource:
         return self._engine
 
     def describe(self) -> Market:
-        """Tell programs what they have to know."""
+        """Return the market parameters that a client needs for signing."""
         market = self.genesis.markets[0]
         return Market(
             name=self.genesis.chain,
@@ -68,7 +68,7 @@ class ValidatorSource:
 
     @asynccontextmanager
     async def running(self, _: Litestar) -> AsyncIterator[None]:
-        """Talk to the validator as long as pages are served."""
+        """Keep a client of the validator open while the server runs."""
         self._engine = TimelyEngine(self.home, genesis_hash(self.genesis))
         try:
             yield

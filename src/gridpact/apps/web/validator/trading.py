@@ -1,4 +1,4 @@
-"""What members traded on the last day, by the public entries of a ledger."""
+"""Trading totals of the latest day, computed from a ledger's public entries."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ if TYPE_CHECKING:
     from gridpact.apps.web.validator.ledger_reader import OpenLedger
 
 LONGEST_DAY_S = 26 * 3600
-"""More than any billing day has, also where clocks go back."""
+"""Upper bound on the length of a billing day, including a daylight-saving change."""
 
 
 class TradedDay(NamedTuple):
     """Trades between members on one billing day, in all markets of a ledger."""
 
     day: str
-    """As bills name it, `2024-03-09`."""
+    """Billing day as named on bills, such as `2024-03-09`."""
     traded_wh: int
     turnover_nano: int
-    """What buyers paid for it, without fees."""
+    """Amount that buyers paid, excluding fees."""
     is_settled: bool
     """Whether all slots that have begun are settled."""
 

@@ -1,4 +1,4 @@
-"""Texts of the pages: a file for each language, all with the same keys."""
+"""Translations of the pages: one file per language, all with the same keys."""
 
 from __future__ import annotations
 
@@ -17,19 +17,19 @@ if TYPE_CHECKING:
 __all__ = ["LANGUAGES", "Words", "language_for"]
 
 LANGUAGES: dict[str, str] = {"de": "Deutsch", "en": "English"}
-"""Each with its own name."""
+"""Native name of each supported language, by code."""
 
 
 @dataclass(frozen=True, slots=True)
 class Words:
-    """A reader's language, with the country's way to write dates."""
+    """A reader's language, with the country's date format."""
 
     language: str
     country: str
     currency: str = "EUR"
 
     def __call__(self, key: str, *values: object) -> str:
-        """Return a text with the values in its places, such as `member.yesterday`."""
+        """Return the text for a key such as `member.yesterday`, with its placeholders filled."""
         return _texts(self.language)[key].format(*values)
 
     @property
@@ -39,12 +39,12 @@ class Words:
 
     @property
     def writing(self) -> Wording:
-        """How the language writes numbers, amounts and dates."""
+        """Formatter for numbers, amounts and dates in this language."""
         return Wording(self.translator)
 
 
 def language_for(accepted: str, usual: str) -> str:
-    """Choose a language from a browser's `Accept-Language`, else the community's usual one.
+    """Choose a language from a browser's `Accept-Language`, or else the community's default.
 
     >>> language_for("fr-CH, en;q=0.9, de;q=0.7", "de"), language_for("fr", "de")
     ('en', 'de')

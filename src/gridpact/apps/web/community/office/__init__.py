@@ -1,1 +1,1 @@
-"""Pages for who runs an energy community: the commands of `gridpact community` as buttons."""
+"""Operator pages: a web interface to the `gridpact community` commands."""

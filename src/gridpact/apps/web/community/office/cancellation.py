@@ -1,4 +1,4 @@
-"""Cancel a document, after a question."""
+"""Pages for cancelling an invoice or credit note after confirmation."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ if TYPE_CHECKING:
 
 
 def cancelling_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages that ask and cancel."""
+    """Create the routes that confirm and perform a cancellation."""
     source = workplace.source
 
     @get("/documents/{number:str}/cancel")
     async def ask_to_cancel(
         request: Request[Any, Any, Any], number: FromPath[str]
     ) -> Response[Any]:
-        """Ask whether a document is to be cancelled."""
+        """Ask for confirmation before cancelling an invoice."""
         visit, copy = visit_of(request), await source.copy()
         words, (name, paper) = visit.words, _document(copy, number)
         text = words(
@@ -82,7 +82,7 @@ def cancelling_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 
 def _document(copy: Copy, number: str) -> tuple[str, Document]:
-    """Return a document with its period."""
+    """Return the billing period and the invoice with this number."""
     for issued in copy.documents.values():
         for period, papers in issued:
             for one in papers.documents:

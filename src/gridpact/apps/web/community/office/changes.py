@@ -1,4 +1,4 @@
-"""Say what members get or owe once readings or terms are corrected."""
+"""Display of the amounts that members receive or owe after readings or terms are corrected."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ NANO_PER_CENT = NANO_PER_CURRENCY // 100
 
 
 def corrected(words: Words, changes: Sequence[Correction]) -> Html:
-    """List what changes; nothing without changes."""
+    """Render the list of corrections; empty if there are none."""
     if not changes:
         return Html()
     return tag(

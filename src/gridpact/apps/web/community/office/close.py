@@ -1,4 +1,4 @@
-"""Close billing periods, and see, download, send and cancel their documents."""
+"""Pages for listing and closing billing periods."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 
 def closing_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages of billing periods."""
+    """Create the routes for billing periods."""
     source = workplace.source
 
     @get("/closing")
@@ -51,7 +51,7 @@ def closing_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
     @post("/closing/{name:str}")
     async def close_period(request: Request[Any, Any, Any], name: FromPath[str]) -> Redirect:
-        """Write the documents of a period, or what is left of them."""
+        """Issue a period's invoices, or the remaining ones after an interruption."""
         visit, copy = visit_of(request), await source.copy()
         words, today = visit.words, today_of(visit, copy)
         period = words.writing.period(*copy.office.settings.days_of(name))
@@ -73,7 +73,7 @@ def closing_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 
 def close_button(words: Words, period: Period) -> Html:
-    """Write the way to close a period: see first, or go on where that was interrupted."""
+    """Render a link to the preview, or a button that resumes an interrupted close."""
     address = f"{PATH}/{period.name}"
     if period.state is State.INTERRUPTED:
         return button(words("office.closing.go_on"), address)
@@ -81,7 +81,7 @@ def close_button(words: Words, period: Period) -> Html:
 
 
 def in_spans(periods: Iterable[Period]) -> list[Period]:
-    """Join periods in a row that wait for readings, as years may have passed without any."""
+    """Merge consecutive periods that wait for readings, since they may span years."""
     found: list[Period] = []
     for one in periods:
         if found and found[-1].state is one.state is State.WAITING:

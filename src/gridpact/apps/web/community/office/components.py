@@ -1,4 +1,4 @@
-"""Pieces of the office's pages: buttons, numbers of things, lists, tables, errors."""
+"""HTML components of the operator pages: buttons, counts, lists, tables and errors."""
 
 from __future__ import annotations
 
@@ -21,36 +21,36 @@ if TYPE_CHECKING:
     from gridpact.core.errors import Problem, Translatable
 
 NAMES_MAX = 4
-"""Of members that a sentence names."""
+"""Maximum number of members that a sentence lists by name."""
 
 
 def button_link(text: str, address: str) -> Html:
-    """Write a link to the next step."""
+    """Render a link styled as a button."""
     return tag("a", text, href=address, class_="button")
 
 
 def button(text: str, action: str, *fields: str, quiet: bool = False) -> Html:
-    """Write a button that changes something; a quiet one where there are many."""
+    """Render a button that submits a POST request; `quiet` makes it less prominent."""
     return form(action, text, *fields, class_="act quiet" if quiet else "act")
 
 
 def way_back(text: str, address: str) -> Html:
-    """Write a link to where people came from."""
+    """Render a back link."""
     return tag("p", tag("a", text, href=address))
 
 
 def hidden(name: str, value: str) -> Html:
-    """Write a field that people do not see."""
+    """Render a hidden form field."""
     return Html(tag("input", type="hidden", name_=name, value=value).removesuffix("</input>"))
 
 
 def counted(words: Words, key: str, number: int) -> str:
-    """Write a number of things; the texts have one for 1 and one for more."""
+    """Format a count with the singular or plural form of a text."""
     return words(f"office.{key}.{'one' if number == 1 else 'more'}", number)
 
 
 def named(words: Words, names: Sequence[str]) -> str:
-    """Name some members, or say how many they are."""
+    """List members by name, or give their number if there are too many."""
     if len(names) > NAMES_MAX:
         return counted(words, "members_of", len(names))
     *first, last = names
@@ -58,7 +58,7 @@ def named(words: Words, names: Sequence[str]) -> str:
 
 
 def bullets(texts: Iterable[str], **attributes: str | bool) -> Html:
-    """Write a list; nothing without texts."""
+    """Render a bulleted list; empty if there are no texts."""
     rows = [tag("li", text) for text in texts]
     return tag("ul", *rows, **attributes) if rows else Html()
 
@@ -66,17 +66,17 @@ def bullets(texts: Iterable[str], **attributes: str | bool) -> Html:
 def reasons(
     words: Words, said: Iterable[Problem | Translatable | str], **attributes: str | bool
 ) -> Html:
-    """List what commands say too."""
+    """Render a translated list of the commands' errors or warnings."""
     return bullets((reason(words, one) for one in said), **attributes)
 
 
 def told(words: Words, title: str, texts: Sequence[Problem | Translatable | str]) -> Html:
-    """List remarks under a title; nothing without remarks."""
+    """Render warnings under a heading; empty if there are none."""
     return tag("section", tag("h2", words(title)), reasons(words, texts)) if texts else Html()
 
 
 def table(label: str, head: Sequence[str], rows: Iterable[Sequence[str]]) -> Html:
-    """Write a table that scrolls on narrow screens, with a name in each first column."""
+    """Render a table that scrolls on narrow screens, with row headers in the first column."""
     body = (
         tag("tr", tag("th", row[0], scope="row"), *(tag("td", cell) for cell in row[1:]))
         for row in rows
@@ -90,7 +90,7 @@ def table(label: str, head: Sequence[str], rows: Iterable[Sequence[str]]) -> Htm
 
 
 def read_only(words: Words, folder: str) -> Html:
-    """Say how to start the server with the office's key."""
+    """Render instructions for starting the server with the office key."""
     command = f"gridpact serve {folder} --passphrase-file FILE"
     return tag(
         "div",
@@ -101,7 +101,7 @@ def read_only(words: Words, folder: str) -> Html:
 
 
 def error_text(words: Words, error: Exception) -> Html:
-    """Say why something was not done."""
+    """Render the reason why an action failed."""
     if isinstance(error, NoKeyError):
         return read_only(words, str(error))
     if isinstance(error, BusyError):
@@ -120,7 +120,7 @@ def error_text(words: Words, error: Exception) -> Html:
 
 
 def explain_refusal(request: Request[Any, Any, Any], error: Exception) -> Response[Any]:
-    """Answer with a page that says what is wrong; nothing was changed."""
+    """Respond with an error page for a rejected request, which has changed nothing."""
     visit = visit_of(request)
     before = urlsplit(request.headers.get("referer", "")).path  # without a host
     back = before if before.startswith("/office/") else "/office"

@@ -1,4 +1,4 @@
-"""What all pages of the office use: the community's latest copy, running work, sent files."""
+"""Shared context of the operator pages: community snapshot, jobs and uploads."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Workplace:
-    """What all pages of the office use."""
+    """Services shared by all operator pages."""
 
     source: Source
     jobs: Jobs
     mail_password: str = ""
-    """Of the community's e-mail account."""
+    """Password of the community's e-mail account."""
     uploads: Uploads = field(default_factory=Uploads)
 
 
 def now_of(visit: Visit, copy: Copy) -> datetime:
-    """Return the time by the community's clock."""
+    """Return the current time in the community's time zone."""
     return datetime.fromtimestamp(visit.site.now_s(), copy.office.settings.zone)
 
 
 def today_of(visit: Visit, copy: Copy) -> date:
-    """Return the day on which something is done."""
+    """Return the community's current date."""
     return clock.today(copy.office.settings, visit.site.now_s())

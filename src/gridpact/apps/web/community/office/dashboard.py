@@ -1,4 +1,4 @@
-"""The office's first page: what needs attention now, a sentence and a button each."""
+"""Operator dashboard: pending tasks, each with a description and a button."""
 
 from __future__ import annotations
 
@@ -36,17 +36,17 @@ if TYPE_CHECKING:
 
 
 RECENT = 3
-"""Periods of which documents that were not sent are named."""
+"""Number of recent periods that are checked for unsent invoices."""
 
 
 def start_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the first page."""
+    """Create the dashboard route."""
     known: dict[object, list[tuple[str, Html]]] = {}
-    """The latest answer: reading all documents takes a while in a large community."""
+    """Cache of the latest task list, because reading all invoices is slow in a large community."""
 
     @get("/")
     async def show_start(request: Request[Any, Any, Any]) -> Response[Any]:
-        """List what needs attention."""
+        """Show the pending tasks."""
         visit, copy = visit_of(request), await workplace.source.copy()
         words = visit.words
         job = workplace.jobs.running
@@ -74,7 +74,7 @@ def start_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 
 def _tasks(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
-    """Say what needs attention, with a way to do it."""
+    """Yield the description and the button of each pending task."""
     words = visit.words
     if not is_complete(copy.office.settings.sender):
         step = button_link(words("office.sender.enter"), "/office/settings#sender")
@@ -103,7 +103,7 @@ def _tasks(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str
 
 
 def _unsent(visit: Visit, copy: Copy, periods: Sequence[Period]) -> Iterator[tuple[str, Html]]:
-    """Name the latest periods with documents that members do not have yet."""
+    """Yield a task for each recent period with unsent invoices."""
     words = visit.words
     for period in [one for one in periods if one.papers][:RECENT]:
         letters = letters_of(copy.office, period.name)
@@ -118,7 +118,7 @@ def _unsent(visit: Visit, copy: Copy, periods: Sequence[Period]) -> Iterator[tup
 
 
 def _money(visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
-    """Say what members have not paid, what the bank can do, and which rows fit nothing."""
+    """Yield tasks for overdue amounts, pending SEPA files and unmatched bank entries."""
     words, today = visit.words, today_of(visit, copy)
     to_payments = button_link(words("office.payments.link"), "/office/payments")
     late = [

@@ -1,4 +1,4 @@
-"""A period's documents: to see, to download, to print, to send, to cancel."""
+"""Pages for viewing, downloading, printing, sending and cancelling a period's invoices."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 
 def document_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages that list a period's documents, and the files with all of them."""
+    """Create the routes for a period's invoice list and bulk downloads."""
     source = workplace.source
 
     @get("/closing/{name:str}")
@@ -72,7 +72,7 @@ def document_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     async def send_pages(
         request: Request[Any, Any, Any], name: FromPath[str], paper: FromQuery[bool] = False
     ) -> Response[bytes]:
-        """Send documents as one file to print: all, or those that do not go by e-mail."""
+        """Serve one PDF for printing, with all invoices or only those not sent by e-mail."""
         visit, copy = visit_of(request), await source.copy()
         period = await sync_to_thread(_period, visit, copy, name)
         numbers = None
@@ -109,7 +109,7 @@ def _archive(paths: Sequence[Path]) -> bytes:
 
 
 def _together(paths: Sequence[Path]) -> bytes:
-    """Put the pages of several documents one after the other."""
+    """Concatenate several PDFs."""
     if not paths:
         raise NotFoundException
     stream = io.BytesIO()
@@ -147,7 +147,7 @@ def _page(visit: Visit, copy: Copy, period: Period, letters: Sequence[Letter]) -
 
 
 def _row(words: Words, paper: Document, cancelled: set[str]) -> Html:
-    """Link a document and, unless that was done, its cancellation."""
+    """Render an invoice's row, with a cancellation link if it can still be cancelled."""
     writing = words.writing
     kind = words.translator.render(name_kind(paper))
     last = Html()

@@ -1,4 +1,4 @@
-"""What closing a period would issue: each document as a preview, and then the button."""
+"""Preview of the invoices that closing a period would issue."""
 
 from __future__ import annotations
 
@@ -36,12 +36,12 @@ PATH = "/office/closing"
 
 
 def draft_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages that show documents before they are issued."""
+    """Create the routes that preview invoices before they are issued."""
     source = workplace.source
 
     @get("/closing/{name:str}/preview")
     async def preview_period(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[Any]:
-        """List what closing a period would issue."""
+        """List the draft invoices of a period."""
         visit, copy = visit_of(request), await source.copy()
         words, today = visit.words, today_of(visit, copy)
         found = await sync_to_thread(drafts_of, copy.office, name, today)
@@ -62,7 +62,7 @@ def draft_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     async def send_draft(
         request: Request[Any, Any, Any], name: FromPath[str], place: FromPath[int]
     ) -> Response[bytes]:
-        """Send one of these documents, with a note that it is a preview."""
+        """Serve one draft invoice as a PDF marked as a preview."""
         visit, copy = visit_of(request), await source.copy()
         found = await sync_to_thread(drafts_of, copy.office, name, today_of(visit, copy))
         if not 0 <= place < len(found):
@@ -80,13 +80,13 @@ def drafts_of(office: Office, period: str, today: date) -> list[Document]:
 
 
 def seen(found: Sequence[Document]) -> str:
-    """Return a hash of who would owe or get how much."""
+    """Return a hash of the members and amounts, to detect changes since the preview."""
     amounts = [(one.member.id, one.kind, one.replaces, one.due_cents) for one in found]
     return sha256(msgspec.json.encode(amounts)).hex()
 
 
 def _sums(words: Words, found: Sequence[Document]) -> Html:
-    """Say what members would pay and get together."""
+    """Render the totals that members would pay and receive."""
     sums = {"invoice": 0, "self_billed": 0}
     for one in found:
         sums[one.kind] += one.due_cents

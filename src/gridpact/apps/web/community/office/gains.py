@@ -1,4 +1,4 @@
-"""Who gained by the community in the last periods, and whether anybody lost."""
+"""Page with each member's gain or loss from the community in recent periods."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ PERIODS_MAX = 6
 
 
 def gain_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the page of gains."""
+    """Create the route of the gains page."""
 
     @get("/gains")
     async def show_gains(request: Request[Any, Any, Any]) -> Response[Any]:
-        """Show who gained how much in the last periods."""
+        """Show each member's gain in recent periods."""
         visit, copy = visit_of(request), await workplace.source.copy()
         return await sync_to_thread(_page, visit, copy)
 
@@ -74,10 +74,10 @@ def _name(words: Words, person: Person) -> str:
 
 
 def gains_cents(issued: Sequence[ClosedBill]) -> dict[str, int]:
-    """Return by how much each member's documents of a period are better than none.
+    """Return each member's gain in a period, compared with having no community.
 
-    Without the community the same energy would have cost more, or earned less. What was cancelled
-    does not count.
+    The gain is the amount by which the same energy would otherwise have cost more or earned less.
+    Cancelled invoices are excluded.
     """
     cancelled = {paper.cancels for one in issued for paper in one.documents}
     found: dict[str, int] = {}

@@ -1,4 +1,4 @@
-"""Whether all is well with the community's files: days, backup, audit, disk."""
+"""Status of a community's data: last settled day, backup, audit and disk space."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
     from gridpact.apps.web.request_context import Visit
 
 BACKUP_DAYS = 7
-"""After so many days a backup is old."""
+"""Age in days above which a backup is flagged as old."""
 FREE_BYTES_MIN = 2**30
-"""A month of 300 homes takes a tenth of it."""
+"""Free disk space below which a warning is shown. A month of 300 households takes a tenth."""
 
 
 def health(visit: Visit, copy: Copy) -> Html:
-    """List dates and room on the disk; what needs attention stands out."""
+    """Render the dates and the free disk space, highlighting values that need attention."""
     words = visit.words
     rows = (
         joined(tag("dt", words(f"office.health.{key}")), tag("dd", text, class_=bad and "loss"))
@@ -43,7 +43,7 @@ def health(visit: Visit, copy: Copy) -> Html:
 
 
 def _facts(visit: Visit, copy: Copy) -> Iterator[tuple[str, str, bool]]:
-    """Return name, text, and whether it needs attention."""
+    """Yield the key, the text and a warning flag of each status line."""
     words, folder, zone = visit.words, copy.office.folder, copy.office.settings.zone
     writing, now = words.writing, now_of(visit, copy)
     if settled := copy.office.open_days():

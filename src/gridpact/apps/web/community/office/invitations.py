@@ -1,4 +1,4 @@
-"""Links with which members and auditors choose a password for these pages."""
+"""Pages that create invitation links for members and auditors."""
 
 from __future__ import annotations
 
@@ -33,24 +33,24 @@ if TYPE_CHECKING:
 PATH = "/office/members"
 DAY_S = 86_400
 NAME_LETTERS_MAX = 200
-"""As many as the form for signing in takes."""
+"""Same limit as in the sign-in form."""
 
 
 class Auditor(msgspec.Struct, forbid_unknown_fields=True):
-    """Field of the form."""
+    """Form for inviting an auditor."""
 
     name: Annotated[str, msgspec.Meta(max_length=NAME_LETTERS_MAX)]
 
 
 def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages that invite people."""
+    """Create the invitation routes."""
     source = workplace.source
 
     @post("/members/{number:str}/invitation")
     async def invite_member(
         request: Request[Any, Any, Any], number: FromPath[str]
     ) -> Response[Any]:
-        """Show a link for a member, this once."""
+        """Create a member's invitation link and show it once."""
         visit, copy = visit_of(request), await source.copy()
         person = _member(copy, number)
         name, link = _link(visit, copy, person.id, Role.MEMBER)
@@ -60,7 +60,7 @@ def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     async def invite_by_mail(
         request: Request[Any, Any, Any], number: FromPath[str]
     ) -> Response[Any]:
-        """Send a member its link."""
+        """Send a member an invitation link by e-mail."""
         visit, copy = visit_of(request), await source.copy()
         if is_local(visit.address):
             raise PageError("office.invitation.local")
@@ -86,7 +86,7 @@ def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     async def invite_auditor(
         request: Request[Any, Any, Any], data: URLEncodedBody[Auditor]
     ) -> Response[Any]:
-        """Show a link for an auditor, this once."""
+        """Create an auditor's invitation link and show it once."""
         visit, copy = visit_of(request), await source.copy()
         name, link = _link(visit, copy, data.name, Role.AUDITOR)
         return _page(visit, name, name, link)
@@ -95,7 +95,7 @@ def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 
 def auditors(visit: Visit) -> Html:
-    """Name auditors, and invite another one or let one choose a new password."""
+    """Render the list of auditors and a form for an invitation or password reset."""
     words, everyone = visit.words, visit.site.accounts.everyone()
     names = [one.name for one in everyone if one.role is Role.AUDITOR]
     return tag(

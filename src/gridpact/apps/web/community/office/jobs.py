@@ -1,4 +1,4 @@
-"""Work that changes a community: in a thread, one job at a time, with its progress."""
+"""Background jobs that modify a community, one at a time and with progress reporting."""
 
 from __future__ import annotations
 
@@ -17,74 +17,77 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 Work = Callable[[Office, SigningKey, Callable[[int, int], None]], Html]
-"""Gets the community as it is once nobody else writes, the office's key, and whom to tell of
-progress (done, all); returns what the page says in the end."""
+"""Job function, which returns the HTML of its result.
+
+It receives the community, opened under the write lock, the office key and a progress callback
+(done, total).
+"""
 
 
 class BusyError(GridpactError):
-    """Another job has not ended."""
+    """Another job is still running."""
 
 
 class NoKeyError(GridpactError):
-    """The server was started without the office's key; has the name of the folder."""
+    """The server was started without the office key. The message is the folder name."""
 
 
 class PageError(GridpactError):
-    """A refusal that pages write in the reader's language."""
+    """A rejection that is displayed in the reader's language."""
 
     def __init__(self, key: str, *values: object) -> None:
-        """Take the key of the text, and what belongs in its places."""
+        """Store the translation key and the values of its placeholders."""
         super().__init__(key, *values)
         self.key, self.values = key, values
 
 
 @dataclass(slots=True)
 class Job:
-    """What a page shows of work in a thread."""
+    """Progress and result of a background job."""
 
     title: str
     back: str
-    """Address of the page to which people go on."""
+    """URL of the page to return to afterwards."""
     done: int = 0
     total: int = 0
-    """Nothing while it is unknown."""
+    """Total number of steps; 0 while unknown."""
     result: Html | None = None
     error: GridpactError | None = None
     ended: Event = field(default_factory=Event)
 
     def tell(self, done: int, total: int) -> None:
-        """Note progress."""
+        """Record progress."""
         self.done, self.total = done, total
 
 
 class Jobs:
-    """Begins jobs; used from the server's event loop only."""
+    """Job runner, to be used only from the server's event loop."""
 
     def __init__(self, folder: Path, key: SigningKey | None) -> None:
-        """Serve a community.
+        """Create the runner for a community folder.
 
         Args:
-            key: of the office; without it nothing is changed.
+            key: the office key; without it, the server is read-only.
         """
         self._folder, self._key = folder, key
         self.latest: Job | None = None
 
     @property
     def can_write(self) -> bool:
-        """Tell whether the server has the office's key."""
+        """Whether the server has the office key."""
         return self._key is not None
 
     @property
     def running(self) -> Job | None:
-        """Return the job that has not ended."""
+        """The running job, or None."""
         return None if self.latest is None or self.latest.ended.is_set() else self.latest
 
     def begin(self, title: str, back: str, work: Work) -> None:
-        """Begin a job, unless the same one is running.
+        """Start a job, unless the same job is already running.
 
         Raises:
-            NoKeyError: nothing can be changed.
-            BusyError: another one is running.
+            NoKeyError: the server is read-only.
+            BusyError: a different job is running.
         """
         if self._key is None:
             raise NoKeyError(self._folder.name)
@@ -93,7 +96,7 @@ class Jobs:
                 return
             raise BusyError(self.running.title)
         job = self.latest = Job(title, back)
-        # No daemon: who stops the server waits until what was begun is written.
+        # Not a daemon thread, so that shutdown waits until the job has finished writing.
         Thread(target=self._run, args=(job, self._key, work), name=title).start()
 
     def _run(self, job: Job, key: SigningKey, work: Work) -> None:

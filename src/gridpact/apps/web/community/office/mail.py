@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def letter_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the addresses that send a period's documents, and note what was handed over."""
+    """Create the routes that e-mail a period's invoices and record manual delivery."""
     source = workplace.source
 
     @post("/closing/{name:str}/letters")
@@ -65,7 +65,7 @@ def letter_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
     @post("/closing/{name:str}/handed")
     async def note_handed(request: Request[Any, Any, Any], name: FromPath[str]) -> Redirect:
-        """Note that members have the documents that do not go by e-mail."""
+        """Record that the invoices not sent by e-mail were delivered by hand."""
         visit, copy = visit_of(request), await source.copy()
         words, now = visit.words, now_of(visit, copy)
 
@@ -82,7 +82,7 @@ def letter_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 
 def sending(words: Words, copy: Copy, letters: Sequence[Letter], address: str) -> Html:
-    """Offer to send what has not gone out, and to print what cannot."""
+    """Render buttons to e-mail unsent invoices and to print those that cannot be e-mailed."""
     parts, has_mail = [], bool(copy.office.settings.mail.server)
     if not has_mail:
         parts.append(tag("p", words("office.letters.no_server"), class_="note"))

@@ -1,4 +1,4 @@
-"""Members with their metering points, and the member table."""
+"""Pages for listing members with their metering points and importing the member table."""
 
 from __future__ import annotations
 
@@ -45,12 +45,12 @@ if TYPE_CHECKING:
 
 
 def member_table_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages that show members and take their table."""
+    """Create the routes for the member list and the member table import."""
     source, uploads = workplace.source, workplace.uploads
 
     @get("/members")
     async def show_members(request: Request[Any, Any, Any]) -> Response[Any]:
-        """List members, and take their table."""
+        """Show the members and the upload form for the member table."""
         visit, copy = visit_of(request), await source.copy()
         words = visit.words
         accounts = {one.member: one for one in visit.site.accounts.everyone()}
@@ -70,12 +70,12 @@ def member_table_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
     @post("/members", request_max_body_size=REQUEST_BYTES_MAX)
     async def send_table(request: Request[Any, Any, Any]) -> Redirect:
-        """Keep a member table, and lead to what it would do."""
+        """Store an uploaded member table and redirect to its preview."""
         return Redirect(f"{PATH}/table/{await uploads.receive(request)}", status_code=303)
 
     @get("/members/table/{key:str}")
     async def preview_table(request: Request[Any, Any, Any], key: FromPath[str]) -> Response[Any]:
-        """Say what a member table would change."""
+        """Preview the changes that a member table would make."""
         visit, copy = visit_of(request), await source.copy()
         words, (path, *_) = visit.words, uploads.paths(key)
         found = await sync_to_thread(update_of, copy.office, path)
@@ -132,7 +132,7 @@ def _row(words: Words, person: Person, account: Account | None, today: date) -> 
 
 
 def _point(words: Words, one: Holding) -> Html:
-    """Name a metering point, its state, and days on which it begins or ends."""
+    """Render a metering point with its state and its start and end dates."""
     writing, parts = words.writing, [words(f"office.state.{one.state.replace(' ', '_')}")]
     if one.first_day > FIRST_DATE:
         parts.append(words("office.members.from", writing.day(one.first_day)))
@@ -142,7 +142,7 @@ def _point(words: Words, one: Holding) -> Html:
 
 
 def _what(words: Words, found: Update) -> Html:
-    """Say what a member table changes."""
+    """Render the changes that a member table makes."""
     if not (found.joined or found.changed):
         if not found.tasks:
             return tag("p", words("office.members.nothing"))
@@ -165,6 +165,6 @@ def _what(words: Words, found: Update) -> Html:
 
 
 def _line(text: str) -> Problem:
-    """Take a member's name apart from what is new about it."""
+    """Split a change description into the member's name and the change."""
     name, _, what = text.partition("; ")
     return Problem(name, what)

@@ -46,12 +46,12 @@ ENTRIES = f"{PATH}/statements/entries"
 
 
 def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages of open items and of files for the bank."""
+    """Create the routes for open items and for writing SEPA files."""
     source = workplace.source
 
     @get("/payments")
     async def show_payments(request: Request[Any, Any, Any]) -> Response[Any]:
-        """List files for the bank and open items, and take the bank's statement."""
+        """Show SEPA files, open items and the upload form for bank statements."""
         visit, copy = visit_of(request), await source.copy()
         words, today = visit.words, today_of(visit, copy)
         dues = await sync_to_thread(lambda: copy.dues)
@@ -96,7 +96,7 @@ def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 
 def bank_file_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages that send a file for the bank, take it back, and write off a remainder."""
+    """Create the routes that download or withdraw a SEPA file and write off a remainder."""
     source = workplace.source
 
     @get("/payments/files/{name:str}")
@@ -114,7 +114,7 @@ def bank_file_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     async def ask_to_take_back(
         request: Request[Any, Any, Any], name: FromPath[str]
     ) -> Response[Any]:
-        """Ask whether the bank does not have a file."""
+        """Ask for confirmation that the bank has not received a file."""
         visit = visit_of(request)
         words = visit.words
         return page(
@@ -127,7 +127,7 @@ def bank_file_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
     @post("/payments/files/{name:str}/lost")
     async def take_file_back(request: Request[Any, Any, Any], name: FromPath[str]) -> Redirect:
-        """Forget that a file was written, so that its payments go into another one."""
+        """Withdraw a SEPA file, so that its payments go into the next one."""
         words = visit_of(request).words
 
         def work(office: Office, _: SigningKey, tell: Callable[[int, int], None]) -> Html:
@@ -176,7 +176,7 @@ def _bank_link(words: Words, name: str) -> Html:
 
 
 def _file_row(words: Words, name: str, dues: Sequence[Due]) -> Html:
-    """Link a file for the bank, with its sum and a way to take it back."""
+    """Render the link to a SEPA file, its total and a link to withdraw it."""
     cents = sum(abs(due.cents) for due in dues if due.file == name)
     lost = tag("a", words("office.payments.lost"), href=f"{PATH}/files/{name}/lost")
     return joined(_bank_link(words, name), f" {words.writing.money(cents)} · ", lost)

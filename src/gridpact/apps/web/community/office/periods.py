@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 
 
 class State(StrEnum):
-    """How far a billing period is."""
+    """State of a billing period."""
 
     RUNNING = "running"
     WAITING = "waiting"
-    """For readings."""
+    """The period has ended, but readings are missing."""
     READY = "ready"
     INTERRUPTED = "interrupted"
     REPLACING = "replacing"
-    """A cancelled document has none in its place yet."""
+    """A cancelled invoice has not been replaced yet."""
     ISSUED = "issued"
 
 

@@ -27,11 +27,11 @@ _TYPED = re.compile(r"\d{1,7}([.,]\d{1,4})?", re.ASCII)
 
 
 def price_fields(words: Words, prices: Prices, unbilled: date | None, proposed: date) -> Html:
-    """Write a field for each price, and one for the day from which changed prices apply.
+    """Render a field for each price and one for the effective date of changes.
 
     Args:
-        unbilled: the first day without a document; None before there are readings.
-        proposed: day that the field has at first.
+        unbilled: first day that is not invoiced; None if there are no readings yet.
+        proposed: default effective date.
     """
     fields = [
         field(
@@ -55,16 +55,17 @@ def price_fields(words: Words, prices: Prices, unbilled: date | None, proposed: 
 def with_prices(
     text: str, settings: Settings, typed: Mapping[str, str], unbilled: date | None
 ) -> str:
-    """Return the settings' text with other prices.
+    """Return the text of the settings file with the submitted prices.
 
     Args:
-        text: what the file has, with plain line ends.
-        settings: its parsed contents.
-        typed: fields of the form.
-        unbilled: as `price_fields` has it.
+        text: current file contents, with LF line endings.
+        settings: the parsed contents.
+        typed: submitted form fields.
+        unbilled: first day that is not invoiced; None if there are no readings yet.
+
     Raises:
-        PageError: one is no number or too high, the day is none or has documents, or the text has
-            no table of prices.
+        PageError: a price is not a number or too high, the date is invalid or already invoiced,
+            or the text has no `prices` table.
     """
     return with_values(text, "prices", _list_changes(settings, typed, unbilled))
 
@@ -103,7 +104,7 @@ def _first_day(typed: str, unbilled: date) -> date:
 
 
 def _from_day(prices: Prices, name: str, value: Decimal, day: date) -> str:
-    """Write a price that changes on a day, after the steps that apply before it."""
+    """Return a TOML inline table with the earlier price steps and a new one from `day`."""
     steps = list_steps(prices, name)
     before = [step for step in steps if step[0] < day]
     if (
@@ -114,7 +115,7 @@ def _from_day(prices: Prices, name: str, value: Decimal, day: date) -> str:
 
 
 def list_steps(prices: Prices, name: str) -> list[tuple[date, Decimal]]:
-    """List the values of a price or the fee, as the settings have them, with their first days."""
+    """Return the (first day, value) steps of a price or the fee, as given in the settings."""
     value = getattr(prices, name)
     steps = value if isinstance(value, dict) else {FIRST_DATE: value}
     return [(day, Decimal(str(number)).normalize()) for day, number in sorted(steps.items())]

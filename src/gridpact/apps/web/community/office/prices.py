@@ -1,4 +1,4 @@
-"""Prices, the community's address, and all settings as a text, so that comments in it stay."""
+"""Settings page. It edits the text of the settings file, so that comments are preserved."""
 
 from __future__ import annotations
 
@@ -56,21 +56,21 @@ PATH = "/office/settings"
 
 
 class SettingsForm(msgspec.Struct, forbid_unknown_fields=True):
-    """Fields of the form."""
+    """Form that submits the whole settings file."""
 
     text: Annotated[str, msgspec.Meta(max_length=200_000)]
-    """The settings' file, with plain line ends after it was received."""
+    """Contents of the settings file; line endings are normalised to LF on receipt."""
     before: str
-    """Hash of the file that the form showed."""
+    """Hash of the file when the form was shown, to detect concurrent edits."""
 
 
 def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the page of settings."""
+    """Create the routes of the settings page."""
     source = workplace.source
 
     @get("/settings")
     async def show_settings(request: Request[Any, Any, Any]) -> Response[Any]:
-        """Show prices, and the file in which all settings are."""
+        """Show the prices and the full settings file."""
         visit, copy = visit_of(request), await source.copy()
         return _page(visit, copy.office, _read_form(source.folder))
 
@@ -78,7 +78,7 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     async def save_settings(
         request: Request[Any, Any, Any], data: URLEncodedBody[SettingsForm]
     ) -> Response[Any]:
-        """Replace the settings' file, if the new one can be read."""
+        """Replace the settings file if the submitted text is valid."""
         visit, copy = visit_of(request), await source.copy()
         words, sent = visit.words, SettingsForm(data.text.replace("\r\n", "\n"), data.before)
         try:

@@ -1,4 +1,4 @@
-"""The page of a job: how far it is, then what came of it."""
+"""Page that shows a job's progress and then its result."""
 
 from __future__ import annotations
 
@@ -22,23 +22,26 @@ if TYPE_CHECKING:
 
 PATH = "/office/job"
 FIRST_S, LATER_S = 1.0, 4.0
-"""How long a request waits for the end of a job: little before the first page, as most work has
-ended by then; longer before others, so that screen readers are not interrupted all the time."""
+"""Seconds that the first and each later request wait for the job to finish.
+
+The first wait is short because most jobs finish within it. Later waits are longer so that reloads
+do not keep interrupting screen readers.
+"""
 
 
 def to_job() -> Redirect:
-    """Lead to the page of the job that was begun."""
+    """Redirect to the progress page of the latest job."""
     return Redirect(PATH, status_code=303)
 
 
 def progress_pages(jobs: Jobs) -> list[HTTPRouteHandler]:
-    """Make the page of the latest job."""
+    """Create the route of the progress page."""
 
     @get("/job")
     async def show_job(
         request: Request[Any, Any, Any], later: FromQuery[bool] = False
     ) -> Response[Any]:
-        """Show how far a job is, or what came of it."""
+        """Show the progress or the result of the latest job."""
         visit, job = visit_of(request), jobs.latest
         if job is None:
             return Redirect("/office", status_code=303)

@@ -1,4 +1,4 @@
-"""Import meter files: first what it would do, then a button that does it."""
+"""Pages for importing meter files, with a preview before confirmation."""
 
 from __future__ import annotations
 
@@ -48,12 +48,12 @@ PATH = "/office/readings"
 
 
 def reading_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
-    """Make the pages that take meter files."""
+    """Create the routes for importing meter files."""
     source, uploads = workplace.source, workplace.uploads
 
     @get("/readings")
     async def show_readings(request: Request[Any, Any, Any]) -> Response[Any]:
-        """Say which readings are missing, and take files."""
+        """Show the missing readings and the upload form."""
         visit, copy = visit_of(request), await source.copy()
         words = visit.words
         return page(
@@ -66,7 +66,7 @@ def reading_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
     @post("/readings", request_max_body_size=REQUEST_BYTES_MAX)
     async def send_readings(request: Request[Any, Any, Any]) -> Redirect:
-        """Keep files, and lead to what they would do."""
+        """Store uploaded meter files and redirect to their preview."""
         return Redirect(f"{PATH}/{await uploads.receive(request)}", status_code=303)
 
     @get("/readings/{key:str}")
@@ -75,7 +75,7 @@ def reading_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         key: FromPath[str],
         estimates: FromQuery[bool] = False,
     ) -> Response[Any]:
-        """Say what an import would do."""
+        """Preview the effect of an import."""
         visit, copy = visit_of(request), await source.copy()
         paths = uploads.paths(key)
         found = await sync_to_thread(import_of, copy.office, paths, {}, estimates=estimates)
@@ -108,7 +108,7 @@ def reading_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 
 def missing(visit: Visit, copy: Copy) -> Iterator[str]:
-    """Say which days until yesterday cannot be settled for lack of readings."""
+    """Describe the days up to yesterday that cannot be settled for lack of readings."""
     words, office = visit.words, copy.office
     known, yesterday = days_with_readings(office), today_of(visit, copy) - timedelta(days=1)
     if not known:
@@ -121,10 +121,10 @@ def missing(visit: Visit, copy: Copy) -> Iterator[str]:
 def lacking(
     words: Words, waiting: Mapping[date, list[str]], copy: Copy, until: date | None = None
 ) -> Iterator[str]:
-    """Write a sentence for each span of days that lacks readings.
+    """Yield a sentence for each range of days that lacks readings.
 
     Args:
-        until: day up to which some may be missing since a day.
+        until: a range that ends on this day is described as missing since its first day.
     """
     members = sum(bool(one.member.holdings) for one in copy.members)
     for first, last, names in spans_of(waiting):
@@ -166,7 +166,7 @@ def _preview(
 
 
 def _what(words: Words, found: Import, copy: Copy) -> Html:
-    """Say what an import does."""
+    """Render a summary of an import."""
     gaps = [
         words("office.readings.gaps", words.writing.period(first, last), named(words, names))
         for first, last, names in spans_of(found.gaps)

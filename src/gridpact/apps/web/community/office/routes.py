@@ -1,4 +1,4 @@
-"""Put the office's pages together: for operators only, with errors as sentences."""
+"""Router of the operator pages, with their access guard and error handling."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ SECTIONS = ("readings", "members", "closing", "payments", "gains", "settings")
 
 
 def office_pages(source: Source, key: SigningKey | None, mail_password: str) -> Part:
-    """Make the pages for who runs the community.
+    """Create the pages for the community's operator.
 
     Args:
-        key: of the office; without it they only show.
-        mail_password: of the community's e-mail account.
+        key: the office key; without it, the pages are read-only.
+        mail_password: password of the community's e-mail account.
     """
     jobs = Jobs(source.folder, key)
     workplace = Workplace(source, jobs, mail_password)
@@ -64,7 +64,7 @@ def office_pages(source: Source, key: SigningKey | None, mail_password: str) -> 
             *settings_pages(workplace),
         ],
         guards=[only(Role.OPERATOR)],
-        # Also by its own name, as the server has another answer to it for programs.
+        # InputError is listed explicitly to override the application's handler for it.
         exception_handlers={GridpactError: explain_refusal, InputError: explain_refusal},
     )
     roles = frozenset({Role.OPERATOR})

@@ -21,14 +21,14 @@ NAMES = ("street", "post_code", "town", "tax_number", "iban")
 
 
 def is_complete(sender: Sender) -> bool:
-    """Tell whether documents have what they need of the community."""
+    """Return whether the community's sender details are sufficient for invoices."""
     return bool(
         sender.street and sender.town and sender.iban and (sender.tax_number or sender.vat_id)
     )
 
 
 def sender_fields(words: Words, sender: Sender) -> Html:
-    """Write a field for each part."""
+    """Render a form field for each sender detail."""
     return joined(
         *(
             field(words(f"office.sender.{name}"), name, value=getattr(sender, name))
@@ -38,10 +38,10 @@ def sender_fields(words: Words, sender: Sender) -> Html:
 
 
 def with_sender(text: str, sender: Sender, typed: Mapping[str, str]) -> str:
-    """Return the settings' text with what was typed.
+    """Return the text of the settings file with the submitted sender details.
 
     Raises:
-        PageError: the account is no IBAN, or the text has no table of the sender.
+        PageError: the IBAN is invalid, or the text has no `sender` table.
     """
     return with_values(text, "sender", _changed(sender, typed))
 

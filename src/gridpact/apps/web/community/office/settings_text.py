@@ -1,4 +1,4 @@
-"""Values in the text of the settings' file, in which all else stays."""
+"""Replace values in the text of the settings file while preserving everything else."""
 
 from __future__ import annotations
 
@@ -14,12 +14,13 @@ _VALUE = r'\{[^}\n]*\}|"(?:[^"\\\n]|\\.)*"|[^\s#]+'
 
 
 def with_values(text: str, table: str, values: Iterable[tuple[str, str]]) -> str:
-    """Return the text with other values in a table.
+    """Return the text with new values in one TOML table.
 
     Args:
-        text: what the file has, with plain line ends.
-        table: its name.
-        values: names and what TOML has for them.
+        text: current file contents, with LF line endings.
+        table: name of the table.
+        values: pairs of key and TOML-encoded value.
+
     Raises:
         PageError: the text has no such table.
     """

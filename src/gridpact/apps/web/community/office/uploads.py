@@ -1,4 +1,4 @@
-"""Files that people sent and have yet to agree to; they are gone when the server ends."""
+"""Temporary storage of uploads that await confirmation. They are deleted on shutdown."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ if TYPE_CHECKING:
 FILE_BYTES_MAX = 50 * 2**20
 REQUEST_BYTES_MAX = 10 * FILE_BYTES_MAX
 SETS_MAX = 5
-"""Sets of files that wait; older ones are removed."""
+"""Maximum number of pending uploads; older ones are removed."""
 NAME_LETTERS = 100
 
 
 class Uploads:
-    """Sets of files, each with a key that only its page knows."""
+    """Sets of uploaded files, each identified by a random key."""
 
     def __init__(self) -> None:
         self._folder = Path(mkdtemp(prefix="gridpact-"))  # only this user can read it
@@ -39,10 +39,10 @@ class Uploads:
         weakref.finalize(self, shutil.rmtree, self._folder, ignore_errors=True)
 
     async def receive(self, request: Request[Any, Any, Any]) -> str:
-        """Keep the files of a form's field `files`; return their key.
+        """Store the files of the form field `files` and return their key.
 
         Raises:
-            PageError: there is none, or one is too large.
+            PageError: no file was sent, or one is too large.
         """
         sent = [one for one in (await request.form()).getall("files", []) if _is_file(one)]
         if not sent:
@@ -50,10 +50,10 @@ class Uploads:
         return await sync_to_thread(self._keep, sent)
 
     def paths(self, key: str) -> list[Path]:
-        """Return the files of a set.
+        """Return the paths of an upload.
 
         Raises:
-            NotFoundException: they were removed, or the server has started anew.
+            NotFoundException: the upload was removed, or the server has restarted.
         """
         if key not in self._sets:
             raise NotFoundException
@@ -103,7 +103,7 @@ def _is_file(sent: object) -> bool:
 
 
 def file_form(label: str, action: str, button: str, *fields: Html, several: bool = True) -> Html:
-    """Write a form for files; browsers let people drop files on its field."""
+    """Render a file upload form. Browsers also accept files dropped on its field."""
     return tag(
         "form",
         field(label, "files", "file", required=True, multiple=several),
