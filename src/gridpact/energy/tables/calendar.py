@@ -1,4 +1,4 @@
-"""Local days on the UTC axis: where a day starts, how long it is, what a time zone's name means."""
+"""Local days and slots in UTC: day boundaries, daylight-saving changes and time zone parsing."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 SECONDS_PER_DAY = 86400
 SECONDS_PER_MINUTE = 60
 FIRST_DATE = date(1971, 1, 1)
-"""Slot starts are never negative, with a year of room for history and offsets."""
+"""Earliest supported date. It leaves a year for history and offsets before Unix time zero."""
 LAST_DATE = date(2199, 12, 31)
 MAX_OFFSET_MINUTES = 14 * 60
 _OFFSET = re.compile(r"([+-])(\d\d):([0-5]\d)", re.ASCII)
@@ -32,24 +32,24 @@ _OFFSET = re.compile(r"([+-])(\d\d):([0-5]\d)", re.ASCII)
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """S slots in a row that a file is read for."""
+    """The S consecutive slots for which a file is read."""
 
     edges_s: IntArray
     """Shape (S + 1,): start of each slot and end of the last, seconds UTC."""
     clock: WallClock
-    """The same slots by the clock that people live by."""
+    """The same slots in local wall-clock time."""
     slot_s: int
-    """Their usual length."""
+    """Regular slot length, in seconds."""
     lead: int
-    """So many at the start are not wanted themselves: gaps are filled from them."""
+    """Number of leading slots that are read only to fill gaps."""
 
 
 @lru_cache(maxsize=64)
 def parse_zone(text: str) -> tzinfo:
-    """Find the time zone of a name such as `Europe/Berlin`, or of an offset such as `+01:00`.
+    """Parse a time zone name such as `Europe/Berlin`, or an offset such as `+01:00`.
 
     Raises:
-        ValueError: neither; the message says what is allowed.
+        ValueError: the text is neither; the message lists the allowed forms.
     """
     if offset := _OFFSET.fullmatch(text):
         minutes = int(offset[2]) * 60 + int(offset[3])
@@ -71,15 +71,15 @@ def days_between(first: date, last: date) -> list[date]:
 
 
 def midnight_s(day: date, zone: tzinfo) -> int:
-    """First instant of a local day, in seconds UTC.
+    """Return the first instant of a local day, in Unix seconds.
 
-    Where clocks jump over midnight, that is the instant of the jump.
+    If a clock change skips midnight, this is the instant of the change.
     """
     return int(datetime(day.year, day.month, day.day, tzinfo=zone).timestamp())
 
 
 def day_bounds(first_day: date, days: int, zone: tzinfo) -> list[tuple[int, int]]:
-    """Start and end of each local day in seconds UTC; days of 23 and 25 hours as they come."""
+    """Return each local day's start and end in Unix seconds; a day may have 23 or 25 hours."""
     starts = [midnight_s(first_day + timedelta(days=i), zone) for i in range(days + 1)]
     return list(pairwise(starts))
 
@@ -105,7 +105,7 @@ def slots_of_days(
 
 
 def row_of_days(first_day: date, days: int, zone: tzinfo, slot_length_s: int) -> SlotRow:
-    """Return the same slots as a row, which goes on before and after them."""
+    """Return the slots of `slots_of_days` as a `SlotRow`, which extends in both directions."""
     bounds = day_bounds(first_day, days, zone)
     last = (_last_slot(*day, slot_length_s) for day in bounds if day[0] < day[1])
     odd = tuple(slot for slot in last if slot.length_s != slot_length_s)
@@ -121,7 +121,7 @@ def _slots(start_s: int, end_s: int, length_s: int) -> tuple[Slot, ...]:
 
 
 def _last_slot(start_s: int, end_s: int, length_s: int) -> Slot:
-    """Return the last slot of a day, which takes what the others leave."""
+    """Return the last slot of a day, which absorbs the remainder of the day's length."""
     count = max(1, divide_half_even(end_s - start_s, length_s))
     last_s = start_s + (count - 1) * length_s
     return Slot(last_s, end_s - last_s)
@@ -135,7 +135,7 @@ def edges_s(days: Sequence[Sequence[Slot]]) -> IntArray:
 
 
 def wall_clock(days: Sequence[Sequence[Slot]], zone: tzinfo) -> WallClock:
-    """Tell what the wall clock shows at the start of each slot of some days."""
+    """Return the local wall-clock start and the length of each slot of the days."""
     starts: list[int] = []
     for slots in filter(None, days):
         first, last = _offset_s(slots[0].start_s, zone), _offset_s(slots[-1].end_s, zone)
@@ -152,10 +152,10 @@ def _offset_s(instant_s: int, zone: tzinfo) -> int:
 
 
 def local_text(instant_s: int, zone: tzinfo) -> str:
-    """Write an instant as the wall clock shows it, `2016-06-10 00:00`."""
+    """Format an instant in local time, such as `2016-06-10 00:00`."""
     return wall_text(instant_s + _offset_s(instant_s, zone))
 
 
 def wall_text(wall_s: int) -> str:
-    """Write what a wall clock shows, which is counted in seconds since 1970."""
+    """Format a wall-clock time given in seconds since 1970."""
     return utc_text(wall_s).removesuffix("Z")

@@ -1,9 +1,8 @@
-"""Decimal text to whole Wh, exactly: no float between the file and the ledger.
+"""Exact conversion of decimal text to integer Wh, without floating point.
 
-A number is an integer of 128 bits in units of 10^-24. Such integers add up without rounding, so
-that the sixty values of an hour are rounded once, as their sum, and 0.08 kWh a minute are not sixty
-times a tenth of a Wh too much. What a text has after the 24th decimal is rounded half to even
-before anything else.
+Numbers are 128-bit integers in units of 10^-24, which add without rounding. The sixty values of an
+hour are therefore rounded once, as a sum, and rounding errors do not accumulate. Digits beyond the
+24th decimal are first rounded half to even.
 """
 
 from __future__ import annotations
@@ -26,30 +25,28 @@ if TYPE_CHECKING:
 
 DECIMALS = 24
 ONE = 10**DECIMALS
-"""What a number of one is held as."""
+"""Fixed-point representation of 1."""
 _LONGEST = 26
-"""Characters of a text that surely has no more than 24 decimals."""
+"""Maximum length of a text that cannot have more than 24 decimals."""
 _NUMBER = re.compile(r"[+-]?(\d{1,40}(\.\d{0,40})?|\.\d{1,40})([eE][+-]?\d{1,2})?", re.ASCII)
 _GROUPS = r"[+-]?[1-9]\d{0,2}(?:([%s' \u2019\u00a0\u202f])\d{3})(?:\1\d{3})*(?:%s\d*)?"
 _GROUPED = {
     ".": re.compile(_GROUPS % (",", "[.]"), re.ASCII),
     ",": re.compile(_GROUPS % (".", ","), re.ASCII),
 }
-"""Numbers whose thousands are set apart."""
+"""Patterns of numbers with thousands separators, by decimal mark."""
 SAMPLE = 5_000
-"""Values that mostly tell which sign is the decimal point."""
+"""Number of leading values that usually suffices to detect the decimal mark."""
 
 
 def parse(texts: pl.Series, point: str) -> tuple[pl.Series, IntArray]:
-    """Read the numbers that are written plainly, as digits with at most one decimal point.
-
-    Blanks around them do not matter.
+    """Parse plain numbers: digits with at most one decimal mark, ignoring surrounding spaces.
 
     Returns:
-        the numbers, and the indices of the texts that need a second look, where they are nothing.
+        The numbers, and the indices of the texts that are not plain, whose numbers are null.
     """
     if point == ",":
-        # A point is no decimal point here: such a text is not plain.
+        # With a decimal comma, a text that contains a point is not a plain number.
         texts = texts.str.replace_all("[.]", "?").str.replace(",", ".", literal=True)
     numbers = _plain(texts)
     odd = numbers.is_null().arg_true()
@@ -59,7 +56,7 @@ def parse(texts: pl.Series, point: str) -> tuple[pl.Series, IntArray]:
 
 
 def _plain(texts: pl.Series) -> pl.Series:
-    """Read digits with at most one decimal point; nothing where there is more."""
+    """Parse digits with at most one decimal point; any other text gives null."""
     import polars as pl
 
     numbers = texts.cast(pl.Decimal(38, DECIMALS), strict=False).to_physical()
@@ -67,7 +64,7 @@ def _plain(texts: pl.Series) -> pl.Series:
 
 
 def parse_odd(text: str, point: str) -> int | None:
-    """Read the number that a text stands for in any usual notation; None for no number.
+    """Parse a number in any common notation; return None if the text is not a number.
 
     >>> parse_odd(" +1.234,5 ", ",") == 1234 * ONE + ONE // 2
     True
@@ -82,7 +79,7 @@ def parse_odd(text: str, point: str) -> int | None:
     if not _NUMBER.fullmatch(stripped):
         return None
     value = Decimal(stripped)
-    # Whatever is beyond all meters is the same to everybody.
+    # Clamp the value, since anything beyond the range of meters is treated alike.
     return whole_from_decimal(min(max(value, Decimal(-(10**13))), Decimal(10**13)), ONE, 1)
 
 
@@ -109,10 +106,10 @@ def whole_number(text: str) -> int | None:
 
 
 def decimal_point(columns: Iterable[pl.Series]) -> str | None:
-    """Find out whether a file writes 0.5 or 0,5; None when its numbers can be read both ways.
+    """Detect a file's decimal mark (0.5 or 0,5); return None if it is ambiguous.
 
-    1,234 alone may be one and a bit or a thousand and more; any other number of the file, such as
-    0,987 or 12,5, tells.
+    In 1,234 the comma may be a decimal mark or a thousands separator. Any other number in the file,
+    such as 0,987 or 12,5, resolves this.
     """
     import polars as pl
 
@@ -131,32 +128,32 @@ def decimal_point(columns: Iterable[pl.Series]) -> str | None:
             if values is column:
                 whole = values.str.strip_chars().cast(pl.Int64, strict=False).drop_nulls()
                 if (whole > 100).any():
-                    # 987 beside 1.234: the sign sets thousands apart.
+                    # Values such as 987 next to 1.234 show that the mark separates thousands.
                     return ",."[marks[0] == ","]
                 signs.add(marks[0])
     return None if signs == {","} else "."
 
 
 def above(numbers: pl.Series, limit: int) -> pl.Series:
-    """Tell which numbers are above a limit, which is held as they are."""
+    """Return a mask of the numbers above a limit, which is in the same fixed-point units."""
     import polars as pl
 
     return (numbers > pl.Series([limit], dtype=pl.Int128)).fill_null(value=False)
 
 
 def sums(numbers: pl.Series, bounds: IntArray) -> pl.Series:
-    """Add up numbers from each bound to the next; the last part goes to the end."""
+    """Sum the numbers from each bound to the next; the last segment runs to the end."""
     import polars as pl
 
     if len(bounds) == len(numbers):
         return numbers
-    # Differences of running totals are right even where the totals pass 128 bits.
+    # Differences of running totals stay correct even if the totals overflow 128 bits.
     total = pl.concat([pl.Series([0], dtype=pl.Int128), numbers.cum_sum()], rechunk=True)
     return total.gather(np.append(bounds[1:], len(numbers))) - total.gather(bounds)
 
 
 def whole_wh(numbers: pl.Series, factor: Fraction) -> IntArray:
-    """Numbers times `factor`, rounded half to even, once and exactly.
+    """Multiply numbers by `factor` exactly, then round half to even.
 
     Args:
         numbers: sums of at most 1440 values.

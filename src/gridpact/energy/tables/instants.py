@@ -1,4 +1,4 @@
-"""Times in files and options: one instant, with its zone."""
+"""Parsing of timestamps with a time zone in files and options."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ INSTANT_RULE = "write 2024-06-01T12:00:00Z or +02:00 behind it"
 
 
 def instant_s(text: str) -> int | None:
-    """Whole seconds since 1970 UTC; None when the text is no time, or one without a zone.
+    """Return integer Unix seconds, or None if the text is not a timestamp with a time zone.
 
     >>> instant_s("1970-01-01T02:00:00+01:00"), instant_s("1970-01-01T02:00:00")
     (3600, None)

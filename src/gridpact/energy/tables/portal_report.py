@@ -1,6 +1,7 @@
-"""The report of the Austrian data exchange, whose columns are named by several rows together.
+"""Multi-row header of the Austrian data exchange's report.
 
-`MeteringpointID`, `Name`, `Energy direction`, the period and `Metercode` stand above each other.
+The rows `MeteringpointID`, `Name`, `Energy direction`, the period and `Metercode` together identify
+each column.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ def portal_header(
     if not {"meteringpointid", "metercode"} <= places.keys():
         return None
     last = named = places["metercode"]
-    # Sums and completeness of the columns may stand between their names and the first time.
+    # Rows with column totals and completeness may precede the first timestamp.
     while last + 1 < len(rows) and not looks_like_a_time(rows[last + 1][1][0]):
         last += 1
     codes = [re.sub(r" *\(.*?\)", "", code).strip() for code in rows[named][1]]
@@ -45,7 +46,7 @@ def portal_header(
         for member, point, code in zip(members, points, codes, strict=False)
     ]
     twice = Counter(names)
-    # Somebody with two meters is told apart by their numbers.
+    # Columns of a member with two meters are distinguished by metering point.
     found = [
         name if twice[name] == 1 else f"{point.strip()} {code}"
         for name, point, code in zip(names, points, codes, strict=False)

@@ -1,43 +1,43 @@
-"""What is wrong with one data file: every problem counted, the first of them kept in words."""
+"""Collection of a data file's validation errors: all are counted, and the first are listed."""
 
 from __future__ import annotations
 
 from gridpact.core.errors import InputError, Problem, Translatable
 
 PROBLEMS_SHOWN = 50
-"""Problems of one file that are listed; the rest is counted."""
+"""Maximum number of problems listed for a file; the rest are only counted."""
 STOP_AFTER = 100_000
-"""Problems after which a file is not read on: it is another one than was meant."""
+"""Number of problems at which reading stops, because it is probably the wrong file."""
 _ROOM = 8 * PROBLEMS_SHOWN
 
 
 class Complaints:
-    """The problems of one file, by line.
+    """Validation errors of one file, ordered by line.
 
-    Bad cells cost no memory: only those that come first in the file are kept.
+    Memory is bounded, because only the earliest errors in the file are stored.
     """
 
     def __init__(self, file: str, unit: str = "line") -> None:
         self.file = file
         self.unit = unit
-        """What a place in the file is called: `line` of text, or `row` of a table."""
+        """Term for a position in the file: `line` for text, or `row` for a table."""
         self.count = 0
         self._kept: list[tuple[int, int, Problem]] = []
 
     def place(self, line: int) -> str:
-        """How messages name a line."""
+        """Format the location of a line for messages."""
         return f"{self.file}:{line}" if self.unit == "line" else f"{self.file} {self.unit} {line}"
 
     def note(self, line: int, message: str | Translatable) -> None:
-        """Note a problem in one line.
+        """Record a problem in one line.
 
         Raises:
-            InputError: it is one too many.
+            InputError: the number of problems has reached `STOP_AFTER`.
         """
         self._keep(line, Problem(self.place(line), message))
 
     def note_file(self, message: str) -> None:
-        """Note a problem that no single line has; it comes after those that one has."""
+        """Record a problem of the whole file, which is listed after those of single lines."""
         self._keep(2**62, Problem(self.file, message))
 
     def _keep(self, line: int, problem: Problem) -> None:

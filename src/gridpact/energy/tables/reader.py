@@ -1,6 +1,6 @@
-"""Files as people save them, as tables of text: CSV of any usual kind, XLSX and Parquet.
+"""Read CSV in any common dialect, XLSX and Parquet files as tables of text.
 
-What a file does not say itself, such as its encoding and its separator, is found from its rows.
+Properties that a file does not declare, such as encoding and delimiter, are detected from its rows.
 """
 
 from __future__ import annotations
@@ -32,12 +32,15 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.problems import Complaints
 
 SIZE_MAX = 1_000_000_000
-"""Bytes of one file: six years of quarter-hours of a hundred meters, and 5 GB of memory."""
+"""Maximum file size in bytes.
+
+Six years of quarter-hours for a hundred meters fit, and take 5 GB of memory.
+"""
 HEAD_BYTES = 1 << 18
 HEAD_ROWS = 100
-"""Rows that are looked at to find out how a file is written."""
+"""Number of rows inspected to detect a file's format."""
 DELIMITERS = ";\t|,"
-"""Signs that can separate fields; of equals the first, as commas also separate decimals."""
+"""Candidate delimiters. On a tie the first wins; the comma is last as it also marks decimals."""
 CHUNK_ROWS = 50_000
 _BOMS = (
     (codecs.BOM_UTF8, "utf-8-sig"),
@@ -45,17 +48,17 @@ _BOMS = (
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
 WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
-"""How XLSX and ODS, and XLS begin."""
+"""Magic bytes of XLSX and ODS files, and of XLS files."""
 _PDF = b"%PDF"
 _LOCK = "~$"
-"""Begins the name of what Excel keeps beside a workbook while it is open."""
+"""Name prefix of the lock file that Excel creates for an open workbook."""
 UNIT_WORDS = {"kwh", "wh", "kw", "w", "date", "time", "datetime", "datum", "zeit", "utc", "-"}
 _SEPARATOR_LINE = re.compile(r'"?sep=.+', re.IGNORECASE)
-"""What Excel writes into the first line to say how fields are separated."""
+"""First line with which Excel declares the delimiter."""
 
 
 class MeterTable(ABC):
-    """A table of text with a header, whose rows are read when they are asked for.
+    """A table of text with a header, whose rows are read on demand.
 
     Args:
         rows: the first rows, each with its number.
@@ -65,9 +68,9 @@ class MeterTable(ABC):
     """
 
     place = "row"
-    """What a row is called in messages."""
+    """Term for a row in messages."""
     form = ""
-    """How the file is written, in words."""
+    """Human-readable description of the file format."""
 
     def __init__(
         self, path: Path, rows: Sequence[tuple[int, list[str]]], landmarks: Iterable[str]
@@ -80,7 +83,7 @@ class MeterTable(ABC):
             raise InputError([Problem(f"{path.name}:1", message)])
         self.header_line, names = rows[found] if found >= 0 else (rows[0][0] - 1, rows[0][1])
         self.points = report[2] if report else []
-        """Metering point of each column, of a report of the Austrian data exchange."""
+        """Metering point of each column, if the file is an Austrian data exchange report."""
         if report:
             names = report[1]
         elif found < 0:
@@ -95,7 +98,7 @@ class MeterTable(ABC):
             self.header.pop()
         self.header = [name or f"column {i}" for i, name in enumerate(self.header, start=1)]
         self.told = [cell.strip() for cell in above]
-        """What lines above the header say, and one of units below it."""
+        """Cells of the rows above the header, and of a units row below it."""
         self.sample = [row for _, row in rows[found + 1 :]]
         """Some rows after the header."""
 
@@ -106,8 +109,8 @@ class MeterTable(ABC):
         """Read columns of the whole file.
 
         Returns:
-            a frame of text with `line` and the columns by their place in `columns`, and the lines
-            of rows that could not be read and have been complained about.
+            A frame of text with `line` and the columns, named by their index in `columns`, and
+            the line numbers of unreadable rows, which were recorded in `complaints`.
         """
 
     def sha256(self) -> str:
@@ -116,7 +119,7 @@ class MeterTable(ABC):
             return hashlib.file_digest(stream, "sha256").hexdigest()
 
     def place_of(self, column: str) -> int:
-        """Find a column by its name, in any case when no other is meant; -1 without one."""
+        """Return a column's index, ignoring case if that is unambiguous; -1 if not found."""
         if column in self.header:
             return self.header.index(column)
         same = [i for i, name in enumerate(self.header) if plain(name) == plain(column)]
@@ -152,7 +155,7 @@ class TextTable(MeterTable):
     def rows(
         self, columns: Sequence[str], complaints: Complaints
     ) -> tuple[pl.DataFrame, list[int]]:
-        """Read columns of the whole file; rows of another width are complained of."""
+        """Read columns of the whole file, reporting rows with the wrong number of fields."""
         data = self.path.read_bytes()
         if self._encoding != "utf-8" or not _is_utf8(data):
             text = decoded(data, self._encoding if self._encoding != "utf-8" else "cp1252")
@@ -199,7 +202,7 @@ class TextTable(MeterTable):
     def _row_by_row(
         self, data: bytes, picked: list[int], complaints: Complaints
     ) -> tuple[pl.DataFrame, list[int]]:
-        """Read a file with empty lines, rows amiss or line breaks in quoted fields."""
+        """Read a file with empty lines, malformed rows or line breaks in quoted fields."""
         import polars as pl
 
         stream = io.TextIOWrapper(io.BytesIO(data), encoding="utf-8", newline="")
@@ -229,10 +232,10 @@ class TextTable(MeterTable):
 
 
 class FrameTable(MeterTable):
-    """A file that comes as columns: a sheet of a workbook, or Parquet.
+    """A columnar file: a workbook sheet or Parquet.
 
     Args:
-        has_header: whether the names of the frame's columns are the header; else a row is.
+        has_header: whether the frame's column names are the header; otherwise a row is.
         landmarks: columns that the header is known to have.
     """
 
@@ -277,9 +280,10 @@ def open_table(
     """Open a file and find its header.
 
     Args:
-        path: of the file; its first bytes tell workbooks and Parquet from text.
-        delimiter: between fields of text; None: found from the file.
+        path: the file; its first bytes distinguish workbooks and Parquet from text.
+        delimiter: field delimiter of a text file; if None, it is detected.
         landmarks: columns that the header is known to have.
+
     Raises:
         InputError: the file cannot be opened, is too large or damaged, or has no header.
     """
@@ -341,7 +345,7 @@ def _workbook(path: Path, landmarks: Sequence[str]) -> FrameTable:
 
 
 def _parquet(path: Path) -> pl.DataFrame:
-    """Read a Parquet file by pyarrow, which reports damage where polars would end the program."""
+    """Read a Parquet file with pyarrow, which raises on corruption where polars would abort."""
     import polars as pl
 
     try:
@@ -352,7 +356,7 @@ def _parquet(path: Path) -> pl.DataFrame:
         raise InputError([Problem(path.name, message)]) from error
     try:
         table = pq.read_table(path)
-        # Without its notes, which need not be text: polars would end the program over them.
+        # Drop the metadata, because polars aborts if it is not valid text.
         return pl.DataFrame(pa.Table.from_arrays(table.columns, names=table.column_names))
     except (pa.ArrowException, ArithmeticError, EOFError, LookupError, MemoryError, OSError,
             TypeError, ValueError, pl.exceptions.PolarsError) as error:  # fmt: skip
@@ -360,11 +364,11 @@ def _parquet(path: Path) -> pl.DataFrame:
 
 
 def as_text(frame: pl.DataFrame, path: Path | None = None) -> pl.DataFrame:
-    """Cells as text; a binary number becomes the shortest decimal that means it.
+    """Convert cells to text; a float becomes the shortest decimal that round-trips.
 
     Args:
-        path: of the file, to refuse columns that hold neither text, numbers nor times; None: their
-            cells become `?`.
+        path: if given, columns that hold neither text, numbers nor times are rejected with this
+            file name. Otherwise their cells become `?`.
     """
     import polars as pl
 
@@ -383,7 +387,7 @@ def as_text(frame: pl.DataFrame, path: Path | None = None) -> pl.DataFrame:
 
 
 def missing_columns(table: MeterTable, columns: Iterable[str]) -> dict[str, str]:
-    """For each column that a table lacks or has twice, a message that says what to do."""
+    """Return an error message for each requested column that is missing or duplicated."""
     messages = {}
     for column in columns:
         if table.header.count(column) > 1:
@@ -400,13 +404,13 @@ def missing_columns(table: MeterTable, columns: Iterable[str]) -> dict[str, str]
 
 
 def header_of(rows: Sequence[tuple[int, list[str]]], landmarks: Sequence[str]) -> int | None:
-    """Find the header among the first rows of a file, which may begin with other lines.
+    """Find the header among the first rows of a file, which may start with a preamble.
 
-    It is the first row with most of the columns that it is known to have; else the row before the
-    first one of many alike that hold a time.
+    The header is the first row with the most known columns. Failing that, it is the row before the
+    first row that has a timestamp and the usual width.
 
     Returns:
-        its place; -1 when the first row holds a time already, None without rows.
+        Its index; -1 if the first row already holds a timestamp, or None if there are no rows.
     """
     if not rows:
         return None
@@ -427,18 +431,18 @@ def header_of(rows: Sequence[tuple[int, list[str]]], landmarks: Sequence[str]) -
 
 
 def is_units_row(row: Sequence[str]) -> bool:
-    """Whether a row below the header tells the units of the columns."""
+    """Return whether a row lists the units of the columns."""
     cells = [cell.strip().lower().strip("[]()") for cell in row if cell.strip()]
     return bool(cells) and all(cell in UNIT_WORDS for cell in cells)
 
 
 def plain(name: str) -> str:
-    """Reduce a column's name to what people see and mind: no case, marks, signs for blanks."""
+    """Normalise a column name: NFC, no byte order mark, lower case, underscores for spaces."""
     return "_".join(normalize("NFC", name).replace("\ufeff", "").casefold().split())
 
 
 def encoding_of(head: bytes) -> str:
-    """How a text is encoded: UTF-8, UTF-16 or, where it can be neither, the code page 1252."""
+    """Detect the encoding of a text: UTF-8, UTF-16, or code page 1252 as the fallback."""
     for mark, name in _BOMS:
         if head.startswith(mark):
             return name
@@ -454,7 +458,7 @@ def encoding_of(head: bytes) -> str:
 
 
 def decoded(data: bytes, encoding: str) -> str:
-    """Text of any encoding, with a sign in the place of what is no character."""
+    """Decode bytes, replacing invalid sequences and removing a byte order mark."""
     return data.decode(encoding, "replace").removeprefix("\ufeff")
 
 
@@ -466,7 +470,7 @@ def _is_utf8(data: bytes) -> bool:
 
 
 def delimiter_of(lines: Sequence[str]) -> str:
-    """Find the sign that separates the fields of most lines into the same number."""
+    """Detect the delimiter that splits the most lines into the same number of fields."""
 
     def agreeing(sign: str) -> int:
         counts = Counter(count for line in lines if (count := line.count(sign)))
@@ -489,7 +493,7 @@ def unreadable(path: Path, error: Exception) -> Problem:
 
 
 def not_csv(path: Path, line: int, error: csv.Error) -> Problem:
-    """Describe a text in which fields cannot be told apart."""
+    """Describe a CSV syntax error."""
     message = f"is not readable as CSV: {error}; look for a quote that is not closed"
     return Problem(f"{path.name}:{line}", message)
 

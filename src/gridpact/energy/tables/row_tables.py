@@ -1,4 +1,4 @@
-"""Tables with a row for each thing and columns of known names, such as contracts and energies."""
+"""Tables with one record per row and known column names, such as contracts and energies."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.reader import MeterTable
 
 Forms = Mapping[str, int]
-"""Names that a column may have, each with how many of our units one of its units is."""
+"""Accepted names of a column, each with its conversion factor to internal units."""
 
 
 def number_columns(
@@ -28,16 +28,18 @@ def number_columns(
     required: Mapping[str, Forms],
     optional: Mapping[str, Forms],
 ) -> dict[str, tuple[str, int]]:
-    """Find the columns with numbers, in any case, as people write them.
+    """Find the numeric columns by name, ignoring case and spacing.
 
     Args:
-        names: further columns that it must have.
-        required: the forms of each number that it must have, by a name of the caller's.
-        optional: those that it may have.
+        names: other required columns.
+        required: accepted column names of each required quantity, under a key of the caller's.
+        optional: the same for optional quantities.
+
     Returns:
-        column and factor of each number that the file has.
+        The column name and conversion factor of each quantity in the file.
+
     Raises:
-        InputError: all that is missing, and numbers in two units.
+        InputError: columns are missing or duplicated, or a quantity is given in two units.
     """
     file, header = table.path.name, table.header
     where = f"name one so in {table.place} {table.header_line or 1}"
@@ -68,10 +70,10 @@ def number_columns(
 
 
 def filled_rows(table: MeterTable, columns: Sequence[str], complaints: Complaints) -> pl.DataFrame:
-    """Read columns of all rows but those in which all of them are empty, as below a sheet's last.
+    """Read columns, skipping rows in which all of them are empty, as at the end of a sheet.
 
     Returns:
-        `line`, and each column as text under its place in `columns`; empty fields are "".
+        `line`, and each column as text, named by its index in `columns`; empty fields are "".
     """
     import polars as pl
 
@@ -81,7 +83,7 @@ def filled_rows(table: MeterTable, columns: Sequence[str], complaints: Complaint
 
 
 class RowReader:
-    """Reads the numbers of single rows; notes what is wrong and goes on.
+    """Parses the numbers of individual rows, recording errors without stopping.
 
     Args:
         columns: column and factor of each number, as `number_columns` finds them.
@@ -93,7 +95,7 @@ class RowReader:
     def number(
         self, line: int, what: str, text: str, low: int, high: int, remedy: str = "correct it"
     ) -> int:
-        """Read a whole number of our units; after noting a problem, return the least allowed."""
+        """Parse an integer in internal units; on an error, record it and return `low`."""
         column, factor = self.columns[what]
         if factor == 1:
             value, rest = whole_number(text), 0
@@ -110,12 +112,12 @@ class RowReader:
 def named_cells(
     path: Path, required: Sequence[str], optional: Sequence[str] = ()
 ) -> Iterator[tuple[int, list[str]]]:
-    """Yield line and cells of each row of a CSV file, in the order of the names asked for.
+    """Yield the line number and cells of each CSV row, in the order of the requested columns.
 
-    Cells are empty where an optional column is missing. Rows are read as they are asked for.
+    Cells of a missing optional column are empty. Rows are read lazily.
 
     Raises:
-        InputError: the file cannot be read, is no CSV in UTF-8, or lacks a required column.
+        InputError: the file is unreadable, is not UTF-8 CSV, or lacks a required column.
     """
     try:
         with path.open(encoding="utf-8-sig", newline="") as file:

@@ -1,8 +1,8 @@
-"""The times that meter files write beside their values: text to instants, clock changes included.
+"""Parsing of meter file timestamps into instants, including daylight-saving changes.
 
-Most labels are one instant. Those near a change of clocks can be two instants or none, and only
-the rows around them tell which: `Clock.times` marks them, `Clock.candidates` lists what they can
-be.
+Most labels denote one instant. Near a clock change a label may denote two instants or none, and
+only the neighbouring rows resolve it. `Clock.times` marks such labels, and `Clock.candidates` lists
+their possible instants.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ if TYPE_CHECKING:
 
 EPOCH_DAY = date(1970, 1, 1).toordinal()
 NOT_A_TIME = -(2**60)
-"""What stands for a label that is no time at all."""
+"""Sentinel for a label that is not a valid timestamp."""
 _SPECIAL = NOT_A_TIME + 1
-"""What stands for the first label near a change of clocks; further ones count up."""
+"""Mark of the first label near a clock change; later ones count upwards."""
 _MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 _OTHER_MONTHS = {"mrz": 3, "mai": 5, "okt": 10, "dez": 12}
 _CLOCK = r"(?P<hour>\d\d?)[:.](?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,]0{1,9})?)?"
@@ -44,7 +44,7 @@ _TIME = re.compile(
 _UNIX = re.compile(r"([1-3]\d{9})(000)?", re.ASCII)
 """Seconds or milliseconds since 1970."""
 _OF_DAY = re.compile(rf"(?:1899-12-3[01] )?{_CLOCK}(?: ?[AaPp]\.?[Mm]\.?)?", re.ASCII)
-"""A time of day; workbooks put it on the day before their first one."""
+"""A time of day. Workbooks attach it to the day before their epoch."""
 
 
 def looks_like_a_time(text: str) -> bool:
@@ -53,7 +53,7 @@ def looks_like_a_time(text: str) -> bool:
 
 
 def looks_like_seconds(text: str) -> bool:
-    """Whether a cell may hold seconds since 1970, which numbers of meters look like too."""
+    """Whether a cell may hold Unix seconds. Meter numbers can look the same."""
     return _UNIX.fullmatch(text.strip()) is not None
 
 
@@ -63,7 +63,7 @@ def looks_like_a_clock(text: str) -> bool:
 
 
 def by_text(texts: pl.Series, number_of: Callable[[str], int]) -> IntArray:
-    """Compute a number for each text; equal texts are looked at once."""
+    """Map each text to a number, calling `number_of` once per distinct text."""
     import polars as pl
 
     coded = texts.fill_null("").cast(pl.Categorical)
@@ -106,12 +106,12 @@ def _year(text: str) -> int:
 
 
 class Clock:
-    """Reads the labels of one file.
+    """Parser for the timestamp labels of one file.
 
     Args:
-        zone: of labels without an offset.
+        zone: time zone of labels without an offset.
         label: whether a label is the start or the end of its interval.
-        reach_s: longest interval that is possible.
+        reach_s: longest possible interval, in seconds.
         month_first: whether 3/4/2024 is the fourth of March.
     """
 
@@ -123,15 +123,15 @@ class Clock:
         self._special: list[datetime] = []
 
     def times(self, labels: pl.Series) -> IntArray:
-        """For each label its instant in seconds UTC, or a mark, which is below zero."""
+        """Return each label's instant in Unix seconds, or a negative mark."""
         return by_text(labels, lambda label: self._time(label.strip()))
 
     def candidates(self, mark: int, interval_s: int) -> tuple[list[int], bool]:
-        """List the instants that a marked label can stand for, in order.
+        """Return the instants that a marked label can denote, in ascending order.
 
         Returns:
-            the instants, none when the clocks skip the label; and whether the wall clock never
-            shows it, though as the end of the interval before the clocks jump it has a meaning:
+            The instants, empty if the clock change skips the label, and whether the label is a
+            nonexistent local time. Such a label can still end the interval before the change:
             02:00 where 03:00 follows 01:59.
         """
         naive = self._special[mark - _SPECIAL]
@@ -144,7 +144,7 @@ class Clock:
         return sorted(found), not shown
 
     def guesses(self, times: IntArray) -> IntArray:
-        """Return `times` with the first instant that a marked label can stand for in its place."""
+        """Return `times` with each mark replaced by the earliest instant that it can denote."""
         found = times.copy()
         for mark, naive in enumerate(self._special, start=_SPECIAL):
             found[times == mark] = min(_instants(naive, self._zone), default=NOT_A_TIME)
@@ -170,7 +170,7 @@ class Clock:
         return _SPECIAL + len(self._special) - 1
 
     def _naive_s(self, found: re.Match[str]) -> int | None:
-        """Seconds since 1970 as a clock on the wall counts them; None for no time."""
+        """Return naive wall-clock seconds since 1970, or None for an invalid time."""
         hour, minute, second = (int(found[name] or 0) for name in ("hour", "minute", "second"))
         if found["half"]:
             if not 1 <= hour <= 12:
@@ -206,12 +206,12 @@ _EPOCH = datetime(1970, 1, 1)  # noqa: DTZ001 - a wall clock, which no zone goes
 
 @lru_cache(maxsize=4096)
 def constant_offset_s(day: int, zone: tzinfo, reach_s: int) -> int | None:
-    """Return the offset from UTC that holds through a local day; None when it changes.
+    """Return the UTC offset of a local day, or None if it changes during the day.
 
     Args:
-        day: counted from 1970-01-01.
-        zone: of the day.
-        reach_s: how long before the day it must have held, too.
+        day: days since 1970-01-01.
+        zone: time zone of the day.
+        reach_s: seconds before the day in which the offset must be the same too.
     """
     start = _EPOCH + timedelta(days=day)
     moments = (start - timedelta(seconds=reach_s), start, start + timedelta(days=1))
@@ -223,7 +223,7 @@ def constant_offset_s(day: int, zone: tzinfo, reach_s: int) -> int | None:
 
 
 def _instants(naive: datetime, zone: tzinfo) -> set[int]:
-    """When a wall clock shows this: once, twice, or never."""
+    """Return the zero, one or two instants at which the wall clock shows this time."""
     earlier, later = (
         int(naive.replace(tzinfo=zone, fold=fold).astimezone(UTC).timestamp()) for fold in (0, 1)
     )
@@ -231,7 +231,7 @@ def _instants(naive: datetime, zone: tzinfo) -> set[int]:
 
 
 def wall_instants(naive_s: int, zone: tzinfo) -> list[int]:
-    """When a wall clock shows `naive_s`, seconds since 1970 as it counts: once, twice, or never.
+    """Return the zero, one or two instants of a wall-clock time in naive seconds since 1970.
 
     >>> from zoneinfo import ZoneInfo
     >>> berlin = ZoneInfo("Europe/Berlin")

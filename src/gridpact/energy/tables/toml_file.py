@@ -1,4 +1,4 @@
-"""A TOML file as a dictionary, or one line that says where it is none."""
+"""Reading of TOML files, with one-line error messages that locate the fault."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ PASTED = {
         "\u201c\u201d\u201e\u2018\u2019", "the line has curly quotes: write straight ones"
     ),
 }
-"""Signs that come with text from elsewhere and that TOML does not know outside of quotes."""
+"""Hints for characters that come from pasted text and are invalid in TOML outside strings."""
 
 LARGEST_BYTES = 2**24
-"""A scenario with 10,000 members has one million."""
+"""Maximum file size. A scenario with 10,000 members takes about 1 MB."""
 _DECIMAL_COMMA = re.compile(r"= *([+-]?\d+),(\d+) *(?:#|$)")
 
 
@@ -51,7 +51,7 @@ def read_toml(path: Path) -> dict[str, Any]:
 
 
 def _remedy(text: str, error: str) -> str:
-    """Say what to do about the line that an error names."""
+    """Suggest a fix for the line that a TOML error refers to."""
     place = re.search(r"at line (\d+)", error)
     lines = text.split("\n")
     line = lines[int(place[1]) - 1] if place and int(place[1]) <= len(lines) else ""

@@ -1,7 +1,7 @@
-"""Reading a TOML table key by key: every value checked, every problem kept, no key overlooked.
+"""Validating reader for TOML tables, which collects all errors and reports unknown keys.
 
-A reader never stops at a problem: it notes it and returns a value of the right type, so that the
-rest can be checked too. What it returned counts only when `Findings.problems` stays empty.
+On an error, a reader records it and returns a placeholder of the right type, so that the remaining
+keys can be checked too. Returned values are valid only if `Findings.problems` stays empty.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ Choice = TypeVar("Choice")
 
 @dataclass(slots=True)
 class Findings:
-    """All problems of one file so far, and what is remarkable without being one."""
+    """Errors and warnings collected for one file."""
 
     file: str
-    """Name that messages begin with."""
+    """File name that prefixes each message."""
     problems: list[Problem] = field(default_factory=list)
     roots: set[str] = field(default_factory=set)
     """Top-level keys that have a problem."""
     remarks: list[str] = field(default_factory=list)
-    """What is left out of files that the scenario names, in words; it can run all the same."""
+    """Warnings about data skipped in the scenario's files; the scenario can still run."""
 
     def add(self, key: str, message: str) -> None:
         """Note a problem with the dotted `key`."""
@@ -42,7 +42,7 @@ class Findings:
 
 
 def short_name(key: str) -> str:
-    """How a key of money is called in units of currency; empty for other keys.
+    """Return the alias of a money key that takes currency units; empty for other keys.
 
     >>> short_name("retail_micro_per_kwh"), short_name("deposit_micro"), short_name("days")
     ('retail', 'deposit', '')
@@ -54,7 +54,7 @@ def short_name(key: str) -> str:
 
 
 class TableReader:
-    """One TOML table, with the keys that were asked for so far."""
+    """Reader for one TOML table, which tracks the keys that were requested."""
 
     def __init__(self, values: Mapping[str, Any], findings: Findings, path: str = "") -> None:
         self._values = values
@@ -73,7 +73,7 @@ class TableReader:
         self._findings.add(self.where(key), message)
 
     def remark(self, *sentences: str) -> None:
-        """Note what people should know and need not mend."""
+        """Record warnings that need no fix."""
         self._findings.remarks.extend(sentences)
 
     def faulty(self, *keys: str) -> bool:
@@ -86,7 +86,7 @@ class TableReader:
         return not self._faulty
 
     def has(self, key: str) -> bool:
-        """Whether the file gives `key`, or for money its short name; asking makes both known."""
+        """Return whether `key` or its money alias is present, and mark both as known."""
         self._asked.add(key)
         short = short_name(key)
         if short:
@@ -94,19 +94,19 @@ class TableReader:
         return key in self._values or short in self._values
 
     def names(self) -> list[str]:
-        """Return all keys of a table that names things of the file's own."""
+        """Return all keys of a table whose keys are user-defined names."""
         return list(self._values)
 
     def unknown(self) -> list[str]:
-        """Return the keys that nobody has asked for."""
+        """Return the keys that were never requested."""
         return [key for key in self._values if key not in self._asked]
 
     def knows(self, key: str) -> bool:
-        """Tell whether somebody has asked for `key`, which the table need not have."""
+        """Return whether `key` was requested, even if the table lacks it."""
         return key in self._asked
 
     def given(self, key: str) -> object:
-        """Return what the file says for `key`, unchecked; None when it says nothing."""
+        """Return the raw value of `key` without validation, or None if it is absent."""
         return self._values.get(key)
 
     def _refuse(self, key: str, allowed: str, remedy: str) -> None:
@@ -141,11 +141,11 @@ class TableReader:
         return value
 
     def _money(self, key: str, low: int, high: int) -> int:
-        """Whole micro-currency from the short name of a key, such as `retail = 0.32`."""
+        """Read a money alias such as `retail = 0.32` as integer micro-currency."""
         short = short_name(key)
         value = self._values[short]
         if isinstance(value, int | float) and not isinstance(value, bool):
-            # The shortest decimal that means a binary number is what the file says.
+            # str() gives the shortest decimal that round-trips, which is the value as written.
             micro = Decimal(str(value)) * MICRO
             if micro.is_finite() and micro == int(micro) and low <= micro <= high:
                 return int(micro)
@@ -185,13 +185,13 @@ class TableReader:
         return value
 
     def text(self, key: str, allowed: str, *, default: str | None = None, joined: str = "") -> str:
-        """Text that is not empty; required without a default.
+        """Read a non-empty string; required without a default.
 
         Args:
-            key: of the table.
-            allowed: what it may be, for messages.
-            default: when it is absent.
-            joined: sign that ties a list of texts together; without one a list is refused.
+            key: key in the table.
+            allowed: description of the allowed values, for messages.
+            default: value to use if the key is absent.
+            joined: separator that joins a list of strings; if empty, a list is rejected.
         """
         if self._absent(key, allowed, required=default is None):
             return default or ""
@@ -217,7 +217,7 @@ class TableReader:
     def choice(
         self, key: str, choices: Mapping[str, Choice], *, default: str | None = None
     ) -> Choice:
-        """One of a few words; required without a default."""
+        """Read one of the given choices; required without a default."""
         allowed = " | ".join(f'"{word}"' for word in choices)
         fallback = choices[next(iter(choices)) if default is None else default]
         if self._absent(key, allowed, required=default is None):
@@ -263,17 +263,17 @@ class TableReader:
         ]
 
     def _header(self, key: str) -> str:
-        """How a file writes the name of a table inside this one: without counting."""
+        """Return the TOML header name of a sub-table, without array indices."""
         return re.sub(r"\[\d+\]", "", self.where(key))
 
     def refuse(self, keys: Iterable[str], reason: str) -> None:
-        """Keys that are known but have no meaning here: never ignored, always a problem."""
+        """Record an error for each of these keys that is present, as they do not apply here."""
         for key in keys:
             if self.has(key):
                 self.problem(key, f"has no meaning here: {reason}; remove it")
 
     def finish(self) -> None:
-        """Note every key that nobody asked for."""
+        """Record an error for every key that was never requested."""
         for key in self.unknown():
             self.problem(
                 key,
@@ -283,7 +283,7 @@ class TableReader:
 
 
 def refuse_shared(rows: list[TableReader], keys: tuple[str, ...], fact: str, remedy: str) -> None:
-    """Refuse a text that stands twice in `keys` of all rows together."""
+    """Record an error for each string that occurs more than once under `keys` in the rows."""
     first: dict[str, str] = {}
     for row in rows:
         for key in keys:
