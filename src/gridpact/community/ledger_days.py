@@ -1,4 +1,4 @@
-"""Read what a community's ledger has of a day; None where it has nothing."""
+"""Lookups of a day's entries in a community's ledger; each returns None if there is none."""
 
 from __future__ import annotations
 
@@ -38,5 +38,5 @@ def energy_of(office: Office, member: str, day: date) -> DayEnergy | None:
 
 
 def member_day(office: Office, member: str, day: date) -> MemberDay | None:
-    """Return what a member pays and gets for a settled day, until the day has ended."""
+    """Return a member's charges and credits for a settled day, until the day has ended."""
     return office.value(member_day_key(member, MARKET, day.isoformat()), MemberDay)

@@ -58,13 +58,13 @@ class Sender(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
 
 
 class Mail(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
-    """Who sends documents by e-mail."""
+    """Settings of the e-mail account that sends invoices."""
 
     server: str = ""
     port: Annotated[int, Meta(ge=1, le=65_535)] = 587
     user: str = ""
     sender: str = ""
-    """Address; that on documents when left out."""
+    """Sender address; defaults to the address on the invoices."""
 
 
 class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):

@@ -87,5 +87,5 @@ def insert_reminder(db: Connection, reminder: Reminder) -> None:
 
 
 def update_mail_state(db: Connection, reminder_id: int, state: MailState) -> None:
-    """Record what is known of a reminder's e-mail."""
+    """Store the delivery state of a reminder's e-mail."""
     db.execute("UPDATE reminders SET mail = ? WHERE id = ?", (state, reminder_id))

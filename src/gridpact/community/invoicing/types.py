@@ -167,7 +167,7 @@ class Document:
 
     @property
     def netted_cents(self) -> int:
-        """What issuing this document settles by set-off; positive as a payment by the member."""
+        """Amount settled by set-off on issue; positive as a payment by the member."""
         if self.replaces:
             return 0
         return self.set_off_cents if self.kind == "invoice" else -self.set_off_cents

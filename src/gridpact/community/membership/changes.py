@@ -1,4 +1,4 @@
-"""Descriptions of what a member table changes, and warnings for the treasurer."""
+"""Descriptions of the changes in a member table, and warnings for the treasurer."""
 
 from __future__ import annotations
 

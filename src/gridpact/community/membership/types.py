@@ -25,7 +25,7 @@ class Holding:
     """A row of the table: a member's metering point, with its terms from a first to a last day."""
 
     point: str
-    """As the grid operator writes it; the member's name where the table has no metering points."""
+    """Grid operator's metering point id, or the member's name if the table has no such ids."""
     state: State = "active"
     takes: bool = True
     gives: bool = True

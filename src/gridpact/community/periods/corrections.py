@@ -56,7 +56,7 @@ class Correction(NamedTuple):
 def corrections(
     office: Office, people: Sequence[Person], tasks: Sequence[Task]
 ) -> Iterator[Correction]:
-    """Find what tasks, before they are written, change on each member's documents to come."""
+    """Yield the corrections that pending tasks would add to each member's future invoices."""
     issued = office.issued_periods()
     days = {
         task.body.day

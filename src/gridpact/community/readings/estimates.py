@@ -1,4 +1,4 @@
-"""Estimate what no meter file tells, from readings that the ledger has of earlier days."""
+"""Estimation of missing readings from the ledger's readings of earlier days."""
 
 from __future__ import annotations
 

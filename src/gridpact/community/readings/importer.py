@@ -99,14 +99,15 @@ class Import(NamedTuple):
 def import_of(
     office: Office, files: Sequence[Path], form: Mapping[str, str], *, estimates: bool
 ) -> Import:
-    """Read meter files, and find what has to be written to the ledger.
+    """Read meter files and plan the ledger transactions for them.
 
     Args:
-        files: of meters, or folders with such.
-        form: keys of [profiles], where the files do not tell.
-        estimates: whether gaps, and days that members lack, count as the week before.
+        files: meter files, or folders that contain them.
+        form: keys of [profiles] for format details that cannot be detected.
+        estimates: whether to fill gaps and members' missing days from the previous week.
+
     Raises:
-        InputError: a file cannot be read, or no series is a member's.
+        InputError: a file cannot be read, or no series belongs to a member.
     """
     require_issued(office)
     files = listed(files)
@@ -176,7 +177,7 @@ def differences_file(office: Office, found: Import) -> Path:
 
 
 def keep_findings(office: Office, found: Import) -> None:
-    """Keep what an import found besides readings: other splits, and the operator's points."""
+    """Store an import's allocation differences and the grid operator's metering points."""
     if found.differences:
         path = differences_file(office, found)
         make_folder(path.parent)
@@ -186,7 +187,7 @@ def keep_findings(office: Office, found: Import) -> None:
 
 
 def _sums_wh(office: Office, energies: Mapping[tuple[str, date], DayEnergy]) -> tuple[int, int]:
-    """Add up what metering points took and fed in on days on which their readings are new."""
+    """Return the total consumption and feed-in of the new or changed readings."""
     taken_wh = given_wh = 0
     for (member, day), energy in energies.items():
         held = energy_of(office, member, day)
@@ -200,7 +201,7 @@ def _sums_wh(office: Office, energies: Mapping[tuple[str, date], DayEnergy]) -> 
 def _estimated_days(
     office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], DayEnergy]
 ) -> dict[date, list[str]]:
-    """Return the members of whom all new readings of a metering point on a day are estimates."""
+    """Return, by day, the members with a metering point whose new readings are all estimates."""
     names, found = {one.id: one.member.name for one in people}, defaultdict(list)
     for (member, day), energy in energies.items():
         held = energy_of(office, member, day)
@@ -237,7 +238,7 @@ def _is_known(office: Office, day: date, energies: Mapping[tuple[str, date], Day
 
 
 def _gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[str]]:
-    """Return the members of whom files have some intervals of a day, but not all."""
+    """Return, by day, the members whose readings cover only part of the day."""
     rows = {point_id(point): row for row, point in enumerate(readings.points)}
     ends = [*readings.firsts[1:], len(readings.starts_s)]
     found = {}

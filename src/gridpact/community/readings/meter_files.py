@@ -44,7 +44,7 @@ NUMBER_LETTERS = 8
 def read_meter_files(
     files: Sequence[Path], members: Sequence[Member], time_zone: str, keys: Mapping[str, str]
 ) -> tuple[Readings, list[str], list[str]]:
-    """Read what the members' metering points took and fed in.
+    """Read the consumption and feed-in of the members' metering points.
 
     The grid operator's reports also say how it was split. In other files a missing reading takes
     the energy of the week or day before, if there is any, and counts as unread.

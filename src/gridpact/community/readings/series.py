@@ -101,7 +101,7 @@ def split(
     taken_wh: IntArray,
     fed_in_wh: IntArray,
 ) -> tuple[IntArray, IntArray]:
-    """Split what P points fed in among them, in each of T slots.
+    """Allocate the feed-in of P metering points among them, in each of T slots.
 
     Args:
         starts_s: shape (T,), start of each slot, seconds UTC.
