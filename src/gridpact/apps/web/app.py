@@ -70,7 +70,7 @@ def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
         openapi_config=OpenAPIConfig(
             "gridpact", __version__, use_handler_docstrings=True, render_plugins=(), path="/unused"
         ),
-        include_in_schema=False,  # but for what programs use
+        include_in_schema=False,  # API routes opt in
         request_max_body_size=BODY_BYTES_MAX,
         lifespan=[part.running for part in site.parts if part.running is not None],
         state=State({"site": site, "hosts": frozenset(hosts), "address": address}),

@@ -97,7 +97,7 @@ def _network(address: str) -> str:
     """Return the rate-limit key of an address: its /64 prefix for IPv6, else the address."""
     try:
         found = ip_address(address)
-    except ValueError:  # what a proxy calls its client may be no address
+    except ValueError:  # a proxy may report a client name that is not an IP address
         return address
     if isinstance(found, IPv6Address) and found.ipv4_mapped is None:
         return f"{int(found) >> HOST_BITS:x}"

@@ -29,7 +29,7 @@ def auditor_pages(source: Source) -> Part:
 
 def _codes(words: Words, copy: Copy) -> Html:
     """Render the check code that the invoices of each billing period share."""
-    found = {  # with the days on the documents: the settings may have other periods by now
+    found = {  # use the invoices' dates, as the configured periods may have changed
         (one.first_day, one.last_day, one.check_code)
         for issued in copy.documents.values()
         for _, papers in issued

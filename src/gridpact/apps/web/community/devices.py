@@ -88,7 +88,7 @@ class Devices:
     def connect(self, member: str) -> DeviceKey:
         """Register a new device for the member, replacing any earlier one, and return its key."""
         seed = random(SEED_BYTES)
-        name = f"{member}.{random(3).hex()}"  # another name for each, so that nonces begin anew
+        name = f"{member}.{random(3).hex()}"  # a new name restarts the nonce sequence
         with self._lock, self._db:
             self._db.execute("DELETE FROM devices WHERE member = ?", (member,))
             row = (name, member, SigningKey(seed).public)

@@ -43,7 +43,7 @@ def document_pages(source: Source) -> Part:
                     data = await sync_to_thread(path.read_bytes)
                     headers = {"content-disposition": f'inline; filename="{number}.pdf"'}
                     return Response(data, media_type="application/pdf", headers=headers)
-        raise NotFoundException  # also of others' documents, so that numbers tell nothing
+        raise NotFoundException  # also for others' invoices, so that numbers cannot be probed
 
     return Part([send_document, check_document])
 

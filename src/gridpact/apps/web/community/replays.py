@@ -43,7 +43,7 @@ class Replays:
         self.progress = (0, 0)
         """Replayed and total number of blocks; the total is 0 until it is known."""
         self.last: Finding | None = None
-        with suppress(GridpactError):  # a damaged file is as good as none: the next replay mends it
+        with suppress(GridpactError):  # ignore a corrupt file; the next replay rewrites it
             self.last = next(iter(read_list(folder / FILE, Finding)), None)
 
     @property

@@ -107,7 +107,7 @@ class Source:
             return self._copy
 
     def _read(self) -> Copy:
-        marks = self._marks()  # before the rest: what changes meanwhile is read next time
+        marks = self._marks()  # first, so that a concurrent change triggers another reload
         office = Office.open(self.folder)
         return Copy(office, {one.id: one for one in read_people(self.folder)}, marks)
 
@@ -115,7 +115,7 @@ class Source:
         """Return the inode, size and modification time of each file, to detect changes."""
         ledger = self.folder / LEDGER / DATABASE
         log = ledger.with_name(f"{DATABASE}-wal")
-        periods = sorted((self.folder / DOCUMENTS).glob("*"))  # what is sent is noted there
+        periods = sorted((self.folder / DOCUMENTS).glob("*"))  # deliveries are recorded there
         files = map(self.folder.joinpath, FILES)
         profiles = sorted(self.folder.glob("*.toml"))
         return tuple(_mark(path) for path in (ledger, log, *files, *profiles, *periods))

@@ -133,4 +133,4 @@ class TimelyEngine:
     def _ended(self, task: asyncio.Task[Any]) -> None:
         self._asking.discard(task)
         if not task.cancelled():
-            task.exception()  # seen, also when nobody waits any longer
+            task.exception()  # mark it as retrieved, even after a timeout

@@ -88,7 +88,7 @@ def _tasks(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str
     if job is not None:
         yield words("office.todo.running", job.title), button_link(words("office.progress"), JOB)
     for period in periods:
-        if period.state in TO_CLOSE and job is None:  # its closing may be what runs
+        if period.state in TO_CLOSE and job is None:  # the job may be closing this period
             name = words.writing.period(period.first_day, period.last_day)
             yield words(f"office.todo.{period.state}", name), close_button(words, period)
     for text in missing(visit, copy):

@@ -86,7 +86,7 @@ def gains_cents(issued: Sequence[ClosedBill]) -> dict[str, int]:
             if paper.cancels or paper.number in cancelled:
                 continue
             elsewhere, total = paper.elsewhere_cents, paper.total_cents
-            if elsewhere is None and total < 0:  # gives back what was too much before
+            if elsewhere is None and total < 0:  # refunds an earlier excess
                 continue
             gain = (elsewhere or 0) - total
             found[one.member] = found.get(one.member, 0) + (

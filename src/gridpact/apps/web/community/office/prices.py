@@ -83,7 +83,7 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         words, sent = visit.words, SettingsForm(data.text.replace("\r\n", "\n"), data.before)
         try:
             _read(source.folder, sent.text)
-        except InputError as error:  # with the text, so that nobody has to type it again
+        except InputError as error:  # show the text again, so that the edits are not lost
             return _page(visit, copy.office, sent, error)
         return begin(words, sent)
 
