@@ -1,1 +1,1 @@
-"""What programs use: requests and answers in JSON, described at `/api`."""
+"""JSON API for devices and other programs, documented at `/api`."""

@@ -88,7 +88,7 @@ class Uploads:
 
 
 def file_name(sent: str) -> str:
-    r"""Return a file's own name, without folders and what names cannot have.
+    r"""Return the base name of an uploaded file, without non-printable characters.
 
     >>> file_name("../2026-11.csv"), file_name(r"C:\Daten\Zähler 1.xlsx"), file_name("..")
     ('2026-11.csv', 'Zähler 1.xlsx', 'file')
