@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 Book: TypeAlias = "pl.DataFrame | Mapping[str, Any]"
-"""One side: columns by name, each a numpy array, a polars series or a list of whole numbers."""
+"""One side of an order book: named columns of integers, as numpy arrays, series or lists."""
 
 REQUIRED = ("price_micro_per_kwh", "energy_wh")
 OPTIONAL = ("limit_micro_per_kwh", "submitted_ms", "order_id")
@@ -28,18 +28,21 @@ TIES = {rule.name.lower(): rule for rule in TieRule}
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Clearing:
-    """What one clearing decided."""
+    """The result of clearing an order book."""
 
     trades: pl.DataFrame
-    """In the order in which they were made: `stage`, `offer` and `bid` (row numbers in the books),
-    `energy_wh`, `price_sum_micro_per_kwh` (twice the price), `payment_nano` (what the buyer pays),
-    `income_nano` (what the seller gets, at most one less)."""
+    """Trades in matching order.
+
+    Columns: `stage`, `offer` and `bid` (row numbers in the books), `energy_wh`,
+    `price_sum_micro_per_kwh` (twice the price), `payment_nano` (paid by the buyer) and
+    `income_nano` (received by the seller, at most one nano less).
+    """
     reference_price_micro_per_kwh: int | None
     """Mean trade price of the first stage; None without a trade."""
     remaining_bid_wh: IntArray
-    """Energy left of each bid, in the rows of the bids."""
+    """Unmatched energy of each bid, in the row order of the bids."""
     remaining_offer_wh: IntArray
-    """Energy left of each offer, in the rows of the offers."""
+    """Unmatched energy of each offer, in the row order of the offers."""
 
 
 def clear_auction(
@@ -52,18 +55,17 @@ def clear_auction(
     """Clear the order book of one delivery slot, in the two-stage double auction or another market.
 
     Each side needs the columns `price_micro_per_kwh` and `energy_wh`; it may have
-    `limit_micro_per_kwh` (private limit of the second stage; the price when left out),
-    `submitted_ms` (used by `tie="time"`) and `order_id` (decides among equals; the order of the
-    rows when left out).
+    `limit_micro_per_kwh` (private limit of the second stage; defaults to the price),
+    `submitted_ms` (used by `tie="time"`) and `order_id` (breaks ties; defaults to the row order).
 
     Args:
         bids: orders to buy.
         offers: orders to sell.
-        tie: who is served first among equal prices.
+        tie: the allocation rule among orders with equal prices.
         market: `auction`, `uniform` (one price for all), `pay-as-bid`, `listing` or `muda`, as
             `gridpact clear` names them.
     Raises:
-        InputError: everything that is wrong with either side, by column and row.
+        InputError: either side is invalid; lists all problems by column and row.
 
     >>> import gridpact
     >>> clearing = gridpact.clear_auction(
@@ -75,8 +77,8 @@ def clear_auction(
     >>> clearing.trades["payment_nano"].sum(), clearing.reference_price_micro_per_kwh
     (132500000, 187500)
 
-    Source: [WANG24], section 3.2.2; `gridpact.markets` has the folder of each market, which says
-    what is ours.
+    Source: [WANG24], section 3.2.2; each market's package in `gridpact.markets` documents our
+    deviations.
     """
     import polars as pl
 
@@ -111,7 +113,7 @@ def clear_auction(
 
 
 def _orders(side: str, book: Book, problems: list[Problem]) -> Orders | None:
-    """Check one side of a book; None when problems were noted."""
+    """Validate one side of a book; on failure, append to `problems` and return None."""
     names = [str(name) for name in (book if isinstance(book, Mapping) else book.columns)]
     before = len(problems)
     allowed = (*REQUIRED, *OPTIONAL)
@@ -145,7 +147,7 @@ def _orders(side: str, book: Book, problems: list[Problem]) -> Orders | None:
 
 
 def _whole(where: str, values: Any, problems: list[Problem]) -> IntArray:
-    """Convert a column to int64; refuse floats, because rounding is the caller's to decide."""
+    """Convert a column to int64, rejecting floats because the caller must choose the rounding."""
     array = np.asarray(values)
     if array.size == 0:
         return np.zeros(0, np.int64)
@@ -160,7 +162,7 @@ def _whole(where: str, values: Any, problems: list[Problem]) -> IntArray:
 
 
 def _ranks(side: str, ids: Any, problems: list[Problem]) -> IntArray:
-    """Rank each id among all of its side, as text or as numbers."""
+    """Return the sort rank of each order id within its side, as text or as numbers."""
     array = np.asarray(ids)
     if array.dtype.kind == "O":
         array = array.astype(str)

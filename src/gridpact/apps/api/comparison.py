@@ -1,4 +1,4 @@
-"""`gridpact compare markets`: one day through every market that fits it, side by side."""
+"""`gridpact compare markets`: simulate one day in every compatible market and compare."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ from gridpact.simulation.scenario import load_profiles
 from gridpact.simulation.scenario.market_settings import settings_reader
 
 Progress = Callable[[int, int], None]
-"""Told (runs done, runs in all)."""
+"""Progress callback, called with (finished runs, total runs)."""
 
 
 def compare_markets(
     scenario: str | Path | Scenario | None = None, progress: Progress | None = None
 ) -> Comparison:
-    """Trade one day of a scenario in every market that fits it, and in none.
+    """Simulate one day of a scenario in every compatible market, and without a market.
 
-    It is the first day, or the first with the history that most markets forecast from. Runs share
-    the cores of this machine; `progress` gets (runs done, runs in all).
+    The day is the scenario's first, or else the first with the history that most markets need for
+    forecasts. Runs execute in parallel; `progress` is called with (finished runs, total runs).
 
     Raises:
-        InputError: what is wrong with the scenario or its data, whatever the market.
+        InputError: the scenario or its data are invalid in every market.
     """
     asked = choose_scenario(scenario, days=1, seed=None)
     base = _with_history(asked)
@@ -54,7 +54,7 @@ def compare_markets(
     for name, chosen in fitting.items():
         if shading and _has_quotes(name):
             jobs[name, "honest"] = _quoting(chosen, shading, Quoting.TRUTHFUL, 0)
-            # Drawn evenly from 0 up to twice as much.
+            # The shading is drawn uniformly from 0 to the maximum, so use twice the mean.
             jobs[name, "shaded"] = _quoting(chosen, shading, Quoting.SHADED, 2 * SHADING_PERCENT)
     done = _run_all(jobs, progress)
     days = []
@@ -86,9 +86,10 @@ def compare_markets(
 
 
 def _with_history(base: Scenario) -> Scenario:
-    """Return the scenario on the first day with the history that most markets forecast from.
+    """Move the scenario to the first day that has enough history for forecasts.
 
-    Its own market may read none and begin with the data. Where no day has enough, nothing changes.
+    Its own market may need no history and start on the first day of the data. If no day has enough
+    history, the scenario is returned unchanged.
     """
     if MARKETS[base.mechanism].history:
         return base
@@ -104,7 +105,7 @@ def _with_history(base: Scenario) -> Scenario:
 
 
 def _in_markets(base: Scenario) -> tuple[dict[str, Scenario], dict[str, tuple[str, ...]]]:
-    """Return the scenario in each market that takes it, and why the others do not."""
+    """Return the scenario for each compatible market, and the errors of the other markets."""
     fitting, refused = {}, {}
     for name in MARKETS:
         try:
@@ -115,9 +116,9 @@ def _in_markets(base: Scenario) -> tuple[dict[str, Scenario], dict[str, tuple[st
 
 
 def _without_market(base: Scenario) -> Scenario:
-    """Return the same day with a network fee at which no trade is worth it.
+    """Return the same day with a network fee so high that no trade is profitable.
 
-    So meters, grid, carbon and ledger are computed as in markets, and bills are the tariffs alone.
+    Metering, grid, carbon and ledger are then computed as in a market, but bills use tariffs only.
     """
     tariff = base.tariff
     prices: list[Tariff | TariffWindow] = [tariff, *tariff.windows]
@@ -125,14 +126,14 @@ def _without_market(base: Scenario) -> Scenario:
     return replace(
         base,
         mechanism=next(iter(order_books())),
-        settlement=Settlement.METERED,  # the one that takes such prices
+        settlement=Settlement.METERED,  # the only mode that accepts such prices
         sealed_deposit_micro=0,
         tariff=replace(tariff, network_fee_micro_per_kwh=max(0, highest)),
     )
 
 
 def _largest_seller(base: Scenario) -> str:
-    """Name the member with most energy to spare on this day; nothing when none has any."""
+    """Return the member with the largest surplus on this day, or "" if none has a surplus."""
     profiles = load_profiles(base)
     traded = slice(profiles.history, None)
     spare_wh = np.maximum(profiles.pv_wh[:, traded] - profiles.load_wh[:, traded], 0).sum(axis=1)
@@ -141,7 +142,7 @@ def _largest_seller(base: Scenario) -> str:
 
 
 def _quoting(scenario: Scenario, name: str, quoting: Quoting, shade_percent: int) -> Scenario:
-    """Return the scenario with another way to quote for one member."""
+    """Return the scenario with a different bidding strategy for one member."""
     members = tuple(
         replace(
             member,
@@ -155,7 +156,7 @@ def _quoting(scenario: Scenario, name: str, quoting: Quoting, shade_percent: int
 
 
 def _has_quotes(market: str) -> bool:
-    """Tell whether members choose prices, so that scenarios may say how they do."""
+    """Return whether members quote prices in this market, so that a strategy can be set."""
     found = Findings("")
     agents = TableReader({"quoting": "truthful"}, found)
     settings_reader(market).market(TableReader({}, Findings("")), agents)
@@ -163,7 +164,7 @@ def _has_quotes(market: str) -> bool:
 
 
 def _has_own_settings(scenario: Scenario) -> bool:
-    """Tell whether the scenario has other settings than the usual ones of its market."""
+    """Return whether the scenario overrides the default settings of its market."""
     reader = settings_reader(scenario.mechanism)
     market, agents, row = (TableReader({}, Findings("")) for _ in range(3))
     usual = (None, reader.member(row, scenario.slot_length_s))
@@ -173,13 +174,13 @@ def _has_own_settings(scenario: Scenario) -> bool:
 
 
 Key = tuple[str, str]
-"""Market, and which of its runs: nothing, `honest` or `shaded`."""
+"""A market name and its run variant: empty, `honest` or `shaded`."""
 Outcome = MarketDay | tuple[str, ...]
-"""The day, or why the market is left out."""
+"""The simulated day, or the reasons why the market was skipped."""
 
 
 def _run_all(jobs: Mapping[Key, Scenario], progress: Progress | None) -> dict[Key, Outcome]:
-    """Run scenarios in processes side by side."""
+    """Run scenarios in parallel worker processes."""
     found = {}
     workers = os.cpu_count() or 1
     left = list(jobs.items())[::-1]
@@ -187,7 +188,7 @@ def _run_all(jobs: Mapping[Key, Scenario], progress: Progress | None) -> dict[Ke
     # Forked processes would inherit the locks of threads that polars has started.
     with worker_pool(workers, get_context("spawn")) as pool:
         while left or begun:
-            # What waits in the pool would still be run after an interrupt, so nothing does.
+            # Jobs queued in the pool would still run after an interrupt, so never queue any.
             while left and len(begun) < workers:
                 key, scenario = left.pop()
                 begun[pool.submit(_run_one, key[0], scenario)] = key
@@ -199,7 +200,7 @@ def _run_all(jobs: Mapping[Key, Scenario], progress: Progress | None) -> dict[Ke
 
 
 def _run_one(name: str, scenario: Scenario) -> Outcome:
-    """Run one scenario; problems are returned, since such errors do not pass between processes."""
+    """Run one scenario; problems are returned because these errors cannot cross processes."""
     try:
         return market_day(run(scenario, engine=MEMORY).result, name)
     except InputError as error:

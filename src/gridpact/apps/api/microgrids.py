@@ -1,4 +1,4 @@
-"""Microgrids that bargain: a window read from a file, and its clearing."""
+"""Bargaining between microgrids: load a trading window from a file and clear it."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 
 
 def load_microgrids(path: str | Path) -> MicrogridWindow:
-    """Read terms and bids of a JSON file; `docs/microgrids.md` shows one.
+    """Read terms and bids from a JSON file; `docs/microgrids.md` has an example.
 
     Raises:
-        InputError: everything that is wrong in the file.
+        InputError: the file is invalid; lists all problems.
     """
     from gridpact.markets.microgrid.io.window import load_microgrids as load
 
@@ -30,15 +30,15 @@ def clear_microgrids(
     bids: Sequence[MicrogridBid],
     weights: Sequence[float] | None = None,
 ) -> MicrogridClearing:
-    """Plan of least cost of all microgrids together, and the transfers that share what it saves.
+    """Compute the joint least-cost schedule and the transfer payments that share its savings.
 
     Args:
         terms: prices and fee of the window.
         bids: costs and limits of each microgrid.
-        weights: bargaining power of each; equal when left out.
+        weights: bargaining power of each microgrid; equal by default.
 
     Raises:
-        InputError: everything that is wrong with them, or the solvers are not installed.
+        InputError: the arguments are invalid, or the solvers are not installed.
         SolveError: no solver reaches the tolerances.
 
     Source: [AEPS22], eqs. (1)-(18).

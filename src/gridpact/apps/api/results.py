@@ -1,4 +1,4 @@
-"""A finished run as data frames, with its ledger and where its numbers come from."""
+"""A finished run as data frames, with its ledger and provenance."""
 
 from __future__ import annotations
 
@@ -33,21 +33,21 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Manifest:
-    """What has to be the same for a run to come out the same, and what it came to."""
+    """The inputs needed to reproduce a run, and the hashes of its result."""
 
     version: str
-    """Of gridpact."""
+    """The gridpact version."""
     scenario: str
     seed: int
     sources: tuple[tuple[str, str], ...]
     """Name and SHA-256 of each file read."""
     record_hash: str
-    """Of the last block; what `verify` and `audit` take as root."""
+    """Hash of the last block, which `verify` and `audit` take as the root."""
     market_state_root: str
 
 
 def _frames(name: str, meaning: str) -> cached_property[pl.DataFrame]:
-    """Make an attribute that holds a table of the run, once it was read."""
+    """Create a cached property that loads a table of the run on first access."""
 
     def frame(self: Result) -> pl.DataFrame:
         with keep_ledgers_open():
@@ -60,9 +60,9 @@ def _frames(name: str, meaning: str) -> cached_property[pl.DataFrame]:
 class Result:
     """A finished run.
 
-    Its tables are polars data frames; columns end in their unit and `docs/results.md` explains
-    each. A ledger in a temporary folder lives as long as the object: keep it, close it, or use it
-    in a `with` statement.
+    Its tables are polars data frames. Column names end in their unit, and `docs/results.md`
+    explains each. A ledger in a temporary folder exists only as long as this object: keep a
+    reference to it, and call `close` or use a `with` statement when done.
     """
 
     def __init__(self, result: RunResult, temporary: Path | None = None) -> None:
@@ -87,7 +87,7 @@ class Result:
         self.close()
 
     def close(self) -> None:
-        """Remove the ledger of a run without `out`; the tables stay."""
+        """Delete the temporary ledger of a run without `out`; the tables remain available."""
         if self._close is not None:
             self._close()
 
@@ -96,7 +96,7 @@ class Result:
         """Folder of the ledger.
 
         Raises:
-            InputError: the run left none.
+            InputError: the run has no ledger.
         """
         path = self.result.ledger.path
         if path is None:
@@ -105,7 +105,7 @@ class Result:
 
     @property
     def manifest(self) -> Manifest:
-        """Version, seed, hashes of the sources, and what the ledger ended with."""
+        """Version, seed, hashes of the input files, and the ledger's final hashes."""
         pairs = (source.rpartition(" ") for source in self.result.sources)
         return Manifest(
             version=__version__,
@@ -163,28 +163,28 @@ class Result:
         return frame_of(self.result, ORDERS)
 
     def report(self, path: str | Path) -> Path:
-        """Write the page of the run, one file that needs no network, and return its path.
+        """Write the run's report as one self-contained HTML file and return its path.
 
         Raises:
-            StoreError: the disk refused.
+            StoreError: the file could not be written.
         """
         with keep_ledgers_open():
             write_report(self.result, Path(path))
         return Path(path)
 
     def audit(self) -> AuditReport:
-        """Execute every block of the ledger again and compare everything that is stored.
+        """Re-execute every block of the ledger and compare the results with the stored data.
 
         Raises:
-            InputError: the run left no ledger.
-            StoreError: the ledger is gone or damaged.
+            InputError: the run has no ledger.
+            StoreError: the ledger is missing or corrupt.
         """
         return audit_ledger(self.ledger, expected_root=self.result.ledger.record_hash)
 
     def prove_bill(self, participant: str, day: str = "") -> bytes:
-        """Prove a bill with all its lines; `verify_bill` checks it without the ledger.
+        """Prove a bill with all its lines; `verify_bill` checks the proof without the ledger.
 
-        Without a `day` (YYYY-MM-DD) it is the last one.
+        `day` (YYYY-MM-DD) defaults to the last day.
 
         Raises:
             InputError: there is no such bill, or no ledger.
@@ -194,7 +194,7 @@ class Result:
     def prove_carbon(self, participant: str, day: str = "") -> bytes:
         """Prove a carbon statement with all its lines, for `verify_carbon`.
 
-        Without a `day` (YYYY-MM-DD) it is the last one.
+        `day` (YYYY-MM-DD) defaults to the last day.
 
         Raises:
             InputError: there is no such statement, or no ledger.

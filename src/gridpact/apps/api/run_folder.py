@@ -1,4 +1,4 @@
-"""The folder of a run: ledger, pages, tables. It is there whole or not at all."""
+"""Write a run's output folder atomically: ledger, reports and tables."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ LEDGER = "ledger"
 REPORT = "report.html"
 
 Progress = Callable[[int, int, SlotResult], None]
-"""Told (slots done, slots in all, the slot that was just settled)."""
+"""Progress callback, called with (finished slots, total slots, the slot just settled)."""
 
 
 def run_into_folder(
@@ -40,20 +40,22 @@ def run_into_folder(
     engine: str = EMBEDDED,
     validators: int | None = None,
 ) -> tuple[RunResult, dict[str, object]]:
-    """Run a scenario and write everything it came to into a folder.
+    """Run a scenario and write all its results into a folder.
 
     Args:
-        scenario: what to run.
+        scenario: the scenario to run.
         target: absent, empty, or the folder of an earlier run, which is replaced at the end.
-        progress: what to tell while trading.
-        engine: what orders the transactions.
-        validators: how many decide; as many as of `gridpact run` when None.
-        started: `time.perf_counter()` of the beginning, when that was before this call.
+        progress: called after each slot.
+        engine: the consensus engine that orders the transactions.
+        validators: number of validators; None uses the default of `gridpact run`.
+        started: `time.perf_counter()` at the start of the run, if that preceded this call.
+
     Returns:
-        The run, its ledger at its final place, and the object of `run.json`.
+        The run, with its ledger at the final path, and the contents of `run.json`.
+
     Raises:
-        InputError: the scenario's data are wrong.
-        StoreError: the disk refused; what was at `target` before is still there.
+        InputError: the scenario's data are invalid.
+        StoreError: writing failed; the previous contents of `target` are intact.
     """
     began = time.perf_counter() if started is None else started
     with written_aside(target) as aside:
@@ -70,7 +72,7 @@ def run_into_folder(
 
 @keep_ledgers_open()
 def _write(result: RunResult, folder: Path, target: Path, began: float) -> dict[str, object]:
-    """Write all files but the ledger, described as they will lie in `target`."""
+    """Write all files except the ledger, referring to their final paths in `target`."""
     writing = time.perf_counter()
     write_csv(result, BILLS, folder / "bills.csv")
     write_csv(result, SLOTS, folder / "slots.csv")
@@ -86,7 +88,7 @@ def _write(result: RunResult, folder: Path, target: Path, began: float) -> dict[
 
 
 def _take_times(result: RunResult, writing: float, began: float) -> None:
-    """Note how long writing and the whole run took so far."""
+    """Record the elapsed time of report writing and of the whole run."""
     ended = time.perf_counter()
     result.timings_s["report"] = ended - writing
     result.timings_s["total"] = ended - began

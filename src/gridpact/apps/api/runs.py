@@ -1,4 +1,4 @@
-"""`gridpact.run`: a scenario in, a finished run out."""
+"""`gridpact.run`: simulate a scenario and return its results."""
 
 from __future__ import annotations
 
@@ -40,25 +40,25 @@ def run(
     market: str | None = None,
     certificates: str | None = None,
 ) -> Result:
-    """Trade the days of a scenario: orders, clearing, ledger, grid, settlement, bills.
+    """Simulate the days of a scenario: orders, clearing, ledger, grid, settlement, bills.
 
     Args:
-        scenario: a TOML file, a scenario object, what else the market knows (microgrids: a JSON
-            file, `aeps22`, `rural-quarters`), or nothing for a built-in day.
-        out: folder for ledger, report and tables, which must be new or empty; without one the
-            ledger lies in a temporary folder that goes with the result.
-        days: trade this many days instead of the scenario's.
-        seed: another seed than the scenario's.
-        engine: what orders the transactions: one of `gridpact.consensus.engines.ENGINES`. With
-            `memory` there is no ledger; all but this and `embedded` start a process for each
-            validator.
-        validators: how many decide on a network.
-        market: another market mechanism than the scenario's.
-        certificates: the scheme by which generation gets certificates, instead of the scenario's:
-            `granular`, `eu-go` or `cn-gec`.
+        scenario: a TOML file, a scenario object, a market-specific input (for microgrids: a JSON
+            file, `aeps22` or `rural-quarters`), or None for a built-in day.
+        out: new or empty folder for the ledger, report and tables. Without it, the ledger is
+            kept in a temporary folder that is deleted with the result.
+        days: overrides the scenario's number of days.
+        seed: overrides the scenario's seed.
+        engine: the engine that orders transactions, one of `gridpact.consensus.engines.ENGINES`.
+            `memory` writes no ledger; all engines except `memory` and `embedded` start one
+            process per validator.
+        validators: number of validators for a networked engine.
+        market: overrides the scenario's market mechanism.
+        certificates: overrides the scenario's certificate scheme: `granular`, `eu-go` or `cn-gec`.
+
     Raises:
-        InputError: everything that is wrong with scenario, data and arguments.
-        StoreError: the disk refused.
+        InputError: the scenario, its data or the arguments are invalid; lists all problems.
+        StoreError: the output could not be written.
     """
     _log_warnings_only()
     chosen = choose_scenario(
@@ -89,18 +89,19 @@ def choose_scenario(
     prefix: str = "",
     problems: Sequence[Problem] = (),
 ) -> Scenario:
-    """Read a scenario and apply what the caller changes in it.
+    """Load a scenario and apply the caller's overrides.
 
     Args:
-        scenario: as `run` takes it.
-        days: trade this many days instead of the scenario's.
-        seed: another seed than the scenario's.
-        market: another market mechanism than the scenario's.
-        certificates: another scheme of certificates than the scenario's.
-        prefix: what the caller writes before the names of its arguments.
-        problems: what the caller found already, to be said together with the rest.
+        scenario: as for `run`.
+        days: overrides the scenario's number of days.
+        seed: overrides the scenario's seed.
+        market: overrides the scenario's market mechanism.
+        certificates: overrides the scenario's certificate scheme.
+        prefix: prepended to argument names in error messages, such as `--`.
+        problems: problems that the caller already found, to be reported with any others.
+
     Raises:
-        InputError: all problems at once.
+        InputError: the input is invalid; lists all problems.
     """
     found = list(problems)
     if days is not None and not 1 <= days <= DAYS_MAX:
@@ -144,6 +145,6 @@ def _read(scenario: str | Path | Scenario | None, market: str | None, days: int)
 
 
 def _log_warnings_only() -> None:
-    """Keep the log out of notebooks, unless the caller set one up."""
+    """Log only warnings, to keep notebooks quiet, unless the caller configured logging."""
     if not structlog.is_configured():
         structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))

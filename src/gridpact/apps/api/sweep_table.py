@@ -1,4 +1,4 @@
-"""The table of a sweep: a row for each finished run, in a Parquet file that is always whole."""
+"""The results table of a sweep: one row per finished run, in an atomically written Parquet file."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from gridpact.simulation.scenario.variants import Variant
 
 FILE = "runs.parquet"
 INPUTS, FIRST_TOTAL = "inputs_sha256", "orders"
-"""Columns after the varied fields: the last and the first."""
+"""The last and the first of the columns that follow the varied fields."""
 TOTALS = (
     (
         SLOTS,
@@ -45,13 +45,13 @@ TOTALS = (
     (GRID_SLOTS, pl.sum("losses_wh", "violations")),
     (CARBON_SLOTS, pl.sum("imported_ug", "load_ug")),
 )
-"""Tables of a run, and what a row has of them under the same names."""
+"""Tables of a run and the aggregates taken from each, which keep their column names."""
 
 
 def row_of(variant: Variant, result: RunResult) -> pl.DataFrame:
-    """Return the row of a run: its values, its totals, what a ledger would hold, its inputs' hash.
+    """Return a run's row: parameter values, totals, ledger size and the hash of its inputs.
 
-    Totals of a table without rows, such as that of the network where there is none, are null.
+    Totals of an empty table are null, such as the grid totals of a scenario without a network.
     """
     cells = dict(zip(variant.changes, cells_of(variant), strict=True))
     parts = [pl.DataFrame([cells])]
@@ -69,7 +69,7 @@ def row_of(variant: Variant, result: RunResult) -> pl.DataFrame:
 
 
 def cells_of(variant: Variant) -> tuple[object, ...]:
-    """Return its values as columns hold them: tables and lists as JSON."""
+    """Return a variant's parameter values as cells, with tables and lists encoded as JSON."""
     return tuple(
         json.dumps(value, default=str) if isinstance(value, dict | list) else value
         for value in variant.changes.values()
@@ -77,13 +77,13 @@ def cells_of(variant: Variant) -> tuple[object, ...]:
 
 
 class SweepTable:
-    """Rows of finished runs, by their values."""
+    """Rows of finished runs, keyed by their parameter values."""
 
     def __init__(self, path: Path | None, fields: Sequence[str]) -> None:
-        """Begin with the rows that the file has; without a path there is no file.
+        """Load the existing rows from the file; without a path the table is kept in memory.
 
         Raises:
-            InputError: it has other fields, or cannot be read.
+            InputError: the file varies different fields or cannot be read.
         """
         self._path, self._fields = path, list(fields)
         self.frame = pl.DataFrame()
@@ -99,11 +99,11 @@ class SweepTable:
         self.frame = kept.select(*fields, pl.exclude(fields))
 
     def missing(self, variants: Collection[Variant]) -> list[Variant]:
-        """Return the variants without a row.
+        """Return the variants that have no row yet.
 
         Raises:
-            InputError: the rows are of another scenario, or none is of these variants, so that
-                nothing shows whether they belong together.
+            InputError: the rows come from a different scenario, or none matches these variants,
+                so that their origin cannot be checked.
         """
         if self._path is None or self.frame.is_empty():
             return list(variants)
@@ -121,10 +121,10 @@ class SweepTable:
         return [variant for known, variant in pairs if known is None]
 
     def add(self, row: pl.DataFrame) -> None:
-        """Add a row, and wait until it is on the disk.
+        """Add a row and write the table durably.
 
         Raises:
-            StoreError: the disk refused; the rows before are still there.
+            StoreError: writing failed; the earlier rows are intact.
         """
         # Rows are sorted, since runs end in any order.
         joined = pl.concat([self.frame, row], how="vertical_relaxed") if len(self.frame) else row
@@ -137,11 +137,11 @@ class SweepTable:
 
 @contextmanager
 def locked(folder: Path) -> Iterator[None]:
-    """Make a folder if there is none, and keep other sweeps out of it.
+    """Create the folder if necessary and lock it against other sweeps.
 
     Raises:
-        InputError: another sweep is at work there.
-        StoreError: the disk refused.
+        InputError: another sweep holds the lock.
+        StoreError: the folder could not be created.
     """
     make_folder(folder)
     descriptor = os.open(folder / ".lock", os.O_RDWR | os.O_CREAT, OWNER_ONLY)

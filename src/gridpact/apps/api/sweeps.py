@@ -1,4 +1,4 @@
-"""`gridpact.sweep`: one scenario with every combination of other values, on many cores."""
+"""`gridpact.sweep`: run a scenario over a grid of parameter values in parallel."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ from gridpact.simulation.scenario import scenario_file
 from gridpact.simulation.scenario.variants import VARIANTS_MAX, Variant, read_variant, read_variants
 
 CONNECT_S = 10
-"""Time for a cluster to answer."""
+"""Timeout for connecting to a Dask scheduler."""
 Outcome = pl.DataFrame | list[Problem]
-"""The row of a run, or what kept it from running."""
+"""The row of a run, or the problems that prevented it."""
 
 
 def sweep(
@@ -38,23 +38,24 @@ def sweep(
 ) -> pl.DataFrame:
     """Run a scenario with every combination of values, and return a row for each run.
 
-    All combinations are checked before the first is run. Runs leave no ledger.
+    All combinations are validated before the first is run. The runs write no ledger.
 
     Args:
         scenario: a TOML file or its folder.
         vary: values by field, such as `{"tariff.retail": [0.3, 0.35], "seed": range(1, 6)}`.
-        out: folder for `runs.parquet`, which has each run as soon as it ends. Runs that it has
-            already are not run again.
-        jobs: runs at a time; as many as there are cores when -1.
-        dask: address of a Dask scheduler whose workers run them, instead of this computer.
-        progress: what to tell (runs done, runs in all).
+        out: folder for `runs.parquet`, which is updated after each run. Runs that it already
+            contains are skipped.
+        jobs: number of parallel runs; -1 uses all cores.
+        dask: address of a Dask scheduler to run on instead of this computer.
+        progress: called with (finished runs, total runs).
+
     Raises:
-        InputError: everything that is wrong with scenario, data and values.
-        StoreError: the disk refused; finished runs are kept.
+        InputError: the scenario, its data or the values are invalid; lists all problems.
+        StoreError: writing failed; finished runs are kept.
     """
     if jobs != -1 and jobs < 1:
         raise InputError([Problem("jobs", f"{jobs} is not allowed; allowed: 1 or more, or -1")])
-    file = scenario_file(scenario).resolve()  # workers of a cluster begin in other folders
+    file = scenario_file(scenario).resolve()  # cluster workers have other working directories
     content = read_toml(file)
     grid = {field: _distinct(values) for field, values in vary.items()}
     variants = read_variants(file, content, grid)
@@ -81,8 +82,8 @@ def sweep(
 
 
 def _distinct(values: Iterable[object]) -> list[object]:
-    """Return each value once, and no more of an endless range than shows that it is too long."""
-    # Whole numbers of numpy are none to those who read scenarios.
+    """Return the distinct values, reading only enough of an iterable to detect too many."""
+    # Convert numpy scalars, because the scenario reader does not accept them as integers.
     plain = (getattr(value, "item", lambda value=value: value)() for value in values)
     return list({repr(value): value for value in islice(plain, VARIANTS_MAX + 1)}.values())
 
@@ -90,14 +91,14 @@ def _distinct(values: Iterable[object]) -> list[object]:
 def _run_here(
     file: Path, content: Mapping[str, Any], variants: Sequence[Variant], jobs: int
 ) -> Iterator[Outcome]:
-    """Yield what each run came to when it ends, from processes of this computer.
+    """Run the variants in local processes and yield each outcome as it finishes.
 
     Raises:
         GridpactError: a process was killed.
     """
     from joblib import Parallel, delayed
 
-    # Small runs in batches would be finished long before anybody hears of them.
+    # Batching would delay the results of short runs, so dispatch them one at a time.
     parallel = Parallel(n_jobs=jobs, batch_size=1, return_as="generator_unordered")
     try:
         yield from parallel(delayed(_run_one)(file, content, variant) for variant in variants)
@@ -109,13 +110,13 @@ def _run_here(
 def _run_on_cluster(
     file: Path, content: Mapping[str, Any], variants: Sequence[Variant], address: str
 ) -> Iterator[Outcome]:
-    """Yield what each run came to when it ends, from workers of a Dask scheduler.
+    """Run the variants on a Dask cluster and yield each outcome as it finishes.
 
-    joblib has a backend for these, which waits for ever for a run that killed its workers.
+    joblib's Dask backend is not used because it hangs on a run that kills its workers.
 
     Raises:
-        InputError: nobody answers at the address.
-        GridpactError: the scheduler was lost.
+        InputError: no scheduler responds at the address.
+        GridpactError: the connection to the scheduler was lost.
     """
     from distributed import Client, KilledWorker, as_completed
 
@@ -139,7 +140,7 @@ def _run_on_cluster(
 
 
 def _run_one(file: Path, content: Mapping[str, Any], variant: Variant) -> Outcome:
-    """Run one variant; problems are returned, since such errors do not pass between processes."""
+    """Run one variant; problems are returned because these errors cannot cross processes."""
     try:
         scenario = read_variant(file, content, variant.changes)
         return row_of(variant, run(scenario, engine=MEMORY).result)

@@ -1,4 +1,4 @@
-"""`gridpact.trace`: solved flows in, carbon of buses, loads, sources and branches out."""
+"""`gridpact.trace`: carbon flow tracing for the buses, loads, sources and branches of a grid."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, IntArray
 
 Factor: TypeAlias = "float | tuple[float, float] | str"
-"""t/MWh, the lowest and the highest, or a technology."""
+"""An emission factor: t/MWh, a (low, high) interval, or a technology name."""
 
 
 def _frame(name: str, meaning: str) -> cached_property[pl.DataFrame]:
-    """Make an attribute that holds a table of the trace."""
+    """Create a cached property that returns a table of the trace."""
 
     def frame(self: CarbonTrace) -> pl.DataFrame:
         return self.frames[name]
@@ -50,27 +50,27 @@ def _frame(name: str, meaning: str) -> cached_property[pl.DataFrame]:
 
 
 class CarbonTrace:
-    """Traced snapshots.
+    """Carbon tracing results for a series of snapshots.
 
-    Arrays are in `low` and `high`, which are the same unless a source is known by an interval
-    alone. Tables are polars data frames with a row for each snapshot and element.
+    The arrays are in `low` and `high`, which are identical unless a source's intensity is given as
+    an interval. The tables are polars data frames with one row per snapshot and element.
     """
 
     def __init__(self, part: TracedPart, hours: float, left_out: tuple[str, ...] = ()) -> None:
-        """Take all snapshots as one part."""
+        """Wrap a traced part that contains all snapshots."""
         self._part = part
         self.low: Trace = part.low
-        """Everything with the lowest intensities: arrays of T snapshots."""
+        """Results with the lower bounds of the intensities, as arrays over T snapshots."""
         self.high: Trace = part.high
-        """Everything with the highest intensities."""
+        """Results with the upper bounds of the intensities."""
         self.start_s: IntArray | None = part.start_s
-        """Shape (T,), in seconds since 1970 UTC; None when starts are not known."""
+        """Snapshot start times in Unix seconds, shape (T,); None if unknown."""
         self.store_states: StoreStates | None = part.stores
-        """What stores hold after each snapshot, as arrays; None without stores."""
+        """State of the storage units after each snapshot, as arrays; None without storage."""
         self.hours = hours
-        """Length of each snapshot."""
+        """Duration of each snapshot in hours."""
         self.left_out = left_out
-        """What a network also holds and its flows go without, in words."""
+        """Descriptions of the network elements that are excluded from the flows."""
 
     def __repr__(self) -> str:
         network = self.low.flow.network
@@ -81,9 +81,9 @@ class CarbonTrace:
 
     @cached_property
     def gains_power(self) -> NDArray[np.bool_]:
-        """Shape (T, L): branches that give more than they take, as those of equivalent circuits.
+        """Mask of shape (T, L): branches whose output exceeds their input.
 
-        Their loss is negative and kept, so that everything adds up.
+        This occurs in equivalent circuits. The negative loss is kept so that the totals balance.
         """
         return gains_power(self.low)
 
@@ -100,10 +100,10 @@ class CarbonTrace:
         return frames_of(self._part)
 
     def report(self, folder: str | Path) -> Path:
-        """Write the page of the trace, one file that needs no network, and return its path.
+        """Write the report as one self-contained HTML file and return its path.
 
         Raises:
-            StoreError: the disk refused.
+            StoreError: the file could not be written.
         """
         from gridpact.simulation.reports.carbon.page import CarbonRecord, write_carbon_page
 
@@ -128,34 +128,34 @@ def trace(
     Args:
         flow: a file of solved flows, a network as `gridpact trace` names it, or T snapshots in
             memory.
-        t_per_mwh: what sources emit. By source id, or for all by `import` and `generation`: t/MWh,
-            a pair of the lowest and the highest, or a technology such as `pv-rooftop`. For
-            snapshots in memory also an array of shape (G,) or (T, G).
+        t_per_mwh: emission factors by source id, or by the groups `import` and `generation`. Each
+            is t/MWh, a (low, high) interval, or a technology such as `pv-rooftop`. In-memory
+            snapshots also accept an array of shape (G,) or (T, G).
         imports: CSV with the intensity of imports over time: `start`, `mg_per_kwh`.
         injections: CSV with load and generation over time, for a network: `start`, `bus`,
-            `load_mw`, and if wanted `load_mvar`, `generated_mw`.
+            `load_mw`, and optionally `load_mvar`, `generated_mw`.
         at: start of the snapshot, or of the first one in memory; with its time zone.
-        hours: length of a snapshot, an hour when left out; files of many have their own.
+        hours: duration of a snapshot, one hour by default; time series files define their own.
         meters: load and generation of a bus as two flows, or as their difference.
-        stores: of snapshots in memory, as they are at the start; files have theirs in them.
+        stores: initial storage states for in-memory snapshots; files define their own.
     Returns:
         arrays and tables of all snapshots; `gridpact trace --out` keeps only some in memory.
     Raises:
-        InputError: everything that is wrong with files, flows and arguments.
-        TracingError: power goes in a ring that no source feeds.
+        InputError: the files, flows or arguments are invalid; lists all problems.
+        TracingError: power circulates in a loop that no source feeds.
         SolveError: the power flow of a network has no solution.
 
     >>> import gridpact
     >>> found = gridpact.trace("flow.json", {"import": 0.4})  # doctest: +SKIP
     >>> found.loads.select("load", "p_mw", "t_per_h")  # doctest: +SKIP
 
-    Source: [SUN23], section 3.1; `gridpact.energy.carbon` says what is ours.
+    Source: [SUN23], section 3.1; `gridpact.energy.carbon` documents our deviations.
     """
     try:
         series = _series(flow, t_per_mwh, imports, injections, at, hours, meters, tuple(stores))
         parts = list(trace_series(series.network, series.parts, series.stores, series.hours))
     except InputError as error:
-        # What the terminal calls an option is an argument here.
+        # Report command-line option names as Python argument names.
         raise InputError(
             [Problem(each.where.removeprefix("--"), each.message) for each in error.problems]
         ) from error
@@ -191,7 +191,7 @@ def _series(
 
 
 def _refuse_for_files(t_per_mwh: object, stores: tuple[Store, ...]) -> None:
-    """Refuse what is for flows in memory only."""
+    """Reject arguments that apply only to in-memory flows."""
     problems = []
     if t_per_mwh is not None and not isinstance(t_per_mwh, Mapping):
         message = "an array is for flows in memory; name sources, as in {'import': 0.4}"

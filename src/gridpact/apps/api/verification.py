@@ -1,4 +1,4 @@
-"""Checking proved papers offline: no ledger, no trust in whoever keeps it."""
+"""Verify proofs of bills and carbon statements offline, without trusting the ledger's operator."""
 
 from __future__ import annotations
 
@@ -12,38 +12,39 @@ from gridpact.ledger.kernel.proofs import ProofError, check_proof, read_proof
 
 @dataclass(frozen=True, slots=True)
 class ProvedBill:
-    """A bill that a proof shows to be on a ledger."""
+    """A bill whose inclusion in a ledger has been verified."""
 
     key: str
     """`bill/<participant>/<day>`."""
     bill: Bill
     lines: tuple[BillLine, ...]
-    """All of them, in order."""
+    """All lines of the bill, in order."""
     height: int
-    """Number of the block under whose record it is proved."""
+    """Height of the block against which the proof was verified."""
 
 
 @dataclass(frozen=True, slots=True)
 class ProvedCarbon:
-    """A carbon statement that a proof shows to be on a ledger."""
+    """A carbon statement whose inclusion in a ledger has been verified."""
 
     key: str
     """`carbon/<participant>/<day>`."""
     statement: CarbonStatement
     lines: tuple[CarbonLine, ...]
-    """All of them, in order."""
+    """All lines of the statement, in order."""
     height: int
-    """Number of the block under whose record it is proved."""
+    """Height of the block against which the proof was verified."""
 
 
 def verify_bill(proof: bytes, root: str) -> ProvedBill:
-    """Check a proof that `Result.prove_bill` or `gridpact prove --bill` wrote.
+    """Verify a proof written by `Result.prove_bill` or `gridpact prove --bill`.
 
     Args:
-        proof: its bytes.
-        root: hash of the block's record, 64 hexadecimal digits, from a source you trust.
+        proof: contents of the proof file.
+        root: the block hash as 64 hexadecimal digits, from a source you trust.
+
     Raises:
-        InputError: the root is no hash, or the proof proves no bill under it.
+        InputError: the root is malformed, or the proof does not prove a bill under it.
     """
     statement, height = _opened(proof, root)
     if statement is None or not isinstance(statement.value, Bill):
@@ -52,13 +53,14 @@ def verify_bill(proof: bytes, root: str) -> ProvedBill:
 
 
 def verify_carbon(proof: bytes, root: str) -> ProvedCarbon:
-    """Check a proof that `Result.prove_carbon` or `gridpact prove --carbon` wrote.
+    """Verify a proof written by `Result.prove_carbon` or `gridpact prove --carbon`.
 
     Args:
-        proof: its bytes.
-        root: hash of the block's record, 64 hexadecimal digits, from a source you trust.
+        proof: contents of the proof file.
+        root: the block hash as 64 hexadecimal digits, from a source you trust.
+
     Raises:
-        InputError: the root is no hash, or the proof proves no carbon statement under it.
+        InputError: the root is malformed, or the proof does not prove a carbon statement under it.
     """
     statement, height = _opened(proof, root)
     if statement is None or not isinstance(statement.value, CarbonStatement):
@@ -68,7 +70,7 @@ def verify_carbon(proof: bytes, root: str) -> ProvedCarbon:
 
 
 def _opened(proof: bytes, root: str) -> tuple[Statement | None, int]:
-    """Return what a proof states under a root, and the height of its block."""
+    """Verify a proof against a root; return the proved statement and the block height."""
     wanted = hash_from(root, "root")
     try:
         proved = check_proof(read_proof(proof), wanted)
