@@ -1,4 +1,4 @@
-"""Markdown to what the site needs: HTML, sections with their text, and links between pages."""
+"""Parse Markdown pages into HTML, searchable sections and links between pages."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ from markdown_it.utils import EnvType, OptionsDict
 from gridpact.core.text.markup import Html, tag
 
 _PROSE_FROM = 60
-"""Characters of a cell from which on its table is one of prose."""
+"""A table is styled as prose if a cell has more characters than this."""
 _PARSER = MarkdownIt("commonmark", {"html": False}).enable("table")
 
 
 @dataclass(slots=True)
 class Section:
-    """A heading with all that follows it, up to the next one."""
+    """A heading and its content, up to the next heading."""
 
     level: int
-    """1 for the title of the page."""
+    """Heading level; 1 is the page title."""
     title: str
     anchor: str
     links: list[tuple[str, str]] = field(default_factory=list)
     """Text and address of each link."""
     texts: list[str] = field(default_factory=list)
-    """What people read, without markup: the title, then all that follows."""
+    """Plain text without markup: the title, followed by the content."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,19 +39,19 @@ class Page:
     """One page of the manual."""
 
     name: str
-    """File in the site."""
+    """File name in the generated site."""
     html: Html
     sections: list[Section]
-    """The first one has the page's title."""
+    """Sections in page order; the first carries the page title."""
 
 
 def read_page(source: str, text: str, names: Mapping[str, str]) -> Page:
-    """Read a page.
+    """Parse a Markdown page.
 
     Args:
-        source: its path in the repository, from which its links start.
-        text: Markdown.
-        names: files in the site by path in the repository. Links to others become plain text.
+        source: the page's repository path, against which relative links are resolved.
+        text: the Markdown source.
+        names: site file names by repository path. Links to other files become plain text.
     """
     tokens = _PARSER.parse(text)
     _label_cells(tokens)
@@ -73,7 +73,7 @@ def read_page(source: str, text: str, names: Mapping[str, str]) -> Page:
 
 
 def _anchor(title: str, taken: Sequence[str]) -> str:
-    """Name a heading as forges do, so that links hold in both places.
+    """Build a heading anchor as Git hosts do, so that links work there and in the site.
 
     >>> _anchor("What `init` finds, and asks", ["what-init-finds-and-asks"])
     'what-init-finds-and-asks-1'
@@ -84,13 +84,13 @@ def _anchor(title: str, taken: Sequence[str]) -> str:
 
 
 def _text_of(tokens: Sequence[Token]) -> str:
-    """Join what people read of a line."""
+    """Return the plain text of inline tokens."""
     breaks = {"softbreak": " ", "hardbreak": " "}
     return "".join(breaks.get(token.type, token.content) for token in tokens)
 
 
 def _point_into_site(tokens: Sequence[Token], folder: str, names: Mapping[str, str]) -> None:
-    """Turn links and pictures of the repository into those of the site."""
+    """Rewrite repository-relative links and images to point to the site's files."""
     closing = None
     for token in tokens:
         if token.type == "link_close" and closing:
@@ -110,7 +110,7 @@ def _point_into_site(tokens: Sequence[Token], folder: str, names: Mapping[str, s
 
 
 def _label_cells(tokens: Sequence[Token]) -> None:
-    """Mark tables of prose, and give their cells the heading: phones show them below each other."""
+    """Mark prose tables and label cells with their column heading, for stacking on phones."""
     table, headings, column = None, list[str](), 0
     for token, following in pairwise(tokens):
         text = _text_of(following.children or [])
@@ -143,7 +143,7 @@ def _links(tokens: Sequence[Token]) -> list[tuple[str, str]]:
 def _write_fence(
     _: RendererHTML, tokens: Sequence[Token], place: int, options: OptionsDict, env: EnvType
 ) -> str:
-    """Write a block of code. Of a session the prompts are left to the style: nobody copies them."""
+    """Render a code block; shell prompts are drawn by CSS so that they are not copied."""
     content = tokens[place].content
     if not content.startswith("$ "):
         return tag("pre", tag("code", content)) + "\n"
@@ -155,14 +155,14 @@ def _write_fence(
 
 
 def _command(line: str) -> Html:
-    """Write a command that breaks between its words only, not after a hyphen."""
+    """Render a command that wraps only between words, never after a hyphen."""
     return tag("kbd", Html(" ".join(tag("span", word) for word in line.split(" "))))
 
 
 def _open_table(
     renderer: RendererHTML, tokens: Sequence[Token], place: int, options: OptionsDict, env: EnvType
 ) -> str:
-    """Let a wide table scroll by itself."""
+    """Wrap a table in a container that scrolls horizontally."""
     return '<div class="scroll">' + renderer.renderToken(tokens, place, options, env)
 
 

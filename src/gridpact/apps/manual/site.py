@@ -1,4 +1,4 @@
-"""The frame of the manual's pages: navigation by reader, what comes before and after, search."""
+"""Build the manual's site: page layout, navigation by audience, previous and next links, search."""
 
 from __future__ import annotations
 
@@ -15,18 +15,21 @@ from gridpact.core.text.markup import Html, joined, tag
 from gridpact.simulation.reports.page.palette import css_variables
 
 _START = "index.html"
-"""The page whose sections and links are the navigation."""
+"""The start page, whose sections and links define the navigation."""
 _POLICY = (
     "default-src 'none'; script-src 'self' file:; style-src 'self' file: 'unsafe-inline'; "
     "img-src 'self' file: data:; base-uri 'none'; form-action 'none'"
 )
-"""Nothing comes from other hosts. `file:` is for browsers that take no file for a page's own."""
+"""Content security policy that blocks other hosts.
+
+`file:` is needed by browsers that do not treat local files as same-origin.
+"""
 _CONTENTS_FROM = 3
-"""Headings from which on a page begins with a list of them."""
+"""Minimum number of headings for a page to get a table of contents."""
 
 
 def site_of(sources: Mapping[str, Path]) -> dict[str, bytes]:
-    """Write the whole site.
+    """Render all files of the site.
 
     Args:
         sources: pages and pictures by their path in the repository.
@@ -53,7 +56,7 @@ def site_of(sources: Mapping[str, Path]) -> dict[str, bytes]:
 
 
 def _file_name(source: str) -> str:
-    """Name a page in the site, where all lie in one folder.
+    """Return the file name of a page in the site's single flat folder.
 
     >>> _file_name("docs/adr/README.md"), _file_name("src/gridpact/consensus/raft/PROTOCOL.md")
     ('adr-readme.html', 'raft-protocol.html')
@@ -73,7 +76,7 @@ def _page(page: Page, groups: Sequence[Section]) -> str:
         Html('<link rel="icon" href="data:,"><link rel="stylesheet" href="manual.css">'),
         tag("script", src="manual.js", defer=True),
     )
-    # Shown by the script, without which it would do nothing.
+    # The search field is useless without JavaScript, so the script unhides it.
     field = Html(
         '<input type="search" id="search" placeholder="Search" aria-label="Search" hidden>'
     )
@@ -90,7 +93,7 @@ def _page(page: Page, groups: Sequence[Section]) -> str:
 
 
 def _contents(page: Page) -> Html:
-    """List the headings of a long page, folded."""
+    """Render a collapsed table of contents for a long page."""
     headings = [section for section in page.sections[1:] if section.level == 2]
     if len(headings) < _CONTENTS_FROM or page.name == _START:
         return Html()
@@ -99,7 +102,7 @@ def _contents(page: Page) -> Html:
 
 
 def _group(page: Page, group: Section) -> Html:
-    """Write a group of the navigation, unfolded where the page is in it."""
+    """Render a navigation group, expanded if it contains the current page."""
     rows = (
         tag("li", tag("a", text, href=address, aria_current=address == page.name and "page"))
         for text, address in group.links
@@ -126,7 +129,7 @@ def _neighbour_links(page: Page, groups: Sequence[Section]) -> Iterator[Html]:
 
 
 def _search_index(pages: Sequence[Page]) -> str:
-    """Write all sections as a script, since pages on a disk may read no other files."""
+    """Render the search index as a script, because pages opened from disk cannot fetch files."""
     rows = [
         (page.name, each.anchor, page.sections[0].title, each.title, " ".join(each.texts[1:]))
         for page in pages

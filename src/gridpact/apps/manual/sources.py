@@ -1,4 +1,4 @@
-"""Where the manual's pages are: in the repository, or in the installed package."""
+"""Locate the manual's pages in the repository or in the installed package."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ _SUFFIXES = {".md", ".png", ".svg"}
 
 
 def manual_pages() -> dict[str, Path]:
-    """Return all pages and pictures by their path in the repository, by which they name each other.
+    """Return all pages and images by repository path, which is how they link to each other.
 
-    These are README.md, all of docs and the descriptions of protocols.
+    These are README.md, everything in docs, and the consensus protocol descriptions.
     """
     checkout = _PACKAGE.parents[1]
     docs, readme = checkout / "docs", checkout / "README.md"
