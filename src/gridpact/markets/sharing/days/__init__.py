@@ -1,4 +1,4 @@
-"""Communities that settle whole days: members with dates, energies of a day, documents.
+"""Daily settlement for energy communities: dated memberships, daily readings and invoices.
 
-Nothing here needs slots, phases or meters with keys. What a day came to can change until it ends.
+It needs no slots, phases or meter keys. A day's settlement can be corrected until the day is final.
 """

@@ -12,7 +12,7 @@ def unbalanced_days(state: State, keys: Iterable[str]) -> list[str]:
     """Describe each day on which members received more or less energy than they delivered.
 
     Args:
-        keys: that changed. Days with a split of the grid operator are the operator's word.
+        keys: the state keys that changed. Days allocated by the grid operator are not checked.
     """
     violations = []
     for key in keys:

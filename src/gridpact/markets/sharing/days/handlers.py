@@ -1,4 +1,4 @@
-"""The table of a community's transactions and state entries."""
+"""Registry of the transaction kinds and state entries of daily settlement."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Invoices and credit notes of a community: numbers without a gap, amounts as on the bill."""
+"""Issue invoices and credit notes with gapless numbers and totals that match the bill."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from gridpact.markets.sharing.days.types import (
 
 
 def issue_documents(call: Call, body: IssueDocuments, payload: Issued) -> Verdict:
-    """Ask for the next numbers. Refusals: UNKNOWN_MARKET, NUMBER_WRONG."""
+    """Validate a request to issue documents. Rejections: UNKNOWN_MARKET, NUMBER_WRONG."""
     if not is_community(call.rules, body.market):
         return Verdict.UNKNOWN_MARKET
     if payload.first_number != body.first_number:
@@ -26,9 +26,9 @@ def issue_documents(call: Call, body: IssueDocuments, payload: Issued) -> Verdic
 
 
 def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> Verdict:
-    """Enter charges on the bill, and close it with its documents.
+    """Post the charges to the bill and close it with its invoices and credit notes.
 
-    Refusals: BILL_ISSUED, NUMBER_WRONG, TOTAL_WRONG, OVERFLOW.
+    Rejections: BILL_ISSUED, NUMBER_WRONG, TOTAL_WRONG, OVERFLOW.
     """
     draft, key = claimed.draft, count_key(body.market)
     if draft.get(issued_key(body.participant, body.period), Issued) is not None:
@@ -45,7 +45,7 @@ def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> 
         BillLine(0, LineKind.HANDLING_FEE, 0, charge.text, 0, 0, charge.amount_nano)
         for charge in payload.charges
     ]
-    # An overflow only shows after lines were written, so a scratch copy goes first.
+    # An overflow is detected only after lines are written, so post to a scratch copy first.
     for into in (draft.fork(), draft):
         postings = SlotPostings(into, SlotTariff(0, 0, 0, body.market, body.period))
         postings.enter(body.participant, 0, lines)

@@ -44,15 +44,15 @@ def terms_of(draft: Draft, market: Market) -> SharingRules:
 
 
 def set_membership(call: Call, body: SetMembership, _: Membership) -> Verdict:
-    """Request new terms for a member. Refusals: UNKNOWN_MARKET."""
+    """Validate a request for new membership terms. Rejections: UNKNOWN_MARKET."""
     known = is_community(call.rules, body.market)
     return Verdict.ACCEPTED if known else Verdict.UNKNOWN_MARKET
 
 
 def apply_membership(claimed: Claimed, body: SetMembership, payload: Membership) -> Verdict:
-    """Put the terms in force, also for days that have not ended and are settled again.
+    """Apply the terms, which also cover non-final days that are settled again.
 
-    Refusals: UNKNOWN_PARTY, MEMBERSHIP_WRONG.
+    Rejections: UNKNOWN_PARTY, MEMBERSHIP_WRONG.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
     if draft.get(account_key(body.participant), Account) is None:
@@ -67,7 +67,7 @@ def apply_membership(claimed: Claimed, body: SetMembership, payload: Membership)
 
 
 def set_member_key(call: Call, body: SetMemberKey, _: None) -> Verdict:
-    """Ask for another key of a member. Refusals: UNKNOWN_MARKET."""
+    """Validate a request to replace a member's key. Rejections: UNKNOWN_MARKET."""
     known = is_community(call.rules, body.market)
     return Verdict.ACCEPTED if known else Verdict.UNKNOWN_MARKET
 
@@ -75,10 +75,10 @@ def set_member_key(call: Call, body: SetMemberKey, _: None) -> Verdict:
 def apply_member_key(claimed: Claimed, body: SetMemberKey, _: None) -> Verdict:
     """Replace the key and record its custody.
 
-    Orders and contracts of all markets need a meter, so whoever has one trades with its own key,
-    which no operator may replace. The same goes for validators and all others with a role.
+    Orders and contracts in all markets require a meter, so a member with a meter trades with its
+    own key, which no operator may replace. The same applies to validators and all other roles.
 
-    Refusals: UNKNOWN_PARTY, KEY_FOREIGN.
+    Rejections: UNKNOWN_PARTY, KEY_FOREIGN.
     """
     draft, member = claimed.draft, body.participant
     if draft.get(membership_key(member, body.market), Membership) is None:
@@ -101,7 +101,7 @@ def enter_member_key(draft: Draft, _: str, body: SetMemberKey) -> None:
 def report_day(call: Call, body: ReportDay, payload: DayEnergy) -> Verdict:
     """Store the latest version of a member's readings for a day.
 
-    Refusals: UNKNOWN_MARKET, UNKNOWN_PARTY, VERSION_STALE, DAY_ENDED.
+    Rejections: UNKNOWN_MARKET, UNKNOWN_PARTY, VERSION_STALE, DAY_ENDED.
     """
     if not is_community(call.rules, body.market):
         return Verdict.UNKNOWN_MARKET

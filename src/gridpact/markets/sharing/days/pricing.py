@@ -56,10 +56,10 @@ def price_lines(
 
 
 def get_window_name(line: BillLine) -> str:
-    """Return the name of the price window of a line; empty for the price of the whole day."""
+    """Return the name of a line's price window, or "" if it has the day's base price."""
     return line.reference.partition(".shared.")[2]
 
 
 def _count_intervals(before_s: int, timed: TimedPrices, count: int) -> int:
-    """Count those of a day's `count` intervals that begin before a time."""
+    """Count how many of a day's `count` intervals start before `before_s`."""
     return floor_divide(before_s * count + timed.length_s - 1, timed.length_s)

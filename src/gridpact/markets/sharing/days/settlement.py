@@ -1,4 +1,4 @@
-"""Settlement of a community's day: split by interval, and booked by member, side and price."""
+"""Settle a community's day: allocate energy per interval and post it by member, side and price."""
 
 from __future__ import annotations
 
@@ -38,11 +38,11 @@ from gridpact.markets.sharing.days.types import (
 from gridpact.markets.sharing.rules import SharingRules
 
 BALANCED_DAYS_SINCE = 6
-"""Version of the rules from which a day is rejected unless it balances."""
+"""First rules version that rejects a day whose energy does not balance."""
 
 
 class Split(NamedTuple):
-    """A day's energy, by metering point and in all."""
+    """The allocation of a day's energy, per metering point and in total."""
 
     points: dict[str, PointDay]
     """Totals of the participating metering points."""
@@ -52,11 +52,11 @@ class Split(NamedTuple):
     shared_wh: list[int]
     """The energy that members shared in each interval."""
     intervals: dict[str, Registers]
-    """The energies of `points` before they are summed."""
+    """Per-interval energies of each metering point, which `points` sums."""
 
 
 class Registers(NamedTuple):
-    """Energies of a metering point in each interval of a day, as `PointEnergy` has them."""
+    """Energies of a metering point in each interval of a day, with the fields of `PointEnergy`."""
 
     taken_wh: Energies
     given_wh: Energies
@@ -65,9 +65,9 @@ class Registers(NamedTuple):
 
 
 def settle_day(call: Call, body: SettleDay, _: None) -> Verdict:
-    """Ask for the settlement of a day.
+    """Validate a request to settle a day.
 
-    Refusals: UNKNOWN_MARKET, PRICE_OUT_OF_BAND when producers would get more than members pay.
+    Rejections: UNKNOWN_MARKET; PRICE_OUT_OF_BAND if producers would get more than consumers pay.
     """
     if not is_community(call.rules, body.market):
         return Verdict.UNKNOWN_MARKET
@@ -77,10 +77,10 @@ def settle_day(call: Call, body: SettleDay, _: None) -> Verdict:
 
 
 def settle_timed_day(call: Call, body: SettleTimedDay, _: None) -> Verdict:
-    """Ask for the settlement of a day with prices by time of day.
+    """Validate a request to settle a day with time-of-use prices.
 
-    Refusals: UNKNOWN_MARKET, RANGE_WRONG when a window is empty, overlaps the next or ends after
-    the day, PRICE_OUT_OF_BAND when producers would at any time get more than members pay.
+    Rejections: UNKNOWN_MARKET; RANGE_WRONG if a window is empty, overlaps the next or ends after
+    the day; PRICE_OUT_OF_BAND if producers would at any time get more than consumers pay.
     """
     if not is_community(call.rules, body.market):
         return Verdict.UNKNOWN_MARKET
@@ -95,10 +95,10 @@ def settle_timed_day(call: Call, body: SettleTimedDay, _: None) -> Verdict:
 
 
 def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
-    """Book a day on the period's bills, or only the differences if it was settled before.
+    """Post a day to the period's bills, or only the corrections if it was settled before.
 
-    Refusals: DAY_ENDED, READINGS_MISSING, RANGE_WRONG when metering points saw other numbers of
-    intervals, DAY_UNBALANCED, BILL_ISSUED, OVERFLOW.
+    Rejections: DAY_ENDED, READINGS_MISSING, RANGE_WRONG if metering points report different numbers
+    of intervals, DAY_UNBALANCED, BILL_ISSUED, OVERFLOW.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
     known = draft.get(day_key(body.market, body.day), CommunityDay)
@@ -152,7 +152,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
         for owner, lines in changes.items()
     ):
         return Verdict.BILL_ISSUED
-    # An overflow only shows after lines were written, so a scratch copy goes first.
+    # An overflow is detected only after lines are written, so post to a scratch copy first.
     for into in (draft.fork(), draft):
         postings = SlotPostings(into, SlotTariff(0, 0, 0, body.market, body.period))
         for owner, lines in changes.items():
@@ -218,14 +218,15 @@ def split_day(
 def split_intervals(
     rules: SharingRules, day: str, seen: Mapping[str, PointEnergy], *, stated: bool
 ) -> dict[str, Registers] | Verdict:
-    """Split each interval of a day among the metering points that take part in it.
+    """Allocate each interval of a day among the participating metering points.
 
     Args:
-        rules: with the terms of all members.
-        seen: by metering point; others may be among them.
-        stated: whether the grid operator's split counts.
+        rules: the sharing rules, including the terms of all members.
+        seen: readings by metering point; non-participating points are ignored.
+        stated: whether to use the grid operator's allocation instead of the sharing key.
+
     Returns:
-        energies by metering point; READINGS_MISSING or RANGE_WRONG where they cannot be split.
+        Energies by metering point, or READINGS_MISSING or RANGE_WRONG if allocation is impossible.
     """
     at_s = midnight_s(day)
     points = sorted(one.meter for one in rules.participations if one.since_s <= at_s < one.until_s)
@@ -281,7 +282,7 @@ def _changes(before: MemberDay | None, now: MemberDay) -> list[BillLine]:
 
 
 def _prices(draft: Draft, owner: str, body: SettleDay) -> dict[str, int]:
-    """Return the prices of a member's metering points that are not the day's."""
+    """Return the individual prices of a member's metering points that override the day's price."""
     held, at_s = draft.get(membership_key(owner, body.market), Membership), midnight_s(body.day)
     return {
         one.point: one.price_micro_per_kwh
@@ -291,7 +292,7 @@ def _prices(draft: Draft, owner: str, body: SettleDay) -> dict[str, int]:
 
 
 def end_day(call: Call, body: EndDay, _: None) -> Verdict:
-    """Ask for the end of a day's corrections. Refusals: UNKNOWN_MARKET."""
+    """Validate a request to make a day final. Rejections: UNKNOWN_MARKET."""
     known = is_community(call.rules, body.market)
     return Verdict.ACCEPTED if known else Verdict.UNKNOWN_MARKET
 
@@ -299,7 +300,7 @@ def end_day(call: Call, body: EndDay, _: None) -> Verdict:
 def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
     """Make a day final, and remove its members' readings and results from the state.
 
-    Refusals: DAY_ENDED, also of a day that was never settled.
+    Rejections: DAY_ENDED, which is also returned for a day that was never settled.
     """
     draft, key = claimed.draft, day_key(body.market, body.day)
     day = draft.get(key, CommunityDay)

@@ -26,14 +26,14 @@ DAY_S = 86_400
 INTERVALS_MAX = 1500
 """Maximum number of intervals in a day: 25 hours of one minute each."""
 WINDOWS_MAX = 32
-"""Price windows of a day; this many fit a community's envelopes."""
+"""Maximum number of price windows in a day, chosen to fit a community's envelope size."""
 Day = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
 Energies = Annotated[list[Quantity], Meta(max_length=INTERVALS_MAX)]
-"""Wh in each interval of a day, or none."""
+"""Energy in Wh for each interval of a day; may be empty."""
 
 
 def midnight_s(day: str) -> int:
-    """Return a day in the time scale of memberships: midnight UTC of its date, in any time zone."""
+    """Return midnight UTC of a date, the time scale of memberships in every time zone."""
     return (date.fromisoformat(day) - date(1970, 1, 1)).days * DAY_S
 
 
@@ -47,7 +47,7 @@ class PointPrice(Wire, frozen=True):
 
 
 class Membership(Wire, frozen=True):
-    """How a member's metering points take part, with times as of `midnight_s`."""
+    """Participation terms of a member's metering points, with times from `midnight_s`."""
 
     participations: list[Participation]
     shares: list[Share]
@@ -70,7 +70,7 @@ class SetMemberKey(Wire, frozen=True):
     participant: Name
     public_key: PublicKey
     own: Flag
-    """1: the member alone has the secret half; 0: the community keeps it for the member."""
+    """1 if only the member holds the private key; 0 if the community holds it in custody."""
     submitted_ms: Natural
 
 
@@ -118,13 +118,13 @@ class SettleDay(Wire, frozen=True):
     market: Name
     day: Day
     period: Name
-    """Bill that the lines go on: `2026-11`."""
+    """The billing period to which the lines are posted, such as `2026-11`."""
     price_micro_per_kwh: Quantity
     """The price that consumers pay for shared energy."""
     paid_micro_per_kwh: Quantity
     """The price that producers get; the community keeps the difference."""
     stated: Flag
-    """1: the grid operator's split counts instead of the market's key."""
+    """1 if the grid operator's allocation is used instead of the market's sharing key."""
     submitted_ms: Natural
 
 
@@ -132,21 +132,21 @@ class PriceWindow(Wire, frozen=True):
     """Prices for the intervals of a day that begin in a half-open span of time."""
 
     name: Name
-    """Ends the reference of the bill lines at these prices."""
+    """Suffix of the reference of the bill lines at these prices."""
     start_s: Quantity
-    """Seconds that have elapsed since the day began, whatever the clocks show."""
+    """Elapsed seconds since the start of the day, regardless of daylight saving changes."""
     end_s: Quantity
     price_micro_per_kwh: Quantity
     paid_micro_per_kwh: Quantity
 
 
 class TimedPrices(Wire, frozen=True):
-    """The times of a day at which other prices apply. The ledger knows no time zone."""
+    """Time-of-use prices of a day, in elapsed seconds because the ledger has no time zone."""
 
     length_s: PositiveQuantity
     """Length of the day: 23 or 25 hours when the clocks change. Its intervals divide it evenly."""
     windows: Annotated[list[PriceWindow], Meta(min_length=1, max_length=WINDOWS_MAX)]
-    """In order of time, without overlap."""
+    """The price windows, in chronological order and without overlap."""
 
 
 class SettleTimedDay(SettleDay, frozen=True):
@@ -187,9 +187,9 @@ class CommunityDay(Wire, frozen=True):
     price_micro_per_kwh: Quantity
     paid_micro_per_kwh: Quantity
     stated: Flag
-    """1: the grid operator split it."""
+    """1 if the grid operator supplied the allocation."""
     ended: Flag
-    """1: the day is final."""
+    """1 if the day is final."""
 
 
 class Charge(Wire, frozen=True):
@@ -229,13 +229,13 @@ class Issued(Wire, frozen=True):
 
 
 class DocumentCount(Wire, frozen=True):
-    """How many documents a community has issued; their numbers have no gap."""
+    """The number of documents that a community has issued; their numbering has no gaps."""
 
     issued: Natural
 
 
 class EndDay(Wire, frozen=True):
-    """Ends all corrections of a day, and takes its energies out of the state."""
+    """Makes a day final and removes its members' readings from the state."""
 
     market: Name
     day: Day
@@ -243,40 +243,40 @@ class EndDay(Wire, frozen=True):
 
 
 def membership_key(owner: str, market: str) -> str:
-    """Name the key of a member's metering points."""
+    """Return the state key of a member's participation terms."""
     return f"membership/{owner}/{market}"
 
 
 def member_key_key(owner: str, market: str) -> str:
-    """Name the key of a member's key custody; absent while the registered key applies."""
+    """Return the state key of a member's key custody; absent while the registered key applies."""
     return f"member-key/{owner}/{market}"
 
 
 def energy_key(owner: str, market: str, day: str) -> str:
-    """Name the key of a member's readings for a day."""
+    """Return the state key of a member's readings for a day."""
     return f"energy/{owner}/{market}/{day}"
 
 
 def member_day_key(owner: str, market: str, day: str) -> str:
-    """Name the key of a member's result for a settled day."""
+    """Return the state key of a member's result for a settled day."""
     return f"member-day/{owner}/{market}/{day}"
 
 
 def day_key(market: str, day: str) -> str:
-    """Name the key of a settled day's public totals."""
+    """Return the state key of a settled day's public totals."""
     return f"day/{market}/{day}"
 
 
 def timed_prices_key(market: str, day: str) -> str:
-    """Name the key of a settled day's prices by time of day; absent if it has none."""
+    """Return the state key of a settled day's time-of-use prices; absent if it has none."""
     return f"timed-prices/{market}/{day}"
 
 
 def issued_key(owner: str, period: str) -> str:
-    """Name the key of the documents of a member's bill."""
+    """Return the state key of the documents issued for a member's bill."""
     return f"issued/{owner}/{period}"
 
 
 def count_key(market: str) -> str:
-    """Name the key of the number of a community's documents."""
+    """Return the state key of a community's document counter."""
     return f"documents/{market}"
