@@ -1,4 +1,4 @@
-"""The command `gridpact`. Commands translate and call; nothing is decided here.
+"""The `gridpact` command line. Commands parse arguments and delegate; they hold no domain logic.
 
 Only the requested command is imported. `--help` imports all of them, so each imports its heavy
 dependencies inside its function; `verify` runs with the base dependencies alone.
@@ -51,15 +51,15 @@ def _options(
 def _interrupt(*_: object) -> None:
     """Treat SIGTERM like Ctrl-C, so that commands stop the validators that they have started."""
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
-        # Shells start background jobs so: Ctrl-C is not for them, and SIGTERM is.
+        # Shells start background jobs with SIGINT ignored, but SIGTERM must still stop them.
         signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.raise_signal(signal.SIGINT)
 
 
 def main() -> None:
-    """Entry point: expected errors become one line each and an exit code, bugs keep their trace."""
+    """Run the CLI; expected errors print a message and exit, while bugs keep their traceback."""
     signal.signal(signal.SIGTERM, _interrupt)
-    gc.set_threshold(50_000, 20, 50)  # a ledger makes many objects and hardly a cycle
+    gc.set_threshold(50_000, 20, 50)  # ledgers allocate many objects but few cycles
     try:
         app()
     except Exception as error:  # noqa: BLE001 - what is not expected is raised again

@@ -63,7 +63,7 @@ PANELS = {
 
 
 def _without_type(params: list[Any]) -> list[Any]:
-    """Show no type beside a switch, which takes no value."""
+    """Hide the type placeholder of flags, which take no value."""
     for param in params:
         if getattr(param, "is_flag", False):
             param.metavar = ""
@@ -75,11 +75,11 @@ class _Command(TyperCommand):
         return _without_type(super().get_params(ctx))
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Say what belongs in an option or argument that is missing, in the words of its help."""
+        """Parse arguments, using a missing parameter's help text as its error message."""
         try:
             return super().parse_args(ctx, args)
         except typer.BadParameter as error:
-            if not error.message:  # as of a missing one
+            if not error.message:  # a missing parameter has no message
                 error.message = getattr(error.param, "help", None) or ""
             raise
 

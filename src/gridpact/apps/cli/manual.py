@@ -52,12 +52,12 @@ def manual(
 
 
 def _is_listed(source: str) -> bool:
-    """Leave decisions, protocols and pictures to the site."""
+    """Return whether a page is listed; decision records, protocols and images are site-only."""
     return source.endswith(".md") and source.count("/") <= 1
 
 
 def _write_site(pages: Mapping[str, Path], folder: Path) -> None:
-    """Write the site into a new folder, an empty one, or one that an earlier site has to itself."""
+    """Write the site into a folder that is new, empty, or holds only an earlier site."""
     from gridpact.apps.manual.site import site_of
 
     files = site_of(pages)

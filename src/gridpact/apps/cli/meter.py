@@ -1,4 +1,4 @@
-"""`meter`: a smart meter as a program for a small computer beside it."""
+"""`meter`: the smart meter gateway, which runs on a small computer beside the meter."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def show(file: Settings) -> None:
         text = f"nothing is kept yet; say: {program()} meter run {file}"
         raise InputError([Problem(str(found.keep), text)])
     with closing(Kept(found.keep, found.limits)) as kept:
-        # The market's time, which in a demonstration is not that of this computer.
+        # Use the last reading's market time, which differs from system time in a demonstration.
         now_s = kept.last_s()
         seen = overview(kept, found.settings.prices, found.zone, found.limits.length_s, now_s)
     name = found.device.device if found.device else "Your meter"

@@ -1,4 +1,4 @@
-"""What commands print: one JSON object on stdout for machines, words on stderr for people."""
+"""Shared command output: JSON and tables on stdout; errors, logs and progress on stderr."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ PROBLEMS_SHOWN = 50
 
 
 def configure_logging(verbose: bool) -> None:
-    """Structured log on stderr: warnings, or everything worth knowing with `--verbose`."""
+    """Log structured events to stderr: warnings by default, info and above with `--verbose`."""
     structlog.configure(
         processors=[
             structlog.processors.add_log_level,
@@ -70,9 +70,9 @@ def print_rows(rows: Sequence[Sequence[str]]) -> None:
 
 
 def warn_of_cents(file: Path, prices_micro_per_kwh: Iterable[int]) -> None:
-    """Say on stderr when the highest price of an order file may be hundredths of a currency.
+    """Warn on stderr if an order file's highest price suggests that its prices are in cents.
 
-    The file names no currency, and 30 JPY is a usual price, so nothing is refused.
+    This is only a warning, because the file names no currency and 30 JPY is a normal price.
     """
     from gridpact.simulation.scenario.tariffs import HIGHEST_PRICES, LOWEST_RETAIL_MICRO_PER_KWH
 
@@ -90,9 +90,9 @@ def warn_of_cents(file: Path, prices_micro_per_kwh: Iterable[int]) -> None:
 
 
 def explain_failure(error: BaseException) -> int:
-    """Print an expected error and give its exit code; an unexpected one goes on as it is.
+    """Print an expected error and return its exit code; re-raise any other error.
 
-    Codes: 2 for bad input, 1 for a failed check or a disk that refused.
+    The exit code is 2 for invalid input, and 1 for a failed check or a storage error.
     """
     if isinstance(error, InputError):
         lines = problem_lines(error.problems)
@@ -108,16 +108,16 @@ def explain_failure(error: BaseException) -> int:
         sys.stderr.write(f"error: this command needs {needed(error)}\n")
         return EXIT_BAD_INPUT
     if isinstance(error, BrokenPipeError):
-        # Whoever read our output has enough; keep Python from complaining when it flushes.
+        # The reader closed the pipe; redirect stdout so that the flush at exit does not fail.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return EXIT_FAILED_CHECK
     raise error
 
 
 def problem_lines(problems: Sequence[Problem]) -> list[str]:
-    """Give each problem a line, and problems that are alike the first lines and a count.
+    """Format one line per problem, collapsing similar problems to the first few and a count.
 
-    Alike are those that differ only in numbers outside quotes, such as that of the line.
+    Problems are similar if they differ only in numbers outside quotes, such as line numbers.
     """
     alike: dict[str, list[Problem]] = {}
     for problem in problems:
@@ -151,14 +151,15 @@ def progress_bar(label: str, *, quiet: bool) -> Iterator[Callable[[int, int], No
 def trading_display(
     scenario: Scenario, *, quiet: bool, console: Console | None = None
 ) -> Iterator[Callable[[int, int, SlotResult], None]]:
-    """Show a bar on stderr and below it the slot that was just settled; without a terminal nothing.
+    """Show a progress bar and the last settled slot on stderr, if it is a terminal.
 
     Args:
-        scenario: what is run.
-        quiet: whether to be silent in any case.
-        console: where to draw; stderr when left out.
+        scenario: the scenario being run.
+        quiet: whether to suppress the display.
+        console: the console to draw on; stderr by default.
+
     Yields:
-        What the pipeline calls with (slots done, slots in all, the slot just settled).
+        A callback that takes (finished slots, total slots, the slot just settled).
     """
     if quiet or (console is None and not sys.stderr.isatty()):
         yield lambda *_: None
@@ -230,7 +231,7 @@ def zone_from(name: str) -> tzinfo:
 
 
 def program() -> str:
-    """Return what starts this program when it is typed, also where it is not on the path."""
+    """Return the command that starts this program, even if it is not on the PATH."""
     own = Path(sys.argv[0])
     if shutil.which("gridpact") or own.name != "gridpact":
         return "gridpact"

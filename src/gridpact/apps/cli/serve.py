@@ -88,7 +88,7 @@ def serve(
 
 
 def _serve_market(file: Path | None, speed: int, begin: int, place: Place) -> None:
-    """Serve a market that trades by the clock: a scenario's, or without a file the built-in one."""
+    """Serve a live market for a scenario file, or for the built-in demo without one."""
     from functools import partial
 
     from gridpact.apps.web.server import serve as serve_site

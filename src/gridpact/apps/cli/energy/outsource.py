@@ -1,4 +1,4 @@
-"""`outsource`: a trace handed out to providers who are not trusted, with all of it on a ledger."""
+"""`outsource`: delegate carbon tracing to untrusted providers, arbitrated on a ledger."""
 
 from __future__ import annotations
 
@@ -105,7 +105,7 @@ def _refuse(
     timeout_s: float,
     engine: str,
 ) -> None:
-    """Say everything that is wrong with the options."""
+    """Validate the options and raise one InputError with all problems."""
     from gridpact.core.model.trace_jobs import PROVIDERS_MAX, SUBSTATIONS_MAX
     from gridpact.lab.faulty_providers import KINDS
 
@@ -138,7 +138,7 @@ def _target(out: Path | None) -> Path:
 
 
 def _network(series: FlowSeries) -> Part:
-    """Return what substations are to package, with an intensity for each source that is on."""
+    """Return the network for the substations to package, with each active source's intensity."""
     from gridpact.simulation.outsourcing.packages import GridPart, part_of_flow
 
     found = next(series.parts)

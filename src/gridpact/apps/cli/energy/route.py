@@ -1,4 +1,4 @@
-"""`route`: over which branches the energy of trades goes."""
+"""`route`: compute the network paths of traded energy."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.paths import RoutedSlot
 
 SHOWN_MAX = 40
-"""Paths that are printed; `--json` has all."""
+"""Maximum number of paths printed; `--json` includes all."""
 
 
 def route(
@@ -62,7 +62,7 @@ def route(
 
 
 def _result(slot: RoutedSlot) -> dict[str, Any]:
-    """Return everything that was found, as JSON has it."""
+    """Return the routing result as a JSON object."""
     return {
         "paths": [
             {"trade": trade.trade, "energy_wh": part.energy_wh, "branches": part.branches}

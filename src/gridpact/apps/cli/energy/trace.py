@@ -1,4 +1,4 @@
-"""`trace`: where the carbon of a flow comes from and who takes it."""
+"""`trace`: trace carbon from sources to loads through solved power flows."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ if TYPE_CHECKING:
     from gridpact.energy.carbon.series import TracedPart
 
 SHOWN_MAX = 40
-"""Rows of each table; `--json` has all."""
+"""Maximum number of rows printed per table; `--json` includes all."""
 TABLES = {
     "buses": ("bus", "t_per_mwh"),
     "sources": ("source", "kind", "bus", "p_mw", "t_per_h"),
     "loads": ("load", "kind", "bus", "p_mw", "t_per_h"),
     "branches": ("branch", "p_from_mw", "loss_mw", "t_per_mwh", "loss_t_per_h"),
 }
-"""Of a single snapshot, with the columns that are printed."""
+"""Tables printed for a single snapshot, with their columns."""
 
 
 def trace(
@@ -93,7 +93,7 @@ def trace(
 def _gone_through(
     file: str, series: FlowSeries, out: Path | None, plot: Path | None, open_files: ExitStack
 ) -> dict[str, object]:
-    """Trace part by part, and hand each to whatever was asked for."""
+    """Trace the series in parts and feed each part to the requested outputs."""
     from gridpact.energy.carbon.series import trace_series
     from gridpact.simulation.reports.carbon.page import CarbonRecord, write_carbon_page
     from gridpact.simulation.reports.carbon.summary import CarbonSummary
@@ -126,7 +126,7 @@ def _gone_through(
 
 
 def _of_one(file: str, part: TracedPart, hours: float) -> dict[str, object]:
-    """Return everything that was found in a single snapshot; None where nothing flows."""
+    """Return the results of a single snapshot, with None for elements without flow."""
     from gridpact.energy.carbon import allocate
     from gridpact.simulation.reports.carbon.summary import rows_of
     from gridpact.simulation.reports.carbon.tables import frames_of

@@ -1,4 +1,4 @@
-"""`bench`: figures with the naive baseline of the same run beside them."""
+"""`bench`: run benchmarks and report each beside a naive baseline from the same run."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ BENCHES = {
     "outsourcing": "gridpact.lab.benches.outsourcing:bench_outsourcing",
     "web": "gridpact.apps.web.bench:bench_web",
 }
-"""Module and function, loaded one by one, as some need extras."""
+"""Import path of each benchmark; they are imported lazily because some need extras."""
 WITH_DAYS = ("day", "community", "web")
 
 

@@ -49,7 +49,7 @@ def chaos(
         with _shown(quiet=as_json) as progress:
             report = asyncio.run(fault_rounds(request, folder, progress))
     finally:
-        with suppress(OSError):  # it is not empty: something is kept
+        with suppress(OSError):  # not empty if a failed round was kept
             folder.rmdir()
     if as_json:
         import dataclasses
@@ -62,10 +62,10 @@ def chaos(
 
 
 def _known(faults: str | None) -> tuple[str, ...]:
-    """Return the names of faults in an option.
+    """Parse the fault names of `--faults`.
 
     Raises:
-        InputError: there is no such fault.
+        InputError: a name is unknown.
     """
     from gridpact.lab.faults.fault_types import FAULTS
 

@@ -1,4 +1,4 @@
-"""`fuzz` and `kill`: break the ledger and the replicas on purpose."""
+"""`fuzz` and `kill`: fuzz and crash-test the ledger and the replicas."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def fuzz(
 
     Example: `gridpact fuzz --count 5000`, `gridpact fuzz --frames --count 1000000`
     """
-    # Hypothesis keeps notes beside the source that it tests, or in the folder that it is run in.
+    # Keep Hypothesis from writing its database into the source tree or working directory.
     notes = Path(tempfile.gettempdir(), "gridpact-hypothesis")
     os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(notes))
     if frames and certificates:

@@ -1,4 +1,4 @@
-"""`replay`: what validators recorded, played again in the simulator."""
+"""`replay`: replay recorded validator traces in the simulator."""
 
 from __future__ import annotations
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 ALL_SEEDS = "0:100"
 SEEDS_MAX = 10_000_000
 SHOWN_MAX = 20
-"""Findings of one sort that are printed; `--json` has all."""
+"""Maximum number of findings printed per category; `--json` includes all."""
 
 
 def simulate(
@@ -77,10 +77,10 @@ def simulate(
 
 
 def _try_orders(protocol: str, profile: str, depth: int, others: list[str], as_json: bool) -> None:
-    """Try every order of events.
+    """Explore every ordering of events up to a depth.
 
     Raises:
-        InputError: there are none for this protocol, or an option goes with seeds only.
+        InputError: the protocol is unsupported, or an option applies only to seeded runs.
     """
     from gridpact.consensus.raft import Profile
     from gridpact.lab.simulator.orders import explore
@@ -101,7 +101,7 @@ def _try_orders(protocol: str, profile: str, depth: int, others: list[str], as_j
 
 
 def _unknown(protocol: str, protocols: Sequence[str], profile: str) -> list[Problem]:
-    """Return what is wrong with the names of a protocol and its profile."""
+    """Validate the names of a protocol and its profile, and return the problems."""
     from gridpact.consensus.raft import Profile
 
     problems = []
@@ -125,7 +125,7 @@ def _request(
     """Return the request and the range of seeds.
 
     Raises:
-        InputError: all that is wrong with it.
+        InputError: the options are invalid; lists all problems.
     """
     from gridpact.consensus.raft import Profile
     from gridpact.lab.simulator import KINDS, ONE_PROFILE, PROTOCOLS, Request
@@ -167,7 +167,7 @@ def _range(seeds: str, problems: list[Problem]) -> tuple[int, int]:
 
 
 def _names(text: str) -> tuple[str, ...]:
-    """Names by comma; `none` is none."""
+    """Split a comma-separated list; `none` gives an empty tuple."""
     return () if text == "none" else tuple(name.strip() for name in text.split(","))
 
 
@@ -216,7 +216,7 @@ def _print(report: Report) -> None:
 
 
 def _order_facts(report: Orders) -> dict[str, object]:
-    """Return what `--json` prints, with the keys that seeds have where they are the same things."""
+    """Return the `--json` object, using the same keys as seeded runs where they apply."""
     facts: dict[str, object] = {
         "protocol": report.protocol,
         "profile": report.profile.value,

@@ -1,4 +1,4 @@
-"""`study`: claims of the papers, played again."""
+"""`study`: reproduce the claims of the source papers."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ STUDIES = {
 }
 """Modules by name; each has a function `run_study`."""
 DRAWN = ("consensus", "microgrids", "community", "delegates")
-"""Studies with means over seeds."""
+"""Studies that average over random seeds."""
 SEEDS_MAX = 1000
 
 

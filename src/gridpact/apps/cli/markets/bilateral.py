@@ -1,4 +1,4 @@
-"""`clear bilateral` and `offers`: contracts on files, and what members publish on a ledger."""
+"""`clear bilateral` and `offers`: settle contracts from files, and list a ledger's open offers."""
 
 from __future__ import annotations
 
@@ -108,7 +108,7 @@ def _micro(price: float) -> int:
 
 
 def _rules(split: str, penalties: str) -> BilateralRules:
-    """Return the rules that options ask for."""
+    """Return the settlement rules selected by the options."""
     import msgspec
 
     from gridpact.markets.bilateral.io.settings import SPLITS
@@ -135,7 +135,7 @@ def _members(found: FileSettlement) -> dict[str, dict[str, Any]]:
 
 
 def _print_members(found: FileSettlement) -> None:
-    """Print a line for each member, + is what it gets."""
+    """Print one line per member; positive amounts are received."""
     from gridpact.core.text.amounts import counted, kwh_text, money_digits, money_text
 
     members = _members(found)

@@ -1,4 +1,4 @@
-"""`clear blocks`: the slots of a day cleared together, with orders that want several or none."""
+"""`clear blocks`: clear the slots of a day jointly, with all-or-nothing block orders."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def _slots(found: FileDay, choice: Choice) -> list[dict[str, Any]]:
 
 
 def _blocks(found: FileDay, choice: Choice) -> list[dict[str, Any]]:
-    """Return what became of each block."""
+    """Return the outcome of each block order."""
     from gridpact.markets.blocks.clearing import find_paradoxically_rejected
 
     prices = choice.cleared.prices_micro_per_kwh

@@ -1,4 +1,4 @@
-"""`clear sharing`: metered energy split by a key, and checked against the grid operator's split."""
+"""`clear sharing`: allocate metered energy by a key and compare with the DSO's allocation."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from gridpact.markets.sharing.rules import SharingRules
 
 HOURLY = "hourly"
-"""The dynamic key on sums of whole hours."""
+"""Name of the dynamic key applied to hourly totals."""
 
 
 def clear_sharing(
@@ -88,10 +88,10 @@ def clear_sharing(
 
 
 def _rules(key: str, terms: Path | None, metered: Energies, zone: tzinfo) -> SharingRules:
-    """Put together what the community agreed on.
+    """Build the sharing rules from the key and the community's terms.
 
     Raises:
-        InputError: all that does not fit together.
+        InputError: the key, terms and meters are inconsistent; lists all problems.
     """
     from gridpact.markets.sharing.io.allocations import shares_over_time
     from gridpact.markets.sharing.io.terms import Terms, read_terms, unnamed
@@ -128,7 +128,7 @@ def _rules(key: str, terms: Path | None, metered: Energies, zone: tzinfo) -> Sha
 
 
 def _summary(found: Allocations) -> dict[str, Any]:
-    """Return sums over all intervals, of all meters and of each."""
+    """Return the totals over all intervals, overall and per meter."""
     names = ("import_wh", "allocated_wh", "export_wh", "surplus_wh")
     sums = [getattr(found, name).sum(axis=0).tolist() for name in names]
     return {

@@ -1,4 +1,4 @@
-"""`audit`, `prove`: nobody has to trust whoever keeps the ledger."""
+"""`audit` and `prove`: check a ledger and write proofs without trusting its operator."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ LedgerArgument = Annotated[
     Path, typer.Argument(help="A ledger folder, or the folder of a run.", show_default=False)
 ]
 VIOLATIONS_SHOWN = 10
-"""The first wrong blocks matter: later ones build on them."""
+"""Maximum number of violations printed; later ones usually follow from the first."""
 AUDITED = (
     *("ok", "height", "transactions", "record_hash", "state_root", "market_state_root"),
     *("pruned_payloads", "since_height", "base_height", "first_height", "expected_height"),
 )
-"""Figures of an audit in its JSON, by their names in the report."""
+"""Attributes of the audit report that are included in the JSON output."""
 
 
 def audit(
@@ -85,7 +85,7 @@ def audit(
     anchored_height = None
     if anchored is not None:
         anchored_height, difference = _compared(folder, anchored)
-        # First, since it names the block where a sound chain was left.
+        # List it first, because it names the block where the ledger left the anchored chain.
         report.violations[:0] = [difference] * bool(difference)
     again = _traced_again(folder, scenario) if scenario and report.ok else None
     if again is not None:
@@ -121,7 +121,7 @@ def audit(
 def _facts(
     report: AuditReport, again: CarbonAudit | None, anchored_height: int | None
 ) -> dict[str, object]:
-    """Return what `--json` prints of an audit."""
+    """Return the `--json` object of an audit."""
     carbon = None if again is None else {"slots": again.slots, "largest_ug": again.largest_ug}
     return {
         "carbon_traced_again": carbon,
@@ -136,7 +136,7 @@ def _facts(
 
 
 def _compared(folder: Path, master: Path) -> tuple[int, str]:
-    """Hold a ledger against the anchors on its master chain; see `compare_anchors`."""
+    """Compare a ledger with its anchors on the master chain; see `compare_anchors`."""
     from gridpact.node.verification.anchoring import compare_anchors
 
     with opened(folder) as slave, opened(master) as other:
@@ -159,7 +159,7 @@ def _traced_words(again: CarbonAudit) -> str:
 
 
 def _expected_words(report: AuditReport) -> str:
-    """Name the block of the expected record, and how far the ledger has gone on since."""
+    """Describe the block with the expected hash and how many blocks follow it."""
     from gridpact.core.text.amounts import counted
 
     later = report.height - report.expected_height
@@ -168,7 +168,7 @@ def _expected_words(report: AuditReport) -> str:
 
 
 def _how_checked(report: AuditReport) -> str:
-    """Say which blocks an audit executed, and why not the others."""
+    """Describe which blocks the audit re-executed, and why it skipped the others."""
     if report.since_height:
         return f"replayed since block {report.since_height}, which was audited before"
     base = report.base_height
@@ -246,7 +246,7 @@ def prove(
 
 
 def write_proof(proof: ProofFile, last: tuple[int, bytes] | None, output: Path) -> None:
-    """Write a proof under one record; `last` is the last one with transactions."""
+    """Write a proof; `last` is the height and hash of the last block with transactions."""
     from gridpact.ledger.kernel.blocks import read_record, record_hash
     from gridpact.ledger.kernel.proofs import proof_bytes
 
@@ -269,7 +269,7 @@ def _write_anchored(store: LedgerStore, proof: ProofFile, master: Path, output: 
 
 
 def _changed_since(store: LedgerStore, proof: ProofFile, output: Path) -> str:
-    """Say that a credit note changed the bill that a proof is about; empty where none did."""
+    """Return a notice if a credit note has changed the proved bill, else an empty string."""
     from gridpact.apps.cli.proofs.statement_text import credit_command, due_text
     from gridpact.core.model import CreditNote
     from gridpact.ledger.rules.keys import credit_key
@@ -298,19 +298,19 @@ def _write_decision(store: LedgerStore, height: int, output: Path) -> None:
 
 
 def opened(ledger: Path) -> closing[LedgerStore]:
-    """Open a ledger, or that in the folder of a run, for reading; to be used in `with`."""
+    """Open a ledger, or a run folder's ledger, read-only as a context manager."""
     from gridpact.node import LedgerStore
 
     return closing(LedgerStore.open(ledger_folder(ledger), writable=False))
 
 
 def ledger_folder(path: Path) -> Path:
-    """Return the ledger, also when the folder of a run was named."""
+    """Return the ledger folder, given either that folder or the folder of its run."""
     return path / "ledger" if (path / "ledger" / "genesis.json").is_file() else path
 
 
 def signing_with(seed: int | None, key: Path | None) -> SigningKey | int:
-    """Return what signs: a key from its file, or the seed of a simulated ledger.
+    """Return the signing key from a key file, or the seed of a simulated ledger.
 
     Raises:
         InputError: neither is given, or both are.

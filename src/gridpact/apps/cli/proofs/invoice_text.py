@@ -1,4 +1,4 @@
-"""What a community's document says, next to what its proof has from the ledger."""
+"""Compare a community's invoice or credit note with the ledger proof embedded in it."""
 
 from __future__ import annotations
 
@@ -18,21 +18,22 @@ if TYPE_CHECKING:
     from gridpact.ledger.app.proof_values import Statement
 
 INVOICES, CANCELLATIONS = {"380", "381"}, {"381", "261"}
-"""Types of EN 16931; a cancelled invoice is in both."""
+"""EN 16931 document type codes; the cancellation of an invoice is in both sets."""
 
 
 def document_texts(
     xml: bytes, statement: Statement, ledger_currency: str = "", sources: Sequence[Statement] = ()
 ) -> list[str]:
-    """Say how a document's total comes about, and which part of it the ledger proves.
+    """Break down a document's total and state which part of it the ledger proves.
 
     Args:
-        xml: the invoice that is in its PDF.
+        xml: the invoice XML embedded in the PDF.
         statement: the proved bill.
         ledger_currency: empty if the proof does not include the genesis file.
         sources: proved bills of a former period length that hold days of the document.
+
     Raises:
-        ProofError: the document has other energy than the bill, or does not add up.
+        ProofError: the document's energy differs from the bill, or its parts do not add up.
     """
     root = _read(xml)
     what, _, member_period = statement.key.partition("/")

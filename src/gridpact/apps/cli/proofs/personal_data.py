@@ -1,4 +1,4 @@
-"""`export`, `forget`, `snapshot`, `restore`: a participant's data, and states without a past."""
+"""`export`, `forget`, `snapshot`, `restore`: personal data export and erasure, and snapshots."""
 
 from __future__ import annotations
 

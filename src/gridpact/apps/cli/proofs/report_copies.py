@@ -9,13 +9,14 @@ from gridpact.core.files import sync_folder
 
 
 def copies_of(folder: Path, participant: str) -> list[Path]:
-    """Files beside a ledger, in the folder of its run, that still name a participant.
+    """Return the files in a ledger's run folder that still mention a participant.
 
-    Only a folder with a run's manifest is looked through: in any other the files are not ours.
+    Only a folder with a run manifest is searched, because other folders hold unrelated files.
 
     Args:
-        folder: the ledger.
-        participant: its id.
+        folder: the ledger folder.
+        participant: the participant's id.
+
     Raises:
         StoreError: a file cannot be read.
     """
@@ -37,12 +38,13 @@ def copies_of(folder: Path, participant: str) -> list[Path]:
 
 
 def remove_from(path: Path, participant: str) -> str:
-    """Write a file again without a participant, or delete it where that cannot be done.
+    """Rewrite a file without a participant's data, or delete it if it cannot be rewritten.
 
     Returns:
-        What was done.
+        A description of the action taken.
+
     Raises:
-        StoreError: the disk refused; the file is as it was.
+        StoreError: writing failed; the file is unchanged.
     """
     from gridpact.simulation.reports.erasure import write_without
 

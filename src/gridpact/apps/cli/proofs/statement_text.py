@@ -1,4 +1,4 @@
-"""What a proof shows, in words: a bill reads as on its member's page."""
+"""Print proved values as text; bills use the same wording as the member's page."""
 
 from __future__ import annotations
 
@@ -30,22 +30,22 @@ PARTS = (
     ("From the grid", "grid_import_wh", "grid_import_nano"),
     ("To the grid", "grid_export_wh", "grid_export_nano"),
 )
-"""Of a bill: words, field of the energy, field of the amount."""
+"""Label, energy field and amount field of each part of a bill."""
 PURCHASES = ("bought_wh", "bought_ug", "supplied_wh", "supplied_ug")
-"""Of a carbon statement."""
+"""The contractual fields of a carbon statement."""
 ENDS_SHOWN = 3
-"""Lines at the beginning, and at the end."""
+"""Number of lines printed at the start and at the end of a statement."""
 
 _PERIOD = re.compile(r"\d{4}(-q?\d\d?)?")
-"""How bills of a community are named, which are no bills of a day."""
+"""Matches the billing periods of a community, as opposed to single days."""
 
 
 def print_statement(statement: Statement, currency: str) -> None:
     """Print a proved value with its lines.
 
     Args:
-        statement: the value.
-        currency: of amounts; empty when the proof does not say.
+        statement: the proved value.
+        currency: currency of the amounts; empty if the proof does not state it.
     """
     from gridpact.apps.cli.proofs.usage_text import measured_texts, use_texts
     from gridpact.core.model import Bill, CarbonStatement, CreditNote
@@ -105,7 +105,7 @@ def credit_command(ledger: str, bill: str, output: str) -> str:
 
 
 def _print_lines(statement: Statement, sign: int) -> None:
-    """Print the first and the last lines of a paper; nothing where it came without."""
+    """Print the first and last lines of a statement, if the proof includes lines."""
     texts = [_line_text(line, sign) for line in statement.lines]
     texts += [_carbon_text(line) for line in statement.carbon]
     if not texts:
@@ -120,10 +120,10 @@ def _print_lines(statement: Statement, sign: int) -> None:
 
 
 def _print_bill(key: str, bill: Bill, currency: str) -> int:
-    """Print the total of a bill and its parts, all positive where they add to it.
+    """Print a bill's total and its parts, signed so that parts which add to it are positive.
 
     Returns:
-        1 when the participant gets the total, -1 when it pays: what its amounts are multiplied by.
+        The sign applied to the amounts: 1 if the participant receives the total, else -1.
     """
     _, participant, day = key.split("/")
     typer.echo(f"bill of {participant} for {day} as issued: {due_text(bill.total_nano, currency)}")
@@ -133,7 +133,7 @@ def _print_bill(key: str, bill: Bill, currency: str) -> int:
 
 
 def _print_credit(key: str, credit: CreditNote, currency: str) -> int:
-    """Print what a correction makes of a bill; return what `_print_bill` returns."""
+    """Print the corrected bill and its changes; return the sign as `_print_bill` does."""
     _, participant, day = key.split("/")
     corrected_nano = credit.billed_nano + credit.change.total_nano
     typer.echo(
@@ -148,7 +148,7 @@ def _print_credit(key: str, credit: CreditNote, currency: str) -> int:
 
 
 def print_allowances(key: str, statement: AllowanceStatement, currency: str) -> None:
-    """Print what a carbon cycle came to for one member."""
+    """Print a member's allowance statement for one carbon cycle."""
     _, member, scheme, cycle = key.split("/")
     flows, duty = statement.flows, statement.duty
     typer.echo(f"allowances of {member}, scheme {scheme}, cycle {cycle}:")
@@ -178,7 +178,7 @@ def print_allowances(key: str, statement: AllowanceStatement, currency: str) -> 
 
 
 def print_holding(key: str, holding: AllowanceHolding) -> None:
-    """Print what a member has of a scheme now, and what it still has to surrender."""
+    """Print a member's current allowance holding and outstanding obligation."""
     _, member, scheme = key.split("/")
     duty, flows = holding.duty, holding.flows
     typer.echo(f"allowances of {member}, scheme {scheme}, now:")
@@ -198,7 +198,7 @@ def due_text(total_nano: int, currency: str) -> str:
 
 
 def _print_parts(bill: Bill, sign: int, lost: str = "Lost deposits") -> None:
-    """Print the sums of a bill that are not zero, with the name of `lost_deposits_nano` in it."""
+    """Print the non-zero parts of a bill, with `lost` as the label of `lost_deposits_nano`."""
     for name, energy, amount in PARTS:
         words = lost if amount == "lost_deposits_nano" else name
         energy_wh, nano = getattr(bill, energy) if energy else 0, getattr(bill, amount)
@@ -243,7 +243,7 @@ def _carbon_text(line: CarbonLine) -> str:
 
 
 def plain(value: object) -> object:
-    """Turn a value into what JSON has: structs by field name, bytes in hexadecimal."""
+    """Convert a value to JSON types: structs to objects and bytes to hexadecimal."""
     from msgspec import Struct
 
     if isinstance(value, Struct):

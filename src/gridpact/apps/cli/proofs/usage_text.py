@@ -1,4 +1,4 @@
-"""What a statement of use shows, in words: slot by slot, whose certificates cover it."""
+"""Format a statement of use as text, with the certificates that cover each slot."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ INTERNAL = "internal claims: no official guarantees of origin stand behind these
 
 
 def use_texts(key: str, use: DailyUse, lines: Sequence[UseLine]) -> Iterator[str]:
-    """Say what was used on a day and what covers it.
+    """Describe a day's consumption and the certificates that cover it.
 
     Args:
-        key: of the statement.
+        key: the statement's state key.
         use: the statement.
-        lines: all of them; none when only the sums were proved.
+        lines: all its lines, or none if only the totals were proved.
     """
     from gridpact.apps.cli.proofs.exact_text import grams, time_text
     from gridpact.ledger.certificates.hourly_matching import matched_permille
@@ -64,7 +64,7 @@ def use_texts(key: str, use: DailyUse, lines: Sequence[UseLine]) -> Iterator[str
 
 
 def _origin_text(device: str, origin: Origin) -> str:
-    """Say what certificates tell of a device. Its location is what the owner agreed to publish."""
+    """Describe a generating device, with the location that its owner agreed to publish."""
     since = f", since {origin.commissioned}" if origin.commissioned else ""
     return (
         f"{device}: {origin.technology} of {origin.capacity_w} W, location {origin.location}{since}"
@@ -72,7 +72,7 @@ def _origin_text(device: str, origin: Origin) -> str:
 
 
 def measured_texts(key: str, measured: MeasuredDay) -> Iterator[str]:
-    """Say what a member's registers saw in each slot of a day, and by which trades it was sold."""
+    """Describe a member's final readings in each slot of a day, and the related trades."""
     from gridpact.apps.cli.proofs.exact_text import time_text
     from gridpact.core.model.certificates import SHARED
 
@@ -102,9 +102,9 @@ def measured_texts(key: str, measured: MeasuredDay) -> Iterator[str]:
 
 
 def _source(retired: Retired, day: str, place: int) -> str:
-    """Name the certificates that cover use in a slot, and the trade with which they came.
+    """Describe the certificates that cover a slot's use, and the trade that delivered them.
 
-    Certificates of other slots than the use have no place in its line: there it names the device.
+    For certificates generated in a different slot, only the device is named.
     """
     from gridpact.core.model.certificates import NO_TRADE, SHARED
 

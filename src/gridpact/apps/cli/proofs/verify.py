@@ -1,4 +1,4 @@
-"""`verify`: check a proof without the ledger that it is from."""
+"""`verify`: check a proof offline, without its ledger."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ def _in_place_of_root(context: typer.Context, validators: Path | None) -> Path |
 
 
 DECISION = b'"gridpact-decision"'
-"""How files begin that `prove --decision` writes."""
+"""Marker at the start of files written by `prove --decision`."""
 ANCHORED = b'"gridpact-anchored"'
-"""The same of `prove --anchored`."""
+"""Marker at the start of files written by `prove --anchored`."""
 
 
 PAGE = b"%PDF-"
-"""The same of a community's documents, which have a proof in them."""
+"""Marker at the start of a community's PDF documents, which embed a proof."""
 
 
 def verify(
@@ -84,7 +84,7 @@ def verify(
 
 
 def _in_page(path: Path, code: str) -> tuple[bytes, str, bytes, list[bytes]]:
-    """Return the proof in a PDF, its record's hash if that begins with a printed code, and the XML.
+    """Extract a PDF's proof, its block hash (checked against the printed code) and its XML.
 
     The last item holds the proofs of other bills whose lines are on the document.
     """
@@ -120,10 +120,10 @@ def _in_page(path: Path, code: str) -> tuple[bytes, str, bytes, list[bytes]]:
 def _verify_entry(
     data: bytes, root: bytes, xml: bytes, sources: list[bytes], *, as_json: bool
 ) -> None:
-    """Describe the proved entry or transaction; ProofError when the proof does not hold.
+    """Verify and describe a proved entry or transaction; raise ProofError if it is invalid.
 
     Args:
-        xml: of the document that the proof came in, if there is one.
+        xml: invoice XML of the document that contained the proof, if any.
         sources: proofs of other bills in that document.
     """
     from gridpact.apps.cli.proofs.invoice_text import document_texts
@@ -181,7 +181,7 @@ def _verify_entry(
 
 
 def _verify_decision(data: bytes, home: Path, *, as_json: bool) -> None:
-    """Say which record a proof of a decision shows; ProofError when it shows none."""
+    """Verify a commit proof and print its block; raise ProofError if it is invalid."""
     from gridpact.ledger.kernel.blocks import record_hash
     from gridpact.node.replica import trusted_by
     from gridpact.node.verification.commit_proofs import check_decision

@@ -1,4 +1,4 @@
-"""`allowances`: what carbon cycles came to, for all and for one member, with proof."""
+"""`allowances`: show carbon cycle results, overall or for one member, and write proofs."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from gridpact.node import LedgerStore
 
 NOW = 2**63
-"""Comes after every cycle."""
+"""Sort key that places current holdings after every cycle."""
 FLOWS = ("allocated", "carried", "surrendered", "cancelled", "lapsed", "banked")
 """Columns of the table of cycles, by the names that `Flows` gives them."""
 
@@ -63,12 +63,12 @@ def allowances(
 
 
 def _chosen(store: LedgerStore, member: str, scheme: str, cycle: int) -> list[tuple[str, Wire]]:
-    """Return the cycles, or a member's statements and holdings, that were asked for.
+    """Return the requested cycles, or a member's statements and holdings.
 
-    They are in order of time, by scheme.
+    They are sorted by scheme, then chronologically.
 
     Raises:
-        InputError: there are none.
+        InputError: nothing matches.
     """
     kinds = ("allowance-statement", "allowances") if member else ("allowance-cycle",)
     found = []

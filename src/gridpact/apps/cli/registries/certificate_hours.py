@@ -36,7 +36,7 @@ def scores_json(uses: Mapping[str, Iterable[DailyUse]]) -> dict[str, object]:
 
 
 def hours_table(days: Iterable[DailyUse], zone: tzinfo) -> list[list[str]]:
-    """Return a heading, and a row for each hour of the day by the clocks of a zone."""
+    """Return a header and one row per hour of the day in a time zone."""
     found = matched_by(days, lambda start_s: datetime.fromtimestamp(start_s, zone).hour)
     rows = [
         [f"{hour:02d}:00", str(one.used_wh), str(one.retired_wh), str(one.permille)]

@@ -1,4 +1,4 @@
-"""`certificates`: sums and scores, files for other registers and from them."""
+"""`certificates`: show totals and matching scores, and exchange files with other registries."""
 
 from __future__ import annotations
 
@@ -267,7 +267,7 @@ def _none_known(file: Path, unknown: Sequence[str]) -> InputError:
 
 
 def _certified(file: Path, time_zone: str) -> list[CertifiedPeriod]:
-    """Read a file of another register."""
+    """Read a file exported by another registry."""
     from gridpact.simulation.scenario.external_certificates import read_certified
 
     return read_certified(file, zone_from(time_zone) if time_zone else None)
@@ -283,7 +283,7 @@ def _by_device(certified: Iterable[CertifiedPeriod]) -> dict[str, Periods]:
 
 
 def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: SigningKey | int) -> bool:
-    """Sign and send reports; tell whether they are in force already."""
+    """Sign and submit reports; return whether they are already in effect."""
     from gridpact.core.model import OPERATOR
     from gridpact.ledger.rules.transactions import Kind
     from gridpact.node.client.submission import Written, barrier, runs_by_itself
@@ -315,7 +315,7 @@ def _withdrawn(draft: Draft) -> int:
 
 
 def _deficit_wh(draft: Draft) -> int:
-    """Add up what devices owe of their next certificates."""
+    """Return the total deficit that will be deducted from the devices' future certificates."""
     from gridpact.core.model.certificates import Device
 
     values = (entry.value for entry in draft.state.entries.values())

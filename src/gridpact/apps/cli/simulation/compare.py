@@ -83,7 +83,7 @@ def consensus(
 
 
 def _check_free(out: Path, numbers: str) -> None:
-    """Refuse a folder with files that are no earlier comparison's, before anything is run."""
+    """Reject an output folder that holds anything but an earlier comparison, before running."""
     if not out.exists() or (out / numbers).is_file():
         return
     if not out.is_dir() or any(out.iterdir()):

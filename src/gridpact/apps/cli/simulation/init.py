@@ -1,4 +1,4 @@
-"""`init`: a folder with a scenario that runs, to begin from."""
+"""`init`: create a folder with a runnable starter scenario."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 TEMPLATE = "village"
 SCENARIO = "scenario.toml"
 FILES_NAMED = 5
-"""Of those that were left out."""
+"""Maximum number of omitted meter files named in the warning."""
 
 
 def init(
@@ -74,17 +74,17 @@ def init(
 
 
 def example() -> dict[str, bytes]:
-    """Return the example's files, the scenario last: where it lies, the rest is complete."""
+    """Return the example's files, with the scenario last so that it marks a complete folder."""
     template = resources.files("gridpact").joinpath("data", "templates", TEMPLATE)
     files = sorted(template.iterdir(), key=lambda file: (file.name == SCENARIO, file.name))
     return {file.name: file.read_bytes() for file in files}
 
 
 def fill(folder: Path, contents: Mapping[str, bytes]) -> None:
-    """Write files into a new or empty folder: all of them or none.
+    """Write files into a new or empty folder, all or nothing.
 
     Raises:
-        StoreError: the disk refused.
+        StoreError: writing failed.
     """
     try:
         if folder.exists():
@@ -98,7 +98,7 @@ def fill(folder: Path, contents: Mapping[str, bytes]) -> None:
 
 
 def profile_keys(settings: list[str]) -> dict[str, str]:
-    """Keys of [profiles] from the command line."""
+    """Parse the `--set` options into keys of the `[profiles]` table."""
     for text in settings:
         if not re.fullmatch(r"[a-z_]+=.+", text):
             raise InputError([Problem("--set", f"{text!r} is not KEY=VALUE; write unit=wh")])
@@ -106,7 +106,7 @@ def profile_keys(settings: list[str]) -> dict[str, str]:
 
 
 def _nothing_to_share(files: Sequence[Path]) -> str:
-    """Say that nobody feeds in, and name meter files of the same folders that were left out.
+    """Warn that no meter feeds in, and name omitted meter files from the same folders.
 
     Without this a run would end without any gain, and the reason would be hard to find.
     """
@@ -126,7 +126,7 @@ def _nothing_to_share(files: Sequence[Path]) -> str:
 
 
 def _check(folder: Path) -> None:
-    """Refuse a folder in which something would be mixed up with the example."""
+    """Reject a target that is neither absent nor an empty folder."""
     try:
         if not os.path.lexists(folder):
             return
@@ -143,7 +143,7 @@ def _check(folder: Path) -> None:
 
 
 def _write_into(folder: Path, contents: Mapping[str, bytes]) -> None:
-    """Fill an empty folder, which may be the current one and so has to stay the same folder."""
+    """Fill an empty folder in place, because it may be the working directory."""
     aside = beside(folder / "example", PARTIAL)
     try:
         aside.mkdir()

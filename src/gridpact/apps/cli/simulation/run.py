@@ -1,4 +1,4 @@
-"""`run` and `validate`: trading days, and what is wrong with a scenario."""
+"""`run` and `validate`: simulate a scenario, or list its problems."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.registry import MARKETS
 
 VALIDATORS_MAX = 16
-"""Processes of one machine."""
+"""Maximum number of validator processes on one machine."""
 
 
 def run(
@@ -106,7 +106,7 @@ def _wrong_engine(engine: str, validators: int | None) -> list[Problem]:
 
 
 def _target(out: Path | None, name: str, replace: bool) -> Path:
-    """Where the run goes: a new folder, an empty one, or one of an earlier run to replace."""
+    """Return the output folder: a new one, an empty one, or an earlier run to replace."""
     from gridpact.apps.api.run_folder import MANIFEST
 
     if out is None:

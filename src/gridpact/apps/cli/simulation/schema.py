@@ -1,4 +1,4 @@
-"""`schema`: what an editor needs to complete and check scenario files."""
+"""`schema`: print the JSON schema of scenario files for editors."""
 
 from __future__ import annotations
 

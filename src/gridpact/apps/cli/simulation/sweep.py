@@ -1,4 +1,4 @@
-"""`sweep`: one scenario with every combination of other values."""
+"""`sweep`: run a scenario over a grid of parameter values."""
 
 from __future__ import annotations
 

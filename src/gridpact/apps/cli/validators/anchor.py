@@ -59,7 +59,7 @@ def anchor(
     signing = signing_with(seed, key)
     master, slave = ledger_folder(to), ledger_folder(ledger)
     with opened(slave):
-        pass  # or a master chain is made for nothing
+        pass  # fail on an unreadable ledger before creating a master chain
     if seed is not None and not master.exists():
         create_master(master, seed)
     with progress_bar("anchoring", quiet=as_json):

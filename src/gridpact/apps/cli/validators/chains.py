@@ -28,9 +28,9 @@ if TYPE_CHECKING:
     from gridpact.simulation.outsourcing.jobs import OutsourcedRun
 
 TRACE = "trace"
-"""Folder of what a trace leaves beside the chains."""
+"""Folder for the output of carbon tracing, beside the chains."""
 LOOK_S = 2.0
-"""How often blocks are anchored and the table is drawn anew."""
+"""Interval between anchoring rounds and table refreshes."""
 
 
 def chains_of(
@@ -42,17 +42,18 @@ def chains_of(
     *,
     replace: bool,
 ) -> Communities:
-    """Return the networks of a folder, made when absent.
+    """Return the networks in a folder, creating them if necessary.
 
     Args:
         out: the folder.
-        engine: of new communities; empty: the usual one.
-        validators: of each new chain.
-        chains: how many communities; 0: as many as there are.
-        scenario: that they are to trade, for which they have to be new.
-        replace: whether to remove those that are there, and nothing else, first.
+        engine: engine for new communities; empty selects the default.
+        validators: number of validators of each new chain.
+        chains: number of communities; 0 keeps the existing number.
+        scenario: the scenario to trade, which requires new chains.
+        replace: whether to first remove the existing networks, and nothing else.
+
     Raises:
-        InputError: the folder holds another number of them, or something else.
+        InputError: the folder holds a different number of communities, or unrelated files.
     """
     from gridpact.lab.chains import CHAINS_MAX, SLAVE_ENGINE, find_communities, make_communities
 
@@ -78,23 +79,23 @@ class _Seen:
     """Figures of all chains for the table on the terminal."""
 
     anchored: dict[str, int] = field(default_factory=dict)
-    """Of the last anchored blocks, by community."""
+    """Height of the last anchored block, by community."""
     statuses: dict[str, NodeStatus | None] = field(default_factory=dict)
-    """Of the first validator of each chain."""
+    """Status of the first validator of each chain."""
     slots: Counter[str] = field(default_factory=Counter)
-    """Traded, by community."""
+    """Number of traded slots, by community."""
     traded_wh: Counter[str] = field(default_factory=Counter)
     planned: int = 0
     """Slots that each community trades."""
     trace: OutsourcedRun | None = None
 
     def add(self, community: str, done: int, planned: int, slot: SlotResult) -> None:
-        """Note a slot."""
+        """Record a traded slot."""
         self.slots[community], self.planned = done, planned
         self.traded_wh[community] += slot.traded_wh
 
     def progress(self) -> str:
-        """Say in steps of 10 % how far the slowest community has traded; empty before and after."""
+        """Describe the slowest community's progress in steps of 10 %; empty when not trading."""
         if not self.planned or self.trace is not None:
             return ""
         percent = 10 * min(self.slots.values()) // self.planned * 10
@@ -108,15 +109,16 @@ class _Seen:
 def run_chains(
     communities: Communities, seconds: float | None, scenario: Scenario | None, *, quiet: bool
 ) -> None:
-    """Run all networks until told to stop.
+    """Run all networks until they are stopped.
 
     Args:
-        communities: at rest.
-        seconds: stop by itself after so long.
-        scenario: trade its days in each community, trace them, and stop.
-        quiet: no table; one JSON object at the end.
+        communities: the networks, not yet running.
+        seconds: stop automatically after this time.
+        scenario: trade its days in each community, trace their carbon, and stop.
+        quiet: print one JSON object at the end instead of a table.
+
     Raises:
-        GridpactError: a validator has stopped by itself.
+        GridpactError: a validator stopped unexpectedly.
     """
     from rich.console import Console
 
@@ -138,10 +140,10 @@ def run_chains(
 async def run_networks(
     networks: Sequence[Devnet], watching: Coroutine[None, None, None]
 ) -> list[str]:
-    """Run networks until what watches them ends or times out, or Ctrl-C or SIGTERM comes.
+    """Run networks until `watching` finishes or times out, or Ctrl-C or SIGTERM arrives.
 
     Returns:
-        Why validators have stopped by themselves.
+        The reasons why validators stopped unexpectedly.
     """
     from gridpact.node.devnet import LOG
 
@@ -176,7 +178,7 @@ async def _watch(
     seen: _Seen,
     console: Console,
 ) -> None:
-    """Anchor what communities decide, until a validator stops or their days are traded."""
+    """Anchor the communities' blocks until a validator stops or all days are traded."""
     from rich.live import Live
 
     from gridpact.lab.chains import begin_anchoring
@@ -254,7 +256,7 @@ def _json(seen: _Seen) -> dict[str, object]:
 
 
 def _print_trace(communities: Communities, found: OutsourcedRun) -> None:
-    """Say what was traced, and how to check it while no chain runs."""
+    """Print the tracing result and the commands that check it offline."""
     start = datetime.fromtimestamp(found.job.terms.first_start_s, UTC)
     master = communities.master.ledger().parent
     typer.echo(f"traced the slot of {start:%Y-%m-%d %H:%M} UTC over all chains")

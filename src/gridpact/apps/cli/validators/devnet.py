@@ -26,12 +26,12 @@ if TYPE_CHECKING:
 
 ENGINE = "raft"
 VALIDATORS = 3
-"""Of a new network when nothing else is asked for."""
+"""Default number of validators in a new network."""
 VALIDATORS_MAX = 16
 BUILT_IN = "built-in"
-"""Names the scenario of the package."""
+"""Value of `--trade` that selects the built-in scenario."""
 LOOK_S = 1.0
-"""How often the table is drawn anew."""
+"""Interval between table refreshes."""
 
 
 def devnet(
@@ -114,10 +114,10 @@ def devnet(
 
 
 def _scenario(named: str | None) -> Scenario | None:
-    """Read what communities are to trade.
+    """Load the scenario that the communities will trade.
 
     Raises:
-        InputError: what is wrong with it; there is nothing to trace, or scipy is missing.
+        InputError: it is invalid or lacks the data for tracing, or scipy is missing.
     """
     from gridpact.simulation.scenario import builtin_scenario, load_scenario
 
@@ -137,14 +137,14 @@ def _scenario(named: str | None) -> Scenario | None:
 
 
 def _given(context: typer.Context) -> dict[str, object]:
-    """Return the options that were typed, without those that have their defaults."""
+    """Return only the options that were given explicitly."""
     sources = {name: context.get_parameter_source(name) for name in context.params}
     typed = [name for name, source in sources.items() if source and source.name != "DEFAULT"]
     return {name: context.params[name] for name in typed}
 
 
 def _wrong_options(engine: str, validators: int, seconds: float | None) -> list[Problem]:
-    """Name options that no network can have."""
+    """Return the problems with options that are invalid for any network."""
     problems = []
     if engine not in NETWORK_ENGINES:
         known = ", ".join(NETWORK_ENGINES)
@@ -157,7 +157,7 @@ def _wrong_options(engine: str, validators: int, seconds: float | None) -> list[
 
 
 def _differences(network: Devnet, out: Path, wanted: Mapping[str, object]) -> list[Problem]:
-    """Name options that the network in the folder does not have."""
+    """Return the problems with options that conflict with the existing network."""
     problems = []
     if wanted.get("engine", network.engine) != network.engine:
         text = f"{out} is a network of {network.engine}; leave --engine out, or --replace it"
@@ -169,10 +169,10 @@ def _differences(network: Devnet, out: Path, wanted: Mapping[str, object]) -> li
 
 
 def _run(network: Devnet, seconds: float | None, *, quiet: bool) -> None:
-    """Run the network until it is to stop, or no validator is left.
+    """Run the network until it is stopped or no validator is left.
 
     Raises:
-        GridpactError: validators have stopped by themselves; says why.
+        GridpactError: validators stopped unexpectedly; the message gives the reasons.
     """
     from rich.console import Console
 

@@ -1,4 +1,4 @@
-"""`join`, `admit`: a validator more in a network that runs."""
+"""`join` and `admit`: add a validator to a running network."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem
 
 ENGINE = "pbft"
-"""Of a network whose founders do not have to trust each other."""
+"""Default engine, chosen so that a network's founders need not trust each other."""
 
 
 def join(

@@ -1,4 +1,4 @@
-"""`node`, `signer`, `load`: validators in processes, one by one, and load on all of them."""
+"""`node`, `signer` and `load`: run a validator, manage its keys, and load-test a network."""
 
 from __future__ import annotations
 
