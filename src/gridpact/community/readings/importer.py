@@ -296,24 +296,32 @@ def day_energies(
             held = energy_of(office, person.id, day)
             before = {one.point: one for one in held.points} if held is not None else {}
             seen = {}
-            for holding in person.member.holdings:
-                point = point_id(holding.point)
+            # Stored readings are corrected even if nobody holds the point on this day, since
+            # they are billed as soon as a later member table gives it a holder.
+            directions = {
+                point: (bool(energy.taken_wh), bool(energy.given_wh))
+                for point, energy in before.items()
+            } | {
+                point_id(holding.point): (holding.takes, holding.gives)
+                for holding in person.member.holdings
+                if holding.first_day <= day <= holding.last_day
+            }
+            for point, (takes, gives) in directions.items():
                 unread = readings.unread[rows[point], first:end] if point in rows else None
                 if (
                     unread is None
                     or unread.all()
                     or (unread.any() and not estimates)
-                    or not holding.first_day <= day <= holding.last_day
                     or (not readings.stated and _is_split(before.get(point)))
                 ):
                     continue
                 taken, allocated, given, sold = readings.wh[:, rows[point], first:end].tolist()
                 seen[point] = PointEnergy(
                     point,
-                    taken if holding.takes else [],
-                    given if holding.gives else [],
-                    allocated if holding.takes and readings.stated else [],
-                    sold if holding.gives and readings.stated else [],
+                    taken if takes else [],
+                    given if gives else [],
+                    allocated if takes and readings.stated else [],
+                    sold if gives and readings.stated else [],
                     unread.nonzero()[0].tolist(),
                 )
             if any(before.get(point) != energy for point, energy in seen.items()):
