@@ -28,7 +28,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.registration import apply_update, update_of
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, create
 from gridpact.community.payments import bookings
-from gridpact.community.payments.balances import unconfirmed_refunds
+from gridpact.community.payments.balances import entries_of, unconfirmed_refunds
 from gridpact.community.payments.batches import prepare
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close
@@ -295,7 +295,11 @@ class Sequence:
         The answer is never "duplicate": every row names its reference or its batch, so the office
         has to recognise repeated entries by itself.
         """
-        for question in bookings.list_unmatched(Office.open(self.folder)):
+        office = Office.open(self.folder)
+        stored_cents = sum(entry.row.cents for entry in entries_of(office).values())
+        true_cents = sum(entry.cents for entry in self.entries if entry.day <= self.read_until)
+        assert stored_cents == true_cents, "bank balance differs"
+        for question in bookings.list_unmatched(office):
             row = question.entry.row
             entries = [entry for entry in self.entries if entry.day == row.day]
             targets = [

@@ -11,7 +11,8 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.readings.holders import plan_moves
 
 
-@pytest.mark.parametrize("seed", range(12))
+# Seed 566 corrects a reading on a day for which the metering point gets a holder only later.
+@pytest.mark.parametrize("seed", [*range(12), 566])
 def test_money_and_energy_agree_with_the_model(seed):
     run_sequence(seed, Counter(), render=seed == 0)
 
