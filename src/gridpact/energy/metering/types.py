@@ -1,0 +1,118 @@
+"""Options and results of the meter file reader."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import IntEnum
+from typing import TYPE_CHECKING, Literal
+
+from gridpact.core.errors import InputError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+    from datetime import date
+    from pathlib import Path
+
+    import numpy as np
+    from numpy.typing import NDArray
+
+    from gridpact.core.errors import Problem
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.profile import FormatProfile, Role
+
+
+class Flag(IntEnum):
+    """Quality of the energy in one slot. A slot gets the highest flag of its readings."""
+
+    MEASURED = 0
+    SPLIT = 1
+    """Measured over a longer interval and divided evenly."""
+    SUBSTITUTE = 2
+    """A final substitute value of the sender, such as quality L2 in Austria."""
+    PROVISIONAL = 3
+    """A value that the sender will replace, such as quality L3 in Austria."""
+    FILLED = 4
+    """Missing in the file, and copied from the week or the day before."""
+    MISSING = 5
+    """Missing in the file; the energy is zero."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReadOptions:
+    """Everything that the reader needs besides the files."""
+
+    time_zone: str
+    """The zone whose local days divide the result."""
+    settings: Mapping[str, str] = field(default_factory=dict)
+    """The user's `--set` options: keys of [profiles], `profile` and `columns.NAME`."""
+    confirmed: Sequence[FormatProfile] = ()
+    """Profiles that the user added or confirmed earlier. They precede the bundled ones."""
+    meter_of: Callable[[str], str] | None = None
+    """Returns the known meter that a column's name refers to, or "" if there is none."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class MeterSeries:
+    """Energy of one meter and role in each of T slots."""
+
+    meter: str
+    """The meter's id or its owner's name, as the file gives it."""
+    role: Role
+    """Never `NET`, which becomes an import and an export series, and never `UNUSED`."""
+    role_is_stated: bool
+    """False if nothing in the file gave the direction, so that consumption was assumed."""
+    origin: str
+    """The file and column, for messages."""
+    labels: tuple[str, ...]
+    """Texts that may identify the meter, most specific first: column, cells above it, file name."""
+    energy_wh: IntArray
+    """Shape (T,)."""
+    flags: NDArray[np.uint8]
+    """Shape (T,): the `Flag` of each slot."""
+
+
+@dataclass(frozen=True, slots=True)
+class FileFormat:
+    """How one file was read."""
+
+    path: Path
+    profile: FormatProfile
+    basis: Literal["bundled", "confirmed", "chosen", "detected"]
+    """Whether the profile is a bundled one, one of `ReadOptions.confirmed`, the result of the
+    user's settings, or the only plausible interpretation of an unknown format."""
+    description: str
+    """One line for the user, with the columns that were not used."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class MeterData:
+    """All series of some meter files, on the T slots of D consecutive local days."""
+
+    days: Sequence[date]
+    first_slots: Sequence[int]
+    """Index of each day's first slot."""
+    starts_s: IntArray
+    """Shape (T,): start of each slot, in Unix seconds."""
+    series: Sequence[MeterSeries]
+    formats: Sequence[FileFormat]
+    notes: Sequence[str]
+    """Sentences on how the files were combined, and on everything that was repaired or skipped."""
+
+
+@dataclass(frozen=True, slots=True)
+class Interpretation:
+    """One plausible way to read a file."""
+
+    description: str
+    import_wh: int
+    export_wh: int
+    settings: Mapping[str, str]
+    """The `--set` options that select this interpretation."""
+
+
+class AmbiguousFormatError(InputError):
+    """A file has several plausible interpretations. The message lists them with their options."""
+
+    def __init__(self, problem: Problem, interpretations: Sequence[Interpretation]) -> None:
+        super().__init__([problem])
+        self.interpretations = interpretations
