@@ -129,7 +129,7 @@ def _readings(points: Sequence[str], days: int) -> Readings:
         range(0, slots, SLOTS),
         midnight_s(FIRST_DAY, parse_zone("UTC")) + INTERVAL_S * np.arange(slots),
         wh,
-        np.zeros(wh.shape[1:], dtype=np.bool_),
+        np.zeros(wh.shape[1:], dtype=np.uint8),
     )
 
 

@@ -20,6 +20,7 @@ from gridpact.core.text.amounts import energy_text
 from gridpact.energy.metering.directions import home_in, role_in
 from gridpact.energy.metering.member_detection import id_of
 from gridpact.energy.metering.series_names import within_file
+from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.reader import open_table
 from gridpact.simulation.scenario.loader import load_scenario
@@ -119,7 +120,8 @@ def read_meter_files(
     nothing = np.zeros_like(taken)
     wh = np.stack([taken, nothing, fed_in, nothing])
     firsts = [first for first, _ in profiles.days]
-    return Readings(points, days, firsts, starts_s, wh, unread), list(found.about_files), remarks
+    flags = np.where(unread, Flag.MISSING, Flag.MEASURED).astype(np.uint8)
+    return Readings(points, days, firsts, starts_s, wh, flags), list(found.about_files), remarks
 
 
 def _tells_ways(members: Sequence[Member], homes: Sequence[Metered]) -> bool:

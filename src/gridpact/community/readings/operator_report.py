@@ -18,6 +18,7 @@ from gridpact.core.model import DataPolicy, IntervalLabel, ProfileSource, Profil
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.metering.assembly import Assembler
 from gridpact.energy.metering.readings import wide_readings
+from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import (
     Window,
     days_between,
@@ -126,7 +127,7 @@ def read_reports(tables: Sequence[MeterTable], known: Sequence[str], zone: tzinf
         firsts=np.cumsum([0, *map(len, slots[:-1])]).tolist(),
         starts_s=window.edges_s[:-1],
         wh=wh,
-        unread=np.logical_or.reduce(wanted & ~held, axis=0),
+        flags=np.where((wanted & ~held).any(axis=0), Flag.MISSING, Flag.MEASURED).astype(np.uint8),
         stated=True,
     )
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 
@@ -10,6 +10,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import QUANTITY_MAX
+from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import midnight_s
 from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.rules import (
@@ -65,10 +66,15 @@ class Readings:
     """Shape (T,): start of each interval, seconds UTC."""
     wh: IntArray
     """Shape (4, P, T), in the order of `TAKEN` to `SHARED`; no split where nobody stated it."""
-    unread: NDArray[np.bool_]
-    """Shape (P, T): whether the meter has no reading of its own."""
+    flags: NDArray[np.uint8]
+    """Shape (P, T): the `Flag` of each reading, the worse one if a point has two directions."""
     stated: bool = False
     """Whether the grid operator has split the energy."""
+    unread: NDArray[np.bool_] = field(init=False)
+    """Shape (P, T): whether the files have no value, so that the energy is zero or filled in."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "unread", self.flags >= Flag.FILLED)
 
 
 def rules_for(members: Sequence[Member], key: str, zone: tzinfo) -> SharingRules:
