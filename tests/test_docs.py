@@ -50,16 +50,20 @@ def test_every_page_is_in_the_index_once() -> None:
     """In a list of `docs/index.md`: these lists are the navigation of `gridpact manual --site`."""
     index = (ROOT / "docs" / "index.md").read_text(encoding="utf-8").splitlines()
     lists = "".join(line for line in index if line.startswith("- "))
-    pages = {path.name for path in (ROOT / "docs").glob("*.md")} - {"index.md"}
-    assert sorted(re.findall(r"\]\(([\w-]+\.md)\)", lists)) == sorted(pages)
+    paths = (path.relative_to(ROOT / "docs") for path in (ROOT / "docs").rglob("*.md"))
+    pages = [path for path in paths if path.parts[0] not in {"adr", "index.md"}]
+    listed = re.findall(r"\]\(((?!adr/)[\w/-]+\.md)\)", lists)
+    assert sorted(map(Path, listed)) == sorted(pages)
+    # The file name alone is the topic of `gridpact manual` and the page's name in the site.
+    assert len({path.name for path in pages}) == len(pages)
 
 
 @pytest.mark.parametrize(
     ("page", "section"),
     [
-        ("extending.md", "## A new market"),
-        ("extending.md", "## A new kind of transaction"),
-        ("extending-protocols.md", "## What to write"),
+        ("contributing/extending.md", "## A new market"),
+        ("contributing/extending.md", "## A new kind of transaction"),
+        ("contributing/extending-protocols.md", "## What to write"),
     ],
 )
 def test_what_is_shown_of_the_source_stands_there(page: str, section: str) -> None:
@@ -80,7 +84,7 @@ def test_a_month_of_payments(
         document("G-2026-1", member(2), 2500, kind="self_billed"),
     ]
     kept: dict[str, object] = {"payments": [], "batches": []}
-    (code,) = examples("payments.md", "## Every month")
+    (code,) = examples("reference/python-payments.md", "## Every month")
     exec(code, {"community": COMMUNITY, "documents": documents, **kept})  # noqa: S102
     printed = capsys.readouterr().out.splitlines()
     assert printed == ["Jörg Groß 2026-06-15 3210", "Ada Lovelace 2026-06-15 -2500"]
@@ -98,20 +102,20 @@ def test_sending_a_transaction(
 
     monkeypatch.chdir(tmp_path)
     asyncio.run(begin())
-    (code,) = examples("python.md", "## Sending a transaction")
+    (code,) = examples("how-to/python.md", "## Sending a transaction")
     for _ in range(2):
         exec(code, {})  # noqa: S102 - the page's own
     assert capsys.readouterr().out == "ACCEPTED\n" * 2
 
 
 def test_writing_translatable_code() -> None:
-    (code,) = examples("translating.md", "## Write translatable code")
+    (code,) = examples("contributing/translating.md", "## Write translatable code")
     exec(code, {})  # noqa: S102 - the page's own
 
 
 def test_writing_an_invoice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    (code,) = examples("documents.md", "## Write an invoice")
+    (code,) = examples("reference/python-invoices.md", "## Write an invoice")
     exec(code, {})  # noqa: S102 - the page's own
     assert Path("invoice.pdf").read_bytes().startswith(b"%PDF")
 
@@ -130,7 +134,7 @@ def test_sending_certificates(
     )
     assert run.code == 0, run.err
     monkeypatch.chdir(tmp_path)
-    (code,) = examples("certificates.md", "## From Python")
+    (code,) = examples("reference/certificates.md", "## From Python")
     for shown, here in {
         "20160609": "7",
         "rural": "local",
@@ -163,7 +167,9 @@ def test_a_master_chain_of_ones_own(
     monkeypatch.setattr("getpass.getpass", lambda: "secret")
     quick = Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
     monkeypatch.setattr("gridpact.node.signer.keyfile.Effort", lambda: quick)
-    making, founding, moving = examples("chains.md", "## Three communities on four computers")
+    making, founding, moving = examples(
+        "how-to/child-chains.md", "## Three communities on four computers"
+    )
     for name in ("talheim", "auberg", "seedorf", "association"):
         monkeypatch.setattr("sys.argv", ["key.py", name])
         exec(making, {})  # noqa: S102 - the page's own
@@ -176,7 +182,7 @@ def test_a_master_chain_of_ones_own(
 
     asyncio.run(begin("master/ledger", genesis))
     asyncio.run(begin("out/demo/ledger", genesis_with(SimulatedKeys(SEED))))
-    (paying,) = examples("python.md", "## Sending a transaction")
+    (paying,) = examples("how-to/python.md", "## Sending a transaction")
     exec(paying, {})  # noqa: S102 - the page's own; makes a block
     anchoring = ("anchor", "out/demo", "--to", "master/ledger", "--party", "talheim")
     assert "registered" in call(*anchoring, "--key", "talheim.key").out
@@ -194,11 +200,11 @@ def test_a_contract_of_ones_own(
     assert call("init", "village").code == 0
     run = call("run", "village/scenario.toml", "--market", "bilateral", "--out", "out/deals")
     assert run.code == 0, run.err
-    offering, signing = examples("bilateral.md", "## A contract from Python")
+    offering, signing = examples("reference/bilateral-contracts.md", "## A contract from Python")
     names: dict[str, object] = {}
     exec(offering, names)  # noqa: S102 - the page's own
     found = call("offers", "out/deals", "--time-zone", "Europe/Berlin").out
-    assert found in (ROOT / "docs/bilateral.md").read_text(encoding="utf-8")
+    assert found in (ROOT / "docs/reference/bilateral-contracts.md").read_text(encoding="utf-8")
     exec(signing, names)  # noqa: S102 - the page's own
     *sent, deal = capsys.readouterr().out.splitlines()
     assert (len(sent), {line.split()[-1] for line in sent}) == (5, {"ACCEPTED"})
@@ -244,7 +250,7 @@ def test_voting(
     monkeypatch.chdir(tmp_path)
     home = Path("out/devnet/validator-1")
     home.mkdir(parents=True)
-    (code,) = examples("elections.md", "## Voting")
+    (code,) = examples("how-to/elections.md", "## Voting")
     with served(home):
         exec(code, {})  # noqa: S102 - the page's own
     assert capsys.readouterr().out == "ACCEPTED\n"
@@ -255,9 +261,9 @@ def test_voting(
 
 
 def test_what_a_country_needs(capsys: pytest.CaptureFixture[str]) -> None:
-    (code,) = examples("country.md", "## In numbers")
+    (code,) = examples("explanation/national-scale.md", "## In numbers")
     exec(code, {})  # noqa: S102
-    page = (ROOT / "docs" / "country.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "explanation/national-scale.md").read_text(encoding="utf-8")
     assert f"```\n{capsys.readouterr().out}```\n" in page
 
 

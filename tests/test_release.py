@@ -20,7 +20,7 @@ def test_licences_of_all_packages_are_allowed_and_copyleft_is_documented() -> No
     licences = {name: licence_of(package) for name, package in found.items()}
     refused = {name: it for name, it in licences.items() if not allowed(it, PERMISSIVE | COPYLEFT)}
     assert refused == {}
-    page = (ROOT / "docs" / "python.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "how-to/python.md").read_text(encoding="utf-8")
     copyleft = {name for name, it in licences.items() if not allowed(it, PERMISSIVE)}
     assert copyleft
     assert {name for name in copyleft if name not in page} == set()
@@ -45,7 +45,7 @@ def test_one_unknown_licence_is_refused_unless_there_is_a_choice(licence: str, f
 def test_citation_has_the_version_and_the_five_papers() -> None:
     citation = yaml.safe_load((ROOT / "CITATION.cff").read_text(encoding="utf-8"))
     assert citation["version"] == gridpact.__version__
-    sources = (ROOT / "docs" / "sources.md").read_text(encoding="utf-8")
+    sources = (ROOT / "docs" / "reference/sources.md").read_text(encoding="utf-8")
     _, _, papers = sources.partition("## The papers that are reproduced\n")
     papers, _, _ = papers.partition("\n## ")
     cited = citation["references"]

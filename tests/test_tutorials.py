@@ -10,30 +10,30 @@ from tests.support.tutorials import BLOCK, DOCS, follow, runner, shell
 
 @pytest.mark.usefixtures("quick_keys")
 def test_first_steps_of_a_community(tmp_path: Path) -> None:
-    follow("start-community.md", tmp_path, runner(tmp_path))
+    follow("tutorials/first-invoices.md", tmp_path, runner(tmp_path))
 
 
 @pytest.mark.studies
 def test_first_steps_of_validators(tmp_path: Path) -> None:
     with shell(tmp_path) as run:
-        follow("start-validators.md", tmp_path, run)
+        follow("tutorials/first-validators.md", tmp_path, run)
 
 
 @pytest.mark.studies
 def test_first_steps_of_a_researcher(tmp_path: Path) -> None:
     """With a package that is installed beside gridpact, so in processes that begin after that."""
     with shell(tmp_path) as run:
-        follow("start-research.md", tmp_path, run)
+        follow("tutorials/first-market.md", tmp_path, run)
 
 
 @pytest.mark.studies
 def test_the_demo_day_prints_the_documented_figures(tmp_path):
-    page = (DOCS / "start-demo.md").read_text(encoding="utf-8")
+    page = (DOCS / "tutorials/demo-day.md").read_text(encoding="utf-8")
     [excerpt] = [text for kind, _, text in BLOCK.findall(page) if kind == "text"]
     with shell(tmp_path) as run:
         output = " ".join(run("gridpact run --out out/demo").split())
         assert [line for line in excerpt.splitlines() if " ".join(line.split()) not in output] == []
-        follow("start-demo.md", tmp_path, run)
+        follow("tutorials/demo-day.md", tmp_path, run)
 
 
 @pytest.mark.studies

@@ -1,7 +1,7 @@
 """gridpact: a shared, tamper-evident market for distributed electricity.
 
 What is listed here loads when it is first used, so that `import gridpact` is instant and needs
-nothing but the base dependencies. `docs/python.md` shows how to use it.
+nothing but the base dependencies. `docs/how-to/python.md` shows how to use it.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ from gridpact.lab.studies.papers.claims import (
 )
 from gridpact.lab.studies.papers.study import PAPERS, STUDIES, study_of
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "papers.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs" / "studies/papers.md"
 
 
 def read_documented_counts() -> dict[str, list[int]]:

@@ -20,13 +20,13 @@ from gridpact.community.periods.issue_log import read_bills
 from gridpact.simulation.live.demo import demo_scenario
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
-PAGE = "start-member.md"
+PAGE = "tutorials/first-steps-for-members.md"
 
 
 @pytest.fixture
 def sonnfeld(tmp_path: Path, quick_keys: None) -> Path:
     """The community of the office's first steps, with Ada invited."""
-    follow("start-community.md", tmp_path, runner(tmp_path))
+    follow("tutorials/first-invoices.md", tmp_path, runner(tmp_path))
     return tmp_path / "sonnfeld"
 
 

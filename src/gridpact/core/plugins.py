@@ -1,6 +1,6 @@
 """Discovery of plugins, which other installed packages declare as entry points.
 
-`docs/extending.md` lists the entry point groups and the signatures of their functions.
+`docs/contributing/extending.md` lists the entry point groups and the signatures of their functions.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """The registry of market designs, each of which has a folder in `gridpact.markets`.
 
 `MARKETS` is the only place that names them all; no code outside a market's folder asks which market
-it runs. Markets are loaded on demand, so that `--help` can list them quickly. `docs/extending.md`
-shows how to add one.
+it runs. Markets are loaded on demand, so that `--help` can list them quickly.
+`docs/contributing/extending.md` shows how to add one.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ class Listing(NamedTuple):
     summary: str
     """One-line description of the clearing rule, for `--help` and reports."""
     source: str
-    """Reference that defines the design, as listed in docs/sources.md."""
+    """Reference that defines the design, as listed in docs/reference/sources.md."""
     ledger: str
     """Ledger rules that every replica runs: a `gridpact.ledger.rules.interfaces.Mechanism`."""
     playing: str

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def load_microgrids(path: str | Path) -> MicrogridWindow:
-    """Read terms and bids from a JSON file; `docs/microgrids.md` has an example.
+    """Read terms and bids from a JSON file; `docs/reference/microgrids.md` has an example.
 
     Raises:
         InputError: the file is invalid; lists all problems.

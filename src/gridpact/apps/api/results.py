@@ -60,9 +60,9 @@ def _frames(name: str, meaning: str) -> cached_property[pl.DataFrame]:
 class Result:
     """A finished run.
 
-    Its tables are polars data frames. Column names end in their unit, and `docs/results.md`
-    explains each. A ledger in a temporary folder exists only as long as this object: keep a
-    reference to it, and call `close` or use a `with` statement when done.
+    Its tables are polars data frames. Column names end in their unit, and
+    `docs/reference/results.md` explains each. A ledger in a temporary folder exists only as long as
+    this object: keep a reference to it, and call `close` or use a `with` statement when done.
     """
 
     def __init__(self, result: RunResult, temporary: Path | None = None) -> None:

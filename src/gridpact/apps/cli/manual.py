@@ -12,6 +12,23 @@ import typer
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import written_aside
 
+_RENAMED = {
+    "bilateral": "bilateral-contracts",
+    "blocks": "block-orders",
+    "chains": "child-chains",
+    "country": "national-scale",
+    "documents": "python-invoices",
+    "faults": "fault-tolerance",
+    "network": "validators",
+    "payments": "python-payments",
+    "requests": "energy-requests",
+    "start-community": "first-invoices",
+    "start-member": "first-steps-for-members",
+    "start-research": "first-market",
+    "start-validators": "first-validators",
+}
+"""Current page names by the topic names of earlier releases, which keep working."""
+
 
 def manual(
     page: Annotated[
@@ -38,7 +55,8 @@ def manual(
             title = path.read_text(encoding="utf-8").partition("\n")[0]
             sys.stdout.write(f"{name:{width}}  {title.lstrip('# ').rstrip()}\n")
         return
-    name = page.removeprefix("docs/").removesuffix(".md").lower()
+    name = page.rpartition("/")[2].removesuffix(".md").lower()
+    name = _RENAMED.get(name, name)
     if name not in known:
         raise InputError([Problem("manual", f"{page!r} is not one of: {', '.join(known)}")])
     text = known[name].read_text(encoding="utf-8")
@@ -53,7 +71,7 @@ def manual(
 
 def _is_listed(source: str) -> bool:
     """Return whether a page is listed; decision records, protocols and images are site-only."""
-    return source.endswith(".md") and source.count("/") <= 1
+    return source.endswith(".md") and not source.startswith(("docs/adr/", "src/"))
 
 
 def _write_site(pages: Mapping[str, Path], folder: Path) -> None:

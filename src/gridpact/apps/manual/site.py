@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from importlib.resources import files
@@ -60,9 +61,11 @@ def _file_name(source: str) -> str:
 
     >>> _file_name("docs/adr/README.md"), _file_name("src/gridpact/consensus/raft/PROTOCOL.md")
     ('adr-readme.html', 'raft-protocol.html')
+    >>> _file_name("docs/reference/scenario.md")
+    'scenario.html'
     """
-    short = source.removeprefix("docs/").removeprefix("src/gridpact/consensus/")
-    return short.removeprefix("pictures/").replace("/", "-").lower().replace(".md", ".html")
+    short = re.sub(r"^docs/((?!adr/)[^/]+/)?|^src/gridpact/consensus/", "", source)
+    return short.replace("/", "-").lower().replace(".md", ".html")
 
 
 def _page(page: Page, groups: Sequence[Section]) -> str:

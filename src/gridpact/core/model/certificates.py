@@ -79,7 +79,7 @@ class DeviceTerms(Wire, frozen=True):
     submetered: Flag
     """1 if the device has its own registers behind that meter; 0 if the meter's registers count."""
     technology: Name
-    """Technology name from the table in `docs/carbon.md`; `storage` or `load` for
+    """Technology name from the table in `docs/reference/carbon.md`; `storage` or `load` for
     non-generators."""
     location: Name
     capacity_w: Quantity

@@ -75,7 +75,7 @@ class SlotPaths:
     """Paths of a slot's trades through the network."""
 
     queue_hash: str
-    """Hash of all paths of the slot, in hexadecimal; see `docs/routing.md`."""
+    """Hash of all paths of the slot, in hexadecimal; see `docs/reference/routing.md`."""
     losses_uwh: int
     """Total losses on these paths."""
     paths: tuple[TradePath, ...]

@@ -1,6 +1,6 @@
 """Definition of a simulation run: days, market, tariff, accounts and members.
 
-`docs/scenario.md` lists the keys of the TOML format. This module does not read files.
+`docs/reference/scenario.md` lists the keys of the TOML format. This module does not read files.
 """
 
 from __future__ import annotations
@@ -376,7 +376,7 @@ class NetworkPolicy:
     """Network between the members, and the rule for curtailing trades under congestion."""
 
     reference: str
-    """Network reference, in the syntax of `docs/grid.md`."""
+    """Network reference, in the syntax of `docs/reference/grid.md`."""
     folder: Path
     """Base folder for a relative path in the reference."""
     rule: CurtailmentRule = CurtailmentRule.PRO_RATA

@@ -1,7 +1,8 @@
 """Translation of messages through the gettext catalogues in `locale/`.
 
 Messages are written in English in the source, with named parameters in braces. Each other language
-is one `.po` file, read when it is first needed. `docs/translating.md` explains the workflow.
+is one `.po` file, read when it is first needed. `docs/contributing/translating.md` explains the
+workflow.
 """
 
 from __future__ import annotations

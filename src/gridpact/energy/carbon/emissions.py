@@ -91,7 +91,7 @@ class Factor:
     lifecycle_t_per_mwh: float
     """Life-cycle emissions including construction, fuel supply and methane, in CO2 equivalents."""
     source: str
-    """Citation key in `docs/sources.md`, with the table number."""
+    """Citation key in `docs/reference/sources.md`, with the table number."""
 
 
 _AR5 = "[IPCC14], annex III, table A.III.2, median"

@@ -1,4 +1,4 @@
-"""Reader for networks stored as a folder of CSV tables; `docs/grid.md` lists the columns.
+"""Reader for networks stored as a folder of CSV tables; `docs/reference/grid.md` lists the columns.
 
 The grid that ships with the package uses this format.
 """

@@ -1,4 +1,4 @@
-"""Curtailment of one slot's trades to the grid's limits; `docs/grid.md` has the exact rules.
+"""Curtailment of one slot's trades to the grid's limits; see `docs/reference/grid.md`.
 
 Power flows use floats, but all energies that this module returns are integer Wh.
 """

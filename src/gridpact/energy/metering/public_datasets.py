@@ -1,7 +1,7 @@
 """Two public data sets in the form in which they are published.
 
 Both count every day as 24 hours. How that is read on the days on which clocks change is written
-down in `docs/meter-files.md`; neither publisher says more than is cited there.
+down in `docs/reference/meter-files.md`; neither publisher says more than is cited there.
 """
 
 from __future__ import annotations

@@ -2,6 +2,6 @@
 
 The allowance authority opens a cycle and allocates allowances, members trade them, emissions are
 verified, members surrender, and the cycle closes with fines for shortfalls and banking of
-surpluses. `transactions` and `keys` connect the registry to the ledger; `docs/allowances.md` is the
-manual.
+surpluses. `transactions` and `keys` connect the registry to the ledger;
+`docs/reference/allowances.md` is the manual.
 """

@@ -1,7 +1,7 @@
 """Genesis files: JSON for editing, and canonical bytes for the hash that identifies a chain.
 
-The table of keys is `docs/ledger-folder.md`. What is hashed is the canonical encoding of the same
-values, so spaces and key order in the file do not matter.
+The table of keys is `docs/reference/ledger-folder.md`. What is hashed is the canonical encoding of
+the same values, so spaces and key order in the file do not matter.
 """
 
 from __future__ import annotations

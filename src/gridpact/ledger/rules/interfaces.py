@@ -1,7 +1,7 @@
 """Interfaces between the ledger, its transaction handlers and its market mechanisms.
 
 They share a module because they refer to each other: a mechanism brings handlers, and a handler
-looks up its market's mechanism. `docs/extending.md` shows how to implement them.
+looks up its market's mechanism. `docs/contributing/extending.md` shows how to implement them.
 """
 
 from __future__ import annotations

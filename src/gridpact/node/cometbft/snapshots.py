@@ -2,7 +2,7 @@
 
 A snapshot contains personal values, because execution needs them. CometBFT serves chunks to every
 connected peer, so snapshots are taken only if configured, and the network must be closed:
-persistent peers only, without peer exchange (`folders`, `docs/cometbft.md`).
+persistent peers only, without peer exchange (`folders`, `docs/how-to/cometbft.md`).
 
 A received snapshot is accepted only if its block hash matches the app hash that CometBFT's light
 client has verified.

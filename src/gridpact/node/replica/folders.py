@@ -44,7 +44,8 @@ def write_homes(
 ) -> list[Path]:
     """Write a home folder for each genesis validator, all on one machine, in genesis order.
 
-    The signing keys have no passphrase, so the network is for testing only (`docs/network.md`).
+    The signing keys have no passphrase, so the network is for testing only
+    (`docs/how-to/validators.md`).
 
     Args:
         folder: an empty or absent folder.

@@ -1,4 +1,4 @@
-"""Schema of the ledger's database; `docs/ledger-folder.md` describes the columns."""
+"""Schema of the ledger's database; `docs/reference/ledger-folder.md` describes the columns."""
 
 from __future__ import annotations
 

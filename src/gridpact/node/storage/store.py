@@ -2,7 +2,7 @@
 
 SQLite runs in WAL mode with synchronous FULL, and each block is one transaction with its state,
 receipts and height. Rows have sequential ids and an index on hashes, because hashes as clustered
-keys would scatter every write. `docs/ledger-folder.md` describes the columns.
+keys would scatter every write. `docs/reference/ledger-folder.md` describes the columns.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Loading of TOML scenario files into a validated `Scenario`, reporting all problems at once.
 
-`docs/scenario.md` lists all keys with their units, defaults and ranges.
+`docs/reference/scenario.md` lists all keys with their units, defaults and ranges.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The [profiles] table of a scenario file: the source and format of load and generation data.
 
-`docs/meter-files.md` explains the keys.
+`docs/reference/meter-files.md` explains the keys.
 """
 
 from __future__ import annotations

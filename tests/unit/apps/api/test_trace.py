@@ -124,7 +124,7 @@ def examples(page: str, holding: str) -> list[str]:
 
 
 def test_the_documented_file(tmp_path: Path) -> None:
-    (text,) = examples("carbon.md", "gridpact-solved-flows-1")
+    (text,) = examples("reference/carbon.md", "gridpact-solved-flows-1")
     path = tmp_path / "flows.jsonl"
     path.write_text(text, encoding="utf-8")
     found = gridpact.trace(path)
@@ -136,7 +136,7 @@ def test_the_documented_call(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     grid_folder(tmp_path / "grid")
     (tmp_path / "loads.csv").write_text(TEXT, encoding="utf-8")
     monkeypatch.chdir(tmp_path)
-    (code,) = examples("python.md", "gridpact.trace(")
+    (code,) = examples("how-to/python.md", "gridpact.trace(")
     names: dict[str, Any] = {"gridpact": gridpact, "pl": pl}
     exec(code, names)  # noqa: S102 - what readers would do
     assert names["found"].snapshots.height == 3

@@ -31,3 +31,18 @@ def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path) -> None:
     refused = call("manual", "--site", site)
     assert (refused.code, (site / "mine.txt").read_text()) == (2, "kept")
     assert "has other files than this manual; name another folder" in refused.err
+
+
+RELEASED_TOPICS = """
+agents allowances bilateral blocks byzantine-study carbon certificates chains cometbft community
+comparing country documents elections ethereum extending extending-protocols faults glossary
+grid how-it-works index ledger-folder live market-studies meter meter-files microgrid-study
+microgrids network orders-csv outsourcing papers payments personal-data preferences python
+requests results routing scenario scores security serving sharing simulator sources speed
+start-community start-member start-research start-validators sweep transactions readme
+"""
+
+
+def test_released_topics_keep_working():
+    for topic in RELEASED_TOPICS.split():
+        assert call("manual", topic).out.startswith("# "), topic

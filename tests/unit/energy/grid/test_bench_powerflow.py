@@ -18,7 +18,7 @@ def test_metrics_are_reported_per_case() -> None:
 
 
 def test_operating_range_of_the_built_in_grid() -> None:
-    """These are the values quoted in docs/grid.md."""
+    """These are the values quoted in docs/reference/grid.md."""
     day = bench_powerflow(days=1, pandapower_snapshots=0)["built-in day"]
     assert day["snapshots"] == 96
     assert day["vm_min_pu"] == pytest.approx(1.0131, abs=1e-4)

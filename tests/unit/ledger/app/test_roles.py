@@ -128,7 +128,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.END_DAY: {Role.OPERATOR},
     Kind.MEMBER_KEY: {Role.OPERATOR},
 }
-"""Permitted roles according to docs/transactions.md."""
+"""Permitted roles according to docs/reference/transactions.md."""
 ORDER = OrderPayload(Side.BID, 200_000, 1, 200_000, 0)
 REPORT = ReportParticipation(MARKET, 1, "val-1", bytes(64), [("val-2", bytes(64))], 0)
 MICROGRID = bids_of()["ann"]

@@ -84,7 +84,12 @@ def test_schema_has_no_unused_keys(asked: list[Ask]) -> None:
 def test_every_key_is_documented() -> None:
     pages = [
         (ROOT / "docs" / name).read_text("utf-8")
-        for name in ("scenario.md", "sharing.md", "bilateral.md", "requests.md")
+        for name in (
+            "reference/scenario.md",
+            "reference/sharing.md",
+            "reference/bilateral-contracts.md",
+            "reference/energy-requests.md",
+        )
     ]
     words = set(re.findall(r"[a-z0-9_]+", " ".join(pages)))
     short = {short_name(path) for path in KEYS}
@@ -106,7 +111,9 @@ def test_examples_are_valid() -> None:
         {path.name: path.read_text("utf-8") for path in scenarios} | SCENARIOS | {"small": SMALL}
     )
     blocks = re.findall(
-        r"```toml\n(.*?)```", (ROOT / "docs" / "scenario.md").read_text("utf-8"), re.DOTALL
+        r"```toml\n(.*?)```",
+        (ROOT / "docs" / "reference/scenario.md").read_text("utf-8"),
+        re.DOTALL,
     )
     texts |= {f"block {number}": text for number, text in enumerate(blocks) if "version" in text}
     assert len(texts) >= len(SCENARIOS) + 4

@@ -30,7 +30,10 @@ SUMS = {
 
 
 def clear_bilateral(
-    file: Annotated[Path, typer.Argument(help="Contracts, CSV; columns in docs/bilateral.md.")],
+    file: Annotated[
+        Path,
+        typer.Argument(help="Contracts, CSV; columns in docs/reference/bilateral-contracts.md."),
+    ],
     readings: Annotated[Path, typer.Option(help="What the members' meters took and fed in, CSV.")],
     retail: Annotated[
         float, typer.Option(min=0, max=PRICE_MAX, help="What the grid charges for a kWh.")

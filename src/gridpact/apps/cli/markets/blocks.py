@@ -15,7 +15,9 @@ if TYPE_CHECKING:
 
 
 def clear_blocks(
-    file: Annotated[Path, typer.Argument(help="Orders CSV; columns in docs/blocks.md.")],
+    file: Annotated[
+        Path, typer.Argument(help="Orders CSV; columns in docs/reference/block-orders.md.")
+    ],
     output: Annotated[
         Path | None, typer.Option("-o", "--output", help="CSV of what every order trades.")
     ] = None,

@@ -41,7 +41,9 @@ def _clear_book(name: str, market: Listing) -> Callable[..., None]:
     """Return the command that clears an order file in a market."""
 
     def command(
-        file: Annotated[Path, typer.Argument(help="Orders CSV; columns in docs/orders-csv.md.")],
+        file: Annotated[
+            Path, typer.Argument(help="Orders CSV; columns in docs/reference/orders-csv.md.")
+        ],
         output: Annotated[
             Path | None, typer.Option("-o", "--output", help="Trades CSV; none when left out.")
         ] = None,

@@ -24,7 +24,10 @@ HOURLY = "hourly"
 
 def clear_sharing(
     file: Annotated[
-        Path, typer.Argument(help="What meters took and fed in, CSV; columns in docs/sharing.md.")
+        Path,
+        typer.Argument(
+            help="What meters took and fed in, CSV; columns in docs/reference/sharing.md."
+        ),
     ],
     key: Annotated[
         str,

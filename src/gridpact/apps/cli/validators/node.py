@@ -29,7 +29,7 @@ def node(
 ) -> None:
     """Run one validator until it is asked to end.
 
-    Its log goes to standard error. `docs/network.md` says what is in its folder.
+    Its log goes to standard error. `docs/how-to/validators.md` says what is in its folder.
 
     Example: `gridpact node out/devnet/validator-1`
     """
@@ -153,7 +153,7 @@ def passphrase(
 ) -> None:
     """Seal a validator's key with a passphrase, or with another one.
 
-    Give it to the validator in GRIDPACT_PASSPHRASE, or in a file: `docs/network.md`.
+    Give it to the validator in GRIDPACT_PASSPHRASE, or in a file: `docs/how-to/validators.md`.
 
     Example: `gridpact signer passphrase out/devnet/validator-2`
     """

@@ -1,4 +1,4 @@
-"""Reader for a single solved power flow in a JSON file; `docs/carbon.md` describes the keys."""
+"""Reader for a single solved power flow in a JSON file; see `docs/reference/carbon.md`."""
 
 from __future__ import annotations
 

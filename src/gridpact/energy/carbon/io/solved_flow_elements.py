@@ -1,7 +1,8 @@
 """Buses, sources and branches of solved-flow files, and their conversion to traceable flows.
 
 A single-snapshot file stores the powers with the elements. A time-series file lists the elements
-first, then the powers of each snapshot in the same order. `docs/carbon.md` describes the keys.
+first, then the powers of each snapshot in the same order. `docs/reference/carbon.md` describes the
+keys.
 """
 
 from __future__ import annotations
@@ -101,10 +102,10 @@ def read_object(path: Path, *, first_line: bool = False) -> dict[str, object]:
         message = f"cannot be read: {error.strerror or error}; check the path"
         raise InputError([Problem(str(path), message)]) from error
     except (ValueError, RecursionError) as error:
-        message = f"is not JSON: {error}; save it as UTF-8 JSON, see docs/carbon.md"
+        message = f"is not JSON: {error}; save it as UTF-8 JSON, see docs/reference/carbon.md"
         raise InputError([Problem(where, message)]) from error
     if not isinstance(values, dict):
-        message = f"{shown(values)} is not an object; see docs/carbon.md"
+        message = f"{shown(values)} is not an object; see docs/reference/carbon.md"
         raise InputError([Problem(where, message)])
     return values
 

@@ -118,7 +118,7 @@ class SolvedFlowLines:
                 try:
                     yield line, decoder.decode(text)
                 except (msgspec.DecodeError, RecursionError) as error:
-                    message = f"is not a snapshot: {error}; see docs/carbon.md"
+                    message = f"is not a snapshot: {error}; see docs/reference/carbon.md"
                     raise InputError([Problem(f"{self.path.name}:{line}", message)]) from error
 
     @property

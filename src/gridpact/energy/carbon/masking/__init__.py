@@ -2,7 +2,7 @@
 
 It needs scipy, which the `outsourcing` extra installs. Outsourcing saves no time, because tracing
 locally with `carbon` is faster than the masking alone. Its purpose is to study auditability and
-privacy; see `docs/outsourcing.md`.
+privacy; see `docs/explanation/outsourcing.md`.
 """
 
 from gridpact.energy.carbon.masking.checks import Answer, is_right, same_answer

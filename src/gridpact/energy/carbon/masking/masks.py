@@ -4,8 +4,8 @@
 
 L and R are non-singular, D is a positive diagonal matrix, and Z is an offset. All are drawn afresh
 for each task and provider, and used once. The three mask families differ in L and R;
-`docs/outsourcing.md` describes the leakage of each. None is encryption in the cryptographic sense,
-because there is no uniform distribution over the reals.
+`docs/explanation/outsourcing.md` describes the leakage of each. None is encryption in the
+cryptographic sense, because there is no uniform distribution over the reals.
 
 The caller supplies randomness as a function that returns a given number of bytes. Use
 `secrets.token_bytes`; a seeded generator is for tests only.

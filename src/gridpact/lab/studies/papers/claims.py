@@ -84,7 +84,7 @@ class Paper:
     """A paper and the contents of its page."""
 
     key: str
-    """Citation key in `docs/sources.md`."""
+    """Citation key in `docs/reference/sources.md`."""
     title: str
     """Short description of the paper's subject."""
     lead: str

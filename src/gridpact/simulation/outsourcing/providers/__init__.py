@@ -1,4 +1,4 @@
-"""Cloud provider processes and the grid operator's client for them; see `docs/outsourcing.md`."""
+"""Cloud provider processes and their client; see `docs/explanation/outsourcing.md`."""
 
 from gridpact.simulation.outsourcing.providers.client import Outcome, Terms, outsource
 from gridpact.simulation.outsourcing.providers.provider import HONEST, Provider

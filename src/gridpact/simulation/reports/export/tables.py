@@ -1,7 +1,7 @@
 """Table and column definitions of a run, and their conversion to data frames and CSV.
 
-`docs/results.md` explains each table and column. CSV files repeat each amount and price in whole
-currency units, after all other columns.
+`docs/reference/results.md` explains each table and column. CSV files repeat each amount and price
+in whole currency units, after all other columns.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ from gridpact.simulation.reports.export.columns import ORDERS
 from gridpact.simulation.reports.export.table_files import TABLES, table, write_parquet
 from gridpact.simulation.reports.export.tables import Kind, frame_of, table_csv
 
-DOCS = Path(__file__).resolve().parents[5] / "docs" / "results.md"
+DOCS = Path(__file__).resolve().parents[5] / "docs" / "reference/results.md"
 POLARS = {
     Kind.WHOLE: pl.Int64(),
     Kind.REAL: pl.Float64(),
