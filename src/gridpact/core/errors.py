@@ -87,7 +87,7 @@ def install(extra: str) -> str:
 
 EXTRAS = {
     **dict.fromkeys(("numba", "numpy", "plotly", "polars", "power_grid_model"), "run"),
-    **dict.fromkeys(("joblib", "tzdata", "xlsxwriter"), "run"),
+    **dict.fromkeys(("joblib", "tomlkit", "tzdata", "xlsxwriter"), "run"),
     **dict.fromkeys(("clarabel", "piqp", "scipy"), "microgrid"),
     **dict.fromkeys(("facturx", "lxml", "mt940", "pypdf", "segno", "stdnum", "typst"), "community"),
     "distributed": "cluster",

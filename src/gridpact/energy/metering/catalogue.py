@@ -1,0 +1,176 @@
+"""Catalogue of format profiles: the bundled ones and users' files, and their recognition."""
+
+from __future__ import annotations
+
+import re
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal
+from unicodedata import normalize
+from zoneinfo import available_timezones
+
+import msgspec
+
+from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.energy.metering.profile import FormatProfile, Role
+from gridpact.energy.tables.toml_file import read_toml
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from gridpact.energy.metering.types import ReadOptions
+    from gridpact.energy.tables.reader import MeterTable
+
+BUNDLED = Path(__file__).parents[2] / "data" / "formats"
+_NUMBER = re.compile(r"[+-]?(?:\d[\d.,' ]*|[.,]\d+)(?:[eE][+-]?\d+)?")
+
+
+def matches(pattern: str, text: str) -> bool:
+    """Test a profile's pattern: `*` stands for any text; case and spacing are ignored."""
+    first, *rest = _fold(pattern).split("*")
+    text = _fold(text)
+    if not rest:
+        return text == first
+    if not text.startswith(first):
+        return False
+    position = len(first)
+    for part in rest[:-1]:
+        position = text.find(part, position)
+        if position < 0:
+            return False
+        position += len(part)
+    return text[position:].endswith(rest[-1])
+
+
+def _fold(text: str) -> str:
+    return " ".join(normalize("NFC", text).replace("\ufeff", "").casefold().split())
+
+
+def load_profile(path: Path) -> FormatProfile:
+    """Read a profile from a TOML file.
+
+    Raises:
+        InputError: the file is unreadable or is not a valid profile.
+    """
+    try:
+        profile = msgspec.convert(read_toml(path), FormatProfile)
+    except msgspec.ValidationError as error:
+        fault, _, key = str(error).partition(" - at `$.")
+        where = f"{path.name}: {key.rstrip('`')}" if key else path.name
+        message = f"{fault}; the manual's page on meter file formats lists the keys and values"
+        raise InputError([Problem(where, message)]) from error
+    problems = [Problem(f"{path.name}: {key}", message) for key, message in _list_faults(profile)]
+    if problems:
+        raise InputError(problems)
+    return profile
+
+
+def _list_faults(profile: FormatProfile) -> Iterator[tuple[str, str]]:
+    """Yield the key and message of each fault that the profile's types cannot express."""
+    zone = profile.time.zone
+    if zone and zone not in _list_zones():
+        hint = closest(zone, _list_zones()) or "; write a name such as 'Europe/Vienna'"
+        yield "time.zone", f"{shown(zone)} is not a time zone{hint}"
+    if len(profile.time.columns) not in {1, 2}:
+        yield "time.columns", "must name one column with timestamps, or a date and a time column"
+    if all(rule.role is Role.UNUSED for rule in profile.columns):
+        yield "columns", "no column is used; give at least one a role such as 'import'"
+
+
+_list_zones = cache(available_timezones)
+
+
+def dump_profile(profile: FormatProfile) -> str:
+    """Return the TOML text from which `load_profile` reads an equal profile."""
+    import tomlkit
+
+    return tomlkit.dumps(msgspec.json.decode(msgspec.json.encode(profile)))
+
+
+@cache
+def load_bundled_profiles() -> Mapping[str, FormatProfile]:
+    """Return the bundled profiles by name, in alphabetical order."""
+    return {path.stem: load_profile(path) for path in sorted(BUNDLED.glob("*.toml"))}
+
+
+def find_profile(name: str) -> FormatProfile:
+    """Return the bundled profile of this name, or read the file if the name ends in `.toml`.
+
+    Raises:
+        InputError: there is no such profile, or the file is invalid.
+    """
+    if name.lower().endswith(".toml"):
+        return load_profile(Path(name))
+    bundled = load_bundled_profiles()
+    if name not in bundled:
+        hint = closest(name, bundled) or f"; name a .toml file, or one of {', '.join(bundled)}"
+        raise InputError([Problem("profile", f"{shown(name)} is not a bundled profile{hint}")])
+    return bundled[name]
+
+
+def recognise(
+    table: MeterTable, options: ReadOptions
+) -> tuple[FormatProfile, Literal["bundled", "confirmed", "chosen"]] | None:
+    """Return the profile of a table and the reason for it, or None if its format is unknown.
+
+    The setting `profile` comes first, then the confirmed profiles, then the bundled ones.
+
+    Raises:
+        InputError: the chosen profile does not exist or does not fit the table.
+    """
+    assigned = [
+        key.removeprefix("columns.") for key in options.settings if key.startswith("columns.")
+    ]
+    if name := options.settings.get("profile"):
+        profile = find_profile(name)
+        # A chosen profile need not be recognised, but it must still account for every column.
+        if misfits := list(_list_misfits(profile, table, assigned)):
+            where = f"{table.path.name} does not fit the profile {name}"
+            raise InputError([Problem(where, misfit) for misfit in misfits])
+        return profile, "chosen"
+    for profile in options.confirmed:
+        if fits(profile, table, assigned):
+            return profile, "confirmed"
+    for profile in load_bundled_profiles().values():
+        if fits(profile, table, assigned):
+            return profile, "bundled"
+    return None
+
+
+def fits(profile: FormatProfile, table: MeterTable, assigned: Iterable[str] = ()) -> bool:
+    """Test whether a table has the profile's signature, and a rule for each column with numbers.
+
+    Args:
+        assigned: patterns of the columns to which the user gave a role.
+    """
+    return (
+        all(_occurs(pattern, table.header) for pattern in profile.recognise.columns)
+        and all(_occurs(pattern, table.told) for pattern in profile.recognise.above)
+        and not any(_list_misfits(profile, table, assigned))
+    )
+
+
+def _occurs(pattern: str, texts: Iterable[str]) -> bool:
+    return any(matches(pattern, text) for text in texts)
+
+
+def _list_misfits(
+    profile: FormatProfile, table: MeterTable, assigned: Iterable[str]
+) -> Iterator[str]:
+    """Yield a message for each column that the table lacks or the profile does not explain."""
+    used = [rule.name for rule in profile.columns if rule.role is not Role.UNUSED]
+    required = [*profile.time.columns, *filter(None, [profile.meter.column])]
+    for pattern in required:
+        if not _occurs(pattern, table.header):
+            yield f"the column {shown(pattern)} is missing{closest(pattern, table.header)}"
+    if not any(_occurs(pattern, table.header) for pattern in used):
+        yield f"it has none of the columns {', '.join(map(shown, dict.fromkeys(used)))}"
+    explained = [*required, *assigned, profile.quality.column]
+    for rule in profile.columns:
+        explained += [rule.name, rule.quality, *rule.where]
+    for index, name in enumerate(table.header):
+        if any(matches(pattern, name) for pattern in explained):
+            continue
+        if any(_NUMBER.fullmatch(row[index].strip()) for row in table.sample if index < len(row)):
+            remedy = f"give it a role, or skip it with --set 'columns.{name}=unused'"
+            yield f"the column {shown(name)} has numbers but no rule; {remedy}"
