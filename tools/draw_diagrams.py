@@ -12,7 +12,7 @@ from textwrap import wrap
 from typing import NamedTuple
 
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.simulation.reports.page.palette import css_variables
+from gridpact.core.text.palette import css_variables
 
 ROOT = Path(__file__).resolve().parent.parent
 PACKAGE = ROOT / "src" / "gridpact"

@@ -18,7 +18,7 @@ from tempfile import TemporaryDirectory
 
 from playwright.sync_api import Page, sync_playwright
 
-from gridpact.simulation.reports.page.palette import LIGHT
+from gridpact.core.text.palette import LIGHT
 
 PICTURE = Path(__file__).resolve().parent.parent / "docs" / "pictures" / "demo.png"
 GRIDPACT = (sys.executable, "-m", "gridpact")

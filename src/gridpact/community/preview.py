@@ -21,8 +21,8 @@ from gridpact.community.tariffs.prices import SHARED_CENTS, cents_text
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.amounts import counted, energy_text, price_text
 from gridpact.core.text.translation import Translator, check_language
+from gridpact.energy.metering.folders import listed
 from gridpact.energy.tables.calendar import parse_zone
-from gridpact.simulation.scenario.profile_table import listed
 
 NAMES_MAX = 5
 """Maximum number of members that a remark names."""

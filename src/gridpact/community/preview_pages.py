@@ -12,10 +12,10 @@ from gridpact.community.invoicing.labels import name_kind
 from gridpact.community.readings.operator_report import DIFFERENCES, Difference
 from gridpact.core.files import free_name
 from gridpact.core.spreadsheets import cell_text
+from gridpact.core.text.html_page import still_document
 from gridpact.core.text.markup import joined, tag
 from gridpact.core.text.translation import Energy, Message, list_languages
 from gridpact.energy.metering.member_detection import id_of
-from gridpact.simulation.reports.page.document import still_document
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping

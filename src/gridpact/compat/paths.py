@@ -444,7 +444,7 @@ MOVED = {
     "reports.member_energy": "simulation.reports.member.energy",
     "reports.member_page": "simulation.reports.member.page",
     "reports.member_proofs": "simulation.reports.member.proofs",
-    "reports.palette": "simulation.reports.page.palette",
+    "reports.palette": "core.text.palette",
     "reports.plots": "simulation.reports.page.plots",
     "reports.scores": "simulation.reports.page.score_section",
     "reports.sections": "simulation.reports.page.sections",

@@ -74,7 +74,8 @@ def warn_of_cents(file: Path, prices_micro_per_kwh: Iterable[int]) -> None:
 
     This is only a warning, because the file names no currency and 30 JPY is a normal price.
     """
-    from gridpact.simulation.scenario.tariffs import HIGHEST_PRICES, LOWEST_RETAIL_MICRO_PER_KWH
+    from gridpact.core.text.amounts import HIGHEST_PRICES
+    from gridpact.simulation.scenario.tariffs import LOWEST_RETAIL_MICRO_PER_KWH
 
     micro = max(prices_micro_per_kwh)
     price = micro / MICRO_PER_CURRENCY

@@ -13,7 +13,7 @@ import msgspec
 from gridpact.apps.manual.parser import Page, Section, read_page
 from gridpact.core.files import read_text
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.simulation.reports.page.palette import css_variables
+from gridpact.core.text.palette import css_variables
 
 _START = "index.html"
 """The start page, whose sections and links define the navigation."""

@@ -8,6 +8,7 @@ from functools import cache, lru_cache
 
 from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile
 from gridpact.core.model import IntervalLabel
+from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide
 from gridpact.energy.metering.directions import role_in
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
@@ -15,7 +16,6 @@ from gridpact.energy.tables.fixed_point import ONE, parse_odd
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
 from gridpact.markets.sharing.keys import WHOLE_PPM
 from gridpact.markets.sharing.rules import WHOLE_PERCENT
-from gridpact.simulation.scenario.tariffs import HIGHEST_PRICES
 
 POINT_RULE = "all its digits, in a column of text"
 DAY_RULE = "a day such as 2026-11-30 or 30.11.2026"

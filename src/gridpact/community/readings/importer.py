@@ -28,10 +28,10 @@ from gridpact.community.readings.series import rules_for
 from gridpact.community.readings.settlement import settling
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+from gridpact.energy.metering.folders import listed
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.sharing.days.types import DayEnergy, PointEnergy, ReportDay
-from gridpact.simulation.scenario.profile_table import listed
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -20,6 +20,15 @@ _SMALL_NANO = NANO_PER_CURRENCY // 10
 
 fixed = ENGLISH.format_fraction
 
+HIGHEST_PRICES = {
+    **dict.fromkeys(
+        ("AUD", "BGN", "CAD", "CHF", "EUR", "GBP", "ILS", "NZD", "PLN", "RON", "SGD", "USD"), 3
+    ),
+    **dict.fromkeys(("DKK", "NOK", "SEK"), 20),
+}
+"""Highest plausible price per kWh, for currencies whose prices are often quoted in hundredths.
+Others are not listed, because 30 JPY, 70 HUF and 8 INR are normal prices."""
+
 
 def count_text(number: int) -> str:
     """Format an integer with thousands separators.

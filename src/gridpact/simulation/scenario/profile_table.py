@@ -10,7 +10,7 @@ from glob import glob
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.errors import InputError, shown
 from gridpact.core.model import (
     DataPolicy,
     IntervalLabel,
@@ -22,14 +22,13 @@ from gridpact.core.model import (
 )
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.metering.file_format import UNITS
+from gridpact.energy.metering.folders import files_in
 from gridpact.energy.metering.series import landmarks_of
 from gridpact.energy.metering.series_names import EXPORT, IMPORT, SUM
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.reader import missing_columns, open_table
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from gridpact.energy.tables.reader import MeterTable
     from gridpact.energy.tables.toml_table import TableReader
 
@@ -85,39 +84,6 @@ REPEATS = {"refuse": Repeats.REFUSE, "first": Repeats.FIRST, "last": Repeats.LAS
 GAPS = ("refuse", "substitute", "leave")
 REFUSE_OR_SUBSTITUTE = {"refuse": False, "substitute": True}
 DEFAULT_VALUE, DEFAULT_IMPORT, DEFAULT_EXPORT = "energy_wh", "import_wh", "export_wh"
-ENDINGS = {".csv", ".txt", ".tsv", ".xlsx", ".xls", ".ods", ".parquet"}
-"""Suffixes of the files that are read from a folder."""
-
-
-def files_in(folder: Path) -> list[Path]:
-    """List a folder's meter files by name, skipping hidden files and editors' lock files."""
-    return sorted(
-        file
-        for file in folder.iterdir()
-        if file.suffix.lower() in ENDINGS and not file.name.startswith((".", "~"))
-    )
-
-
-def listed(paths: Sequence[Path], besides: Path | None = None) -> list[Path]:
-    """Replace each folder in `paths` by its meter files.
-
-    Args:
-        besides: a file to exclude because it is not a meter file, such as the member table.
-
-    Raises:
-        InputError: a folder has no meter files.
-    """
-    expanded: list[Path] = []
-    for path in paths:
-        if not path.is_dir():
-            expanded.append(path)
-            continue
-        files = [file for file in files_in(path) if not (besides and file.samefile(besides))]
-        if not files:
-            message = f"has no meter files; allowed: {', '.join(sorted(ENDINGS))}; check the path"
-            raise InputError([Problem(str(path), message)])
-        expanded += files
-    return expanded
 
 
 def read_zone(table: TableReader, default: str | None) -> str:

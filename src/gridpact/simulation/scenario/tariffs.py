@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import shown
 from gridpact.core.model import SlotPrices, Tariff, TariffWindow
 from gridpact.core.model.assets import MINUTES_PER_DAY
+from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX
 from gridpact.energy.tables.calendar import SECONDS_PER_MINUTE, parse_zone
 from gridpact.energy.tables.toml_table import short_name
@@ -23,14 +24,6 @@ if TYPE_CHECKING:
 
 LOWEST_RETAIL_MICRO_PER_KWH = 1000
 """No grid sells energy for a thousandth of a unit of currency."""
-HIGHEST_PRICES = {
-    **dict.fromkeys(
-        ("AUD", "BGN", "CAD", "CHF", "EUR", "GBP", "ILS", "NZD", "PLN", "RON", "SGD", "USD"), 3
-    ),
-    **dict.fromkeys(("DKK", "NOK", "SEK"), 20),
-}
-"""Highest plausible price per kWh, for currencies whose prices are often quoted in hundredths.
-Others are not listed, because 30 JPY, 70 HUF and 8 INR are normal prices."""
 PRICE_KEYS = ("feed_in_micro_per_kwh", "retail_micro_per_kwh")
 
 

@@ -51,7 +51,7 @@ def init(
     _check(folder)
     findings: tuple[str, ...] = ()
     if source:
-        from gridpact.simulation.scenario.profile_table import listed
+        from gridpact.energy.metering.folders import listed
         from gridpact.simulation.scenario.survey import survey
 
         files = listed([*source, *more])
@@ -110,7 +110,7 @@ def _nothing_to_share(files: Sequence[Path]) -> str:
 
     Without this a run would end without any gain, and the reason would be hard to find.
     """
-    from gridpact.simulation.scenario.profile_table import files_in
+    from gridpact.energy.metering.folders import files_in
 
     given = {file.resolve() for file in files}
     folders = dict.fromkeys(file.parent for file in files)

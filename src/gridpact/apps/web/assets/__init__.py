@@ -10,7 +10,7 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.core.codec import sha256
-from gridpact.simulation.reports.page.palette import css_variables
+from gridpact.core.text.palette import css_variables
 
 __all__ = ["asset_address", "send_asset"]
 

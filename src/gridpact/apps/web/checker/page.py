@@ -9,7 +9,7 @@ import re
 from importlib.resources import files
 
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.simulation.reports.page.palette import css_variables
+from gridpact.core.text.palette import css_variables
 
 HOME = files(__package__)
 ON_DISK, SERVED = "page.js", "served.js"

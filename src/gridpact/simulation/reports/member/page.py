@@ -21,6 +21,7 @@ from gridpact.core.text.amounts import (
     money_with_code,
 )
 from gridpact.core.text.formatting import NO_BREAK
+from gridpact.core.text.html_page import still_document
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import days_text, period_text
 from gridpact.simulation.reports.changes import PENALTIES
@@ -49,7 +50,6 @@ from gridpact.simulation.reports.member.energy import (
 )
 from gridpact.simulation.reports.member.proofs import papers_by_member, proofs_section
 from gridpact.simulation.reports.names import labels_of
-from gridpact.simulation.reports.page.document import still_document
 from gridpact.simulation.reports.page.elements import Heading, wide_table
 from gridpact.simulation.reports.totals import Account, accounts_by_period, accounts_of, bill_digits
 

@@ -12,6 +12,7 @@ from tests.unit.energy.carbon.flows import make_flow, stack_flows
 from tests.unit.energy.carbon.test_series import parts_of
 from tests.unit.energy.carbon.test_storage import BATTERY, schedule
 
+from gridpact.core.text.palette import LIGHT
 from gridpact.energy.carbon.series import trace_series
 from gridpact.simulation.reports.carbon import page
 from gridpact.simulation.reports.carbon.page import CarbonRecord
@@ -21,7 +22,6 @@ from gridpact.simulation.reports.carbon.timeline import (
     store_figure,
     timeline_at,
 )
-from gridpact.simulation.reports.page.palette import LIGHT
 
 TIMES = ["2024-06-01 00:00:00", "2024-06-01 00:30:00", "2024-06-01 01:00:00"]
 
