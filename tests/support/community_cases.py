@@ -28,16 +28,20 @@ from gridpact.markets.sharing.days.types import (
     Charge,
     CommunityDay,
     DayEnergy,
+    DayMarks,
     DocumentCount,
     EndDay,
     Issued,
     IssuedDocument,
     IssueDocuments,
+    MarkedEnergy,
+    MarkedPoint,
     MemberDay,
     MemberKey,
     Membership,
     PointDay,
     PointEnergy,
+    PointMarks,
     PointPrice,
     PriceWindow,
     ReportDay,
@@ -153,6 +157,13 @@ def timed_day(*windows: PriceWindow) -> SettleTimedDay:
     )
 
 
+def marked(substitute: list[int], provisional: list[int], copies: int = 1) -> MarkedEnergy:
+    """Return Ann's readings of four intervals, of which the last is estimated."""
+    point = MarkedPoint("ann.point", [1, 2, 3, 4], [], [], [], [3], substitute, provisional)
+    return MarkedEnergy(2, [point] * copies)
+
+
+REPORT = ReportDay(MARKET, "ann", DAY, 2)
 EVENING = PriceWindow("evening", 43_200, 86_400, 100_000, 50_000)
 COMMUNITY_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.MEMBERSHIP: (SetMembership(MARKET, "ann", 7), TERMS),
@@ -162,6 +173,7 @@ COMMUNITY_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.END_DAY: (EndDay(MARKET, DAY, 7), None),
     Kind.MEMBER_KEY: (SetMemberKey(MARKET, "ann", KEY, 1, 7), None),
     Kind.SETTLE_TIMED_DAY: (timed_day(EVENING), None),
+    Kind.MARKED_DAY_ENERGY: (REPORT, marked([0], [1, 2])),
 }
 
 LINE = BillLine(
@@ -176,6 +188,7 @@ COMMUNITY_VALUES = (
     DocumentCount(1),
     MemberKey(KEY, 1),
     TimedPrices(86_400, [EVENING]),
+    DayMarks([PointMarks("ann.point", [0], [1, 2])]),
 )
 
 
@@ -196,7 +209,7 @@ def world() -> Community:
 def _rows(kind: Kind, *more: tuple[str, Wire, Wire | None]) -> Callable[[Make, Wire], list[Any]]:
     """Rows of the table; `more` are the faults that only this kind has."""
     body, payload = COMMUNITY_BODIES[kind]
-    sender = METERING if kind == Kind.DAY_ENERGY else OPERATOR
+    sender = METERING if kind in {Kind.DAY_ENERGY, Kind.MARKED_DAY_ENERGY} else OPERATOR
     nowhere = msgspec.structs.replace(body, market="lv9")
 
     def rows(make: Make, odd: Wire) -> list[Any]:
@@ -242,6 +255,15 @@ ROWS: dict[Kind, Callable[[Make, Wire], list[Any]]] = {
         ("windows overlap", timed_day(PriceWindow("a", 0, 43_201, 2, 1), EVENING), None),
         ("a window after the day", timed_day(PriceWindow("a", 0, 86_401, 2, 1)), None),
         ("producers get more", timed_day(PriceWindow("a", 0, 5, 1, 2)), None),
+    ),
+    Kind.MARKED_DAY_ENERGY: _rows(
+        Kind.MARKED_DAY_ENERGY,
+        ("a mark after the day, ended", ReportDay(MARKET, "ann", ENDED, 2), marked([4], [])),
+        ("marks out of order", REPORT, marked([], [1, 0])),
+        ("substitute and provisional", REPORT, marked([1], [1])),
+        ("estimated and provisional", REPORT, marked([], [3])),
+        ("a metering point twice", REPORT, marked([0], [], copies=2)),
+        ("ended", ReportDay(MARKET, "ann", ENDED, 2), marked([0], [])),
     ),
 }
 

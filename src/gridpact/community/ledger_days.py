@@ -8,10 +8,14 @@ from gridpact.community.office import MARKET
 from gridpact.markets.sharing.days.types import (
     CommunityDay,
     DayEnergy,
+    DayMarks,
+    MarkedEnergy,
     MemberDay,
     TimedPrices,
     day_key,
     energy_key,
+    join_marks,
+    marks_key,
     member_day_key,
     timed_prices_key,
 )
@@ -32,9 +36,11 @@ def settled_windows(office: Office, day: date) -> TimedPrices | None:
     return office.value(timed_prices_key(MARKET, day.isoformat()), TimedPrices)
 
 
-def energy_of(office: Office, member: str, day: date) -> DayEnergy | None:
-    """Return a member's readings, until the day has ended."""
-    return office.value(energy_key(member, MARKET, day.isoformat()), DayEnergy)
+def energy_of(office: Office, member: str, day: date) -> MarkedEnergy | None:
+    """Return a member's readings with their quality marks, until the day has ended."""
+    place = member, MARKET, day.isoformat()
+    energy = office.value(energy_key(*place), DayEnergy)
+    return energy and join_marks(energy, office.value(marks_key(*place), DayMarks))
 
 
 def member_day(office: Office, member: str, day: date) -> MemberDay | None:

@@ -88,6 +88,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Whether payouts wait until the direct debits that are due no later have been booked."""
     correction_days: Annotated[int, Meta(ge=1, le=1100)] = 90
     """After its end, a day can be corrected for so long."""
+    wait_for_final_values: bool = False
+    """Whether a period with provisional values stays open. New communities start with it on."""
     vat: str = "small_business"
     """The community's VAT status in its tax profile; members have their own."""
     notes: list[str] = []
@@ -234,6 +236,7 @@ due_days = 14
 netting = false          # true: only the difference of invoice and credit note is paid
 payout_after_collection = false  # true: pay out only once the direct debits are booked
 correction_days = 90     # after its end, a day can be corrected for so long
+wait_for_final_values = true  # false: also bill the grid operator's provisional values (L3)
 {vat}
 notes = []               # sentences on every document, in quotation marks
 # grid_co2_g_per_kwh =   # grams of CO2 for a kWh from the grid, for a comparison on the pages of

@@ -21,9 +21,9 @@ from gridpact.apps.web.accounts import FILE, Accounts, Role
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.registration import apply_update, update_of
 from gridpact.community.office import INTERVAL_S, KEY, Office, create
-from gridpact.community.readings.importer import day_energies, reports
 from gridpact.community.readings.series import FED_IN, TAKEN, Readings
 from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.community.settings import example
 from gridpact.core.errors import invariant
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
@@ -100,9 +100,9 @@ def _write_community(folder: Path, days: int, members: int) -> None:
     table.write_text("\n".join(["name;metering point;direction", *rows]), "utf-8")
     apply_update(office, update_of(office, table), key)
     people = read_people(folder)
-    energies = day_energies(office, people, _readings(points, days), estimates=False)
+    energies, _ = find_updates(office, people, _readings(points, days), estimates=False)
     settlements = settling(office, people, {day for _, day in energies}, energies)
-    office.write([*reports(energies), *settlements.tasks], key)
+    office.write([*plan_reports(energies), *settlements.tasks], key)
 
 
 def _accounts(folder: Path) -> tuple[list[str], list[str]]:

@@ -30,6 +30,10 @@ class DayCurve:
     """Part of the feed-in that the community used."""
     estimated: Sequence[int] = ()
     """Indices of intervals without a reading."""
+    substitute: Sequence[int] = ()
+    """Indices of intervals with a final substitute value of the grid operator."""
+    provisional: Sequence[int] = ()
+    """Indices of intervals whose value the grid operator will replace."""
 
 
 def day_chart(words: Words, curve: DayCurve) -> Html:
@@ -42,11 +46,16 @@ def day_chart(words: Words, curve: DayCurve) -> Html:
         _bars(curve.taken, curve.from_community, most, up, -1),
         _bars(curve.given, curve.to_community, most, up, 1),
     ]
+    marks = {
+        "substitute": curve.substitute,
+        "provisional": curve.provisional,
+        "estimated": curve.estimated,
+    }
     drawing = tag(
         "svg",
         *(tag("path", d=path, class_=name) for each in bars for name, path in each.items() if path),
         tag("path", d=f"M0 {up}H{count}", class_="axis"),
-        _estimated(curve, up),
+        *(_mark_on_axis(name, indices, up) for name, indices in marks.items() if indices),
         viewBox=f"0 0 {count} {max(1, up + down)}",
         preserveAspectRatio="none",
         role="img",
@@ -56,17 +65,17 @@ def day_chart(words: Words, curve: DayCurve) -> Html:
     drawn = {name for each in bars for name, path in each.items() if path}
     names = (tag("span", words(f"chart.{name}"), class_=name) for name in SERIES if name in drawn)
     below = tag("small", words("chart.below")) if any(curve.given) else Html()
-    known = Html()
-    if curve.estimated:
-        text = words("chart.estimated", len(curve.estimated), count)
-        known = tag("span", text, class_="estimated")
-    return tag("figure", drawing, hours, tag("figcaption", *names, known, below), class_="day")
+    quality = (
+        tag("span", words(f"chart.{name}", len(indices), count), class_=name)
+        for name, indices in marks.items()
+        if indices
+    )
+    return tag("figure", drawing, hours, tag("figcaption", *names, *quality, below), class_="day")
 
 
-def _estimated(curve: DayCurve, zero: int) -> Html:
-    """Mark intervals without a reading on the axis, as both directions may be estimated."""
-    marks = "".join(f"M{place} {zero}h1" for place in curve.estimated)
-    return tag("path", d=marks, class_="estimated") if marks else Html()
+def _mark_on_axis(name: str, indices: Sequence[int], zero: int) -> Html:
+    """Mark intervals on the axis, because their quality applies to both directions."""
+    return tag("path", d="".join(f"M{index} {zero}h1" for index in indices), class_=name)
 
 
 def _bars(

@@ -27,6 +27,7 @@ from gridpact.community.periods.issue_log import (
 from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.periods.replacements import draft_replacements
 from gridpact.community.readings.gaps import silent_days, waiting_days
+from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.community.readings.staleness import find_stale_days, require_current
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
@@ -100,6 +101,7 @@ def drafts(
     is_closed = bool(read_bills(office, period))
     if not is_closed:
         _require_settled(office, period, issue_date)
+        _require_final_values(office, period)
         _require_no_stranded_corrections(office, period)
     with office.ledger() as store:
         draft = draft_replacements if is_closed else _draft_bills
@@ -148,6 +150,11 @@ def _require_settled(office: Office, period: str, today: date) -> None:
             text = "days that never come are filled from the week before; import with --estimate"
             problems.append(Problem(period, text))
         raise InputError(problems)
+
+
+def _require_final_values(office: Office, period: str) -> None:
+    if reasons := explain_wait_for_final_values(office, read_people(office.folder), period):
+        raise InputError([Problem(period, reason) for reason in reasons])
 
 
 def _require_no_stranded_corrections(office: Office, period: str) -> None:

@@ -25,10 +25,11 @@ from gridpact.community.periods.billing import (
     fee_rows,
     note_estimates,
 )
+from gridpact.community.readings.quality import note_marks
 from gridpact.community.tariffs.fees import charge_fees, charge_whole_months
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
-from gridpact.core.text.translation import Translator
+from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import days_between
 from gridpact.markets.sharing.days.pricing import get_window_name
 
@@ -97,9 +98,8 @@ def documents_of(
             rows += fee_rows(charges, (first_day, last_day), get_vat)
         if not rows:
             continue
-        days, estimated = _read_days(office, person, line_kind, period_days)
-        if estimated:
-            notes.insert(0, translator.render(note_estimates(estimated, len(days))))
+        days, quality_notes = _read_days(office, person, line_kind, period_days)
+        notes[:0] = map(translator.render, quality_notes)
         compared = [
             ComparedEnergy(day, energy_wh, settings.prices.get_comparison(day), get_vat(day))
             for day, energy_wh in _sum_days(own_lines).items()
@@ -196,9 +196,10 @@ def _sum_energy(
 
 def _read_days(
     office: Office, person: Person, kind: LineKind, period_days: Sequence[date]
-) -> tuple[list[Day], int]:
-    """Return the energy of each day, and the number of days with estimated readings."""
-    days, estimated, taken = [], 0, kind == LineKind.PURCHASE
+) -> tuple[list[Day], list[Message]]:
+    """Return the energy of each day, and notes on the readings that were not measured."""
+    days, taken = [], kind == LineKind.PURCHASE
+    estimated = substitute = provisional = 0
     for day in period_days:
         settled = member_day(office, person.id, day)
         if settled is None:  # This includes days that have ended.
@@ -207,11 +208,17 @@ def _read_days(
         total = sum(point.taken_wh if taken else point.given_wh for point in settled.points)
         days.append(Day(day, shared, total - shared))
         readings = energy_of(office, person.id, day)
-        estimated += readings is not None and any(
-            point.estimated and (point.taken_wh if taken else point.given_wh)
-            for point in readings.points
-        )
-    return days, estimated
+        billed = {point.point for point in settled.points}
+        points = [
+            point
+            for point in (readings.points if readings else ())
+            if point.point in billed and (point.taken_wh if taken else point.given_wh)
+        ]
+        estimated += any(point.estimated for point in points)
+        substitute += any(point.substitute for point in points)
+        provisional += any(point.provisional for point in points)
+    notes = [note_estimates(estimated, len(days))] if estimated else []
+    return days, [*notes, *note_marks(substitute, provisional, len(days))]
 
 
 def community_of(office: Office) -> Party:

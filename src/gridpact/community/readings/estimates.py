@@ -11,7 +11,7 @@ from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.terms import point_id
 from gridpact.energy.metering.substitutes import mend
 from gridpact.energy.tables.calendar import day_bounds, parse_zone, slots_of_days, wall_clock
-from gridpact.markets.sharing.days.types import DayEnergy, PointEnergy
+from gridpact.markets.sharing.days.types import MarkedEnergy, MarkedPoint
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -34,9 +34,9 @@ class _Span(NamedTuple):
 def with_estimates(
     office: Office,
     people: Sequence[Person],
-    energies: Mapping[tuple[str, date], DayEnergy],
+    energies: Mapping[tuple[str, date], MarkedEnergy],
     days: Sequence[date],
-) -> dict[tuple[str, date], DayEnergy]:
+) -> dict[tuple[str, date], MarkedEnergy]:
     """Fill gaps of new readings, and whole days that metering points lack.
 
     What is missing takes the energy of a week or a day before, as `mend` does. Without any it stays
@@ -76,12 +76,14 @@ def with_estimates(
                 found.pop((person.id, day), None)
                 continue
             version = before.version + 1 if before is not None else 1
-            found[person.id, day] = DayEnergy(version, [one for _, one in sorted(points.items())])
+            found[person.id, day] = MarkedEnergy(
+                version, [one for _, one in sorted(points.items())]
+            )
     return found
 
 
 def _slots(
-    held: Mapping[tuple[str, date], DayEnergy], days: Sequence[date], zone: tzinfo
+    held: Mapping[tuple[str, date], MarkedEnergy], days: Sequence[date], zone: tzinfo
 ) -> Iterator[tuple[Slot, ...]]:
     """Cut each day into as many intervals as its readings have, or those of the day before."""
     counts: dict[date, int] = {}
@@ -97,10 +99,10 @@ def _slots(
 
 def _estimated(
     holding: Holding,
-    seen: Mapping[tuple[str, date], PointEnergy],
-    new: Mapping[tuple[str, date], PointEnergy],
+    seen: Mapping[tuple[str, date], MarkedPoint],
+    new: Mapping[tuple[str, date], MarkedPoint],
     span: _Span,
-) -> dict[tuple[str, date], PointEnergy]:
+) -> dict[tuple[str, date], MarkedPoint]:
     """Return the days of a metering point with something missing that could be estimated.
 
     Args:
@@ -130,13 +132,15 @@ def _estimated(
     left = mend(taken, np.zeros(len(missing), dtype=np.uint8), missing, span.clock)
     mend(given, np.zeros(len(missing), dtype=np.uint8), missing, span.clock)
     return {
-        (point, day): PointEnergy(
+        (point, day): MarkedPoint(
             point,
             taken[own].tolist() if holding.takes else [],
             given[own].tolist() if holding.gives else [],
             [],
             [],
             missing[own].nonzero()[0].tolist(),
+            seen[point, day].substitute if (point, day) in seen else [],
+            seen[point, day].provisional if (point, day) in seen else [],
         )
         for day, own in wanted.items()
         if (point, day) in seen or not left[own].any()

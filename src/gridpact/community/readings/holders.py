@@ -8,23 +8,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.community.office import MARKET, Task
-from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import DayEnergy, PointEnergy, ReportDay
+from gridpact.community.readings.updates import plan_report
+from gridpact.markets.sharing.days.types import MarkedEnergy, MarkedPoint
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from datetime import date
 
     from gridpact.community.membership.types import Holding
+    from gridpact.community.office import Task
 
 Holders = dict[str, tuple[str, "Holding"]]
 """The member id and terms of each metering point on one day, by the point's id on the ledger."""
-DayReadings = dict[str, dict[str, PointEnergy]]
+DayReadings = dict[str, dict[str, MarkedPoint]]
 """One day's readings, by member id and metering point."""
 
 
-def assign_readings(stored: Mapping[str, DayEnergy], holders: Holders) -> DayReadings:
+def assign_readings(stored: Mapping[str, MarkedEnergy], holders: Holders) -> DayReadings:
     """Return a day's readings as they should be stored, given those that are, by member id."""
     assigned: DayReadings = {member_id: {} for member_id in stored}
     for member_id, energy in stored.items():
@@ -42,7 +42,7 @@ def assign_readings(stored: Mapping[str, DayEnergy], holders: Holders) -> DayRea
     return assigned
 
 
-def plan_moves(day: date, stored: Mapping[str, DayEnergy], assigned: DayReadings) -> list[Task]:
+def plan_moves(day: date, stored: Mapping[str, MarkedEnergy], assigned: DayReadings) -> list[Task]:
     """Return the reports that turn the stored readings of a day into the assigned ones."""
     additions, removals = [], []
     for member_id, wanted in assigned.items():
@@ -58,19 +58,20 @@ def plan_moves(day: date, stored: Mapping[str, DayEnergy], assigned: DayReadings
     return additions + removals
 
 
-def _keep_directions(readings: PointEnergy, holding: Holding) -> PointEnergy:
+def _keep_directions(readings: MarkedPoint, holding: Holding) -> MarkedPoint:
     """Drop the registers of a direction in which the holder does not take part."""
-    return PointEnergy(
+    return MarkedPoint(
         readings.point,
         readings.taken_wh if holding.takes else [],
         readings.given_wh if holding.gives else [],
         readings.allocated_wh if holding.takes else [],
         readings.sold_wh if holding.gives else [],
         readings.estimated,
+        readings.substitute,
+        readings.provisional,
     )
 
 
-def _report(member_id: str, day: date, version: int, points: Mapping[str, PointEnergy]) -> Task:
-    body = ReportDay(MARKET, member_id, day.isoformat(), version)
-    energy = DayEnergy(version, [points[point] for point in sorted(points)])
-    return Task(Kind.DAY_ENERGY, body, energy, f"energy of {member_id} on {day}")
+def _report(member_id: str, day: date, version: int, points: Mapping[str, MarkedPoint]) -> Task:
+    energy = MarkedEnergy(version, [points[point] for point in sorted(points)])
+    return plan_report(member_id, day, energy)

@@ -10,7 +10,7 @@ from gridpact.community.ledger_days import energy_of, member_day, settled_day
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.membership.terms import point_id
-from gridpact.community.office import MARKET, Task
+from gridpact.community.office import Task
 from gridpact.community.periods.corrections import Correction, corrections
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.preview_pages import csv_bytes
@@ -24,14 +24,15 @@ from gridpact.community.readings.operator_points import (
     points_of,
 )
 from gridpact.community.readings.operator_report import Difference, differences
+from gridpact.community.readings.quality import Marks, describe_ignored, find_marks
 from gridpact.community.readings.series import rules_for
 from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.energy.metering.folders import listed
 from gridpact.energy.tables.calendar import parse_zone
-from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import DayEnergy, PointEnergy, ReportDay
+from gridpact.markets.sharing.days.types import DayEnergy
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -40,6 +41,8 @@ if TYPE_CHECKING:
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
+    from gridpact.core.text.translation import Message
+    from gridpact.markets.sharing.days.types import MarkedEnergy
 
 
 class Import(NamedTuple):
@@ -57,6 +60,10 @@ class Import(NamedTuple):
     """Days between others without any readings."""
     estimated: dict[date, list[str]]
     """Names of members of whom a whole day is estimated, by day."""
+    marks: Marks
+    """Substitute and provisional values on the files' days, as they will be after the import."""
+    ignored: dict[date, list[str]]
+    """Names of members whose provisional values were ignored in favour of final ones, by day."""
     about_files: list[str]
     """How the files were read, a line each."""
     gaps: dict[date, list[str]]
@@ -81,6 +88,11 @@ class Import(NamedTuple):
     def estimates(self) -> list[str]:
         """Write a sentence for each span of days that are estimated."""
         return list(in_spans(self._shortened(self.estimated), ("has estimated", "have estimated")))
+
+    @property
+    def quality(self) -> list[Message]:
+        """Describe the substitute and provisional values."""
+        return [*self.marks.describe(), *describe_ignored(self.ignored)]
 
     @property
     def waits(self) -> list[str]:
@@ -125,7 +137,7 @@ def import_of(
         zone = parse_zone(office.settings.time_zone)
         differing = list(differences(readings, rules_for(members, office.sharing_key, zone), zone))
     left_out.extend(odd_peaks(readings, members, _peaks_w(office)))
-    energies = day_energies(office, people, readings, estimates=estimates)
+    energies, ignored = find_updates(office, people, readings, estimates=estimates)
     ended = {day for day in {day for _, day in energies} if _has_ended(office, day)}
     if late := {day for day in ended if not _is_known(office, day, energies)}:
         text = f"from {min(late)} to {max(late)}" if len(late) > 1 else f"of {min(late)}"
@@ -140,7 +152,7 @@ def import_of(
     days = sorted(changed.difference(silent))
     # An interrupted import may have left readings that no settlement has followed.
     settlements = settling(office, people, {*changed, *silent, *unsettled_days(office)}, energies)
-    tasks = [*reports(energies), *settlements.tasks]
+    tasks = [*plan_reports(energies), *settlements.tasks]
     taken_wh, fed_in_wh = _sums_wh(office, energies)
     return Import(
         days=days,
@@ -150,6 +162,8 @@ def import_of(
         waiting=settlements.waiting,
         silent=silent,
         estimated=estimated,
+        marks=find_marks(office, people, readings.days, energies),
+        ignored=ignored,
         about_files=about_files,
         gaps={} if estimates else _gaps(people, readings),
         doubts=left_out,
@@ -186,7 +200,7 @@ def keep_findings(office: Office, found: Import) -> None:
         keep_points(office.folder, found.operator_points)
 
 
-def _sums_wh(office: Office, energies: Mapping[tuple[str, date], DayEnergy]) -> tuple[int, int]:
+def _sums_wh(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) -> tuple[int, int]:
     """Return the total consumption and feed-in of the new or changed readings."""
     taken_wh = given_wh = 0
     for (member, day), energy in energies.items():
@@ -199,7 +213,7 @@ def _sums_wh(office: Office, energies: Mapping[tuple[str, date], DayEnergy]) -> 
 
 
 def _estimated_days(
-    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], DayEnergy]
+    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
 ) -> dict[date, list[str]]:
     """Return, by day, the members with a metering point whose new readings are all estimates."""
     names, found = {one.id: one.member.name for one in people}, defaultdict(list)
@@ -224,7 +238,7 @@ def _peaks_w(office: Office) -> dict[tuple[str, int], list[int]]:
     return found
 
 
-def _is_known(office: Office, day: date, energies: Mapping[tuple[str, date], DayEnergy]) -> bool:
+def _is_known(office: Office, day: date, energies: Mapping[tuple[str, date], MarkedEnergy]) -> bool:
     """Tell whether a day that has ended had these readings, by the sums that the ledger keeps."""
     known = settled_day(office, day)
     points = [one for (_, at), energy in energies.items() if at == day for one in energy.points]
@@ -278,71 +292,3 @@ def _has_ended(office: Office, day: date) -> bool:
         return bool(known.ended)
     firsts = [office.settings.days_of(period)[0] for period in office.issued_periods()]
     return bool(firsts) and day < min(firsts) - timedelta(office.settings.correction_days)
-
-
-def day_energies(
-    office: Office, people: Sequence[Person], readings: Readings, *, estimates: bool
-) -> dict[tuple[str, date], DayEnergy]:
-    """Return readings that differ from the ledger's, by member and day.
-
-    A metering point with gaps on a day is left out, unless estimates count. Readings from the grid
-    operator's report are replaced only by those of another report.
-    """
-    rows = {point_id(point): row for row, point in enumerate(readings.points)}
-    ends = [*readings.firsts[1:], len(readings.starts_s)]
-    found = {}
-    for person in people:
-        for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
-            held = energy_of(office, person.id, day)
-            before = {one.point: one for one in held.points} if held is not None else {}
-            seen = {}
-            # Stored readings are corrected even if nobody holds the point on this day, since
-            # they are billed as soon as a later member table gives it a holder.
-            directions = {
-                point: (bool(energy.taken_wh), bool(energy.given_wh))
-                for point, energy in before.items()
-            } | {
-                point_id(holding.point): (holding.takes, holding.gives)
-                for holding in person.member.holdings
-                if holding.first_day <= day <= holding.last_day
-            }
-            for point, (takes, gives) in directions.items():
-                unread = readings.unread[rows[point], first:end] if point in rows else None
-                if (
-                    unread is None
-                    or unread.all()
-                    or (unread.any() and not estimates)
-                    or (not readings.stated and _is_split(before.get(point)))
-                ):
-                    continue
-                taken, allocated, given, sold = readings.wh[:, rows[point], first:end].tolist()
-                seen[point] = PointEnergy(
-                    point,
-                    taken if takes else [],
-                    given if gives else [],
-                    allocated if takes and readings.stated else [],
-                    sold if gives and readings.stated else [],
-                    unread.nonzero()[0].tolist(),
-                )
-            if any(before.get(point) != energy for point, energy in seen.items()):
-                version = held.version + 1 if held is not None else 1
-                points = sorted((before | seen).items())
-                found[person.id, day] = DayEnergy(version, [energy for _, energy in points])
-    return found
-
-
-def _is_split(energy: PointEnergy | None) -> bool:
-    return energy is not None and bool(energy.allocated_wh or energy.sold_wh)
-
-
-def reports(energies: Mapping[tuple[str, date], DayEnergy]) -> list[Task]:
-    """Return the transactions that report these readings, in the order of days."""
-    return [
-        Task(
-            Kind.DAY_ENERGY,
-            ReportDay(MARKET, member, day.isoformat(), energy.version),
-            energy,
-            f"energy of {member} on {day}",
-        )
-        for (member, day), energy in sorted(energies.items(), key=lambda one: one[0][::-1])
-    ]

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
-    from gridpact.markets.sharing.days.types import CommunityDay, DayEnergy, TimedPrices
+    from gridpact.markets.sharing.days.types import CommunityDay, MarkedEnergy, TimedPrices
 
 
 class Settling(NamedTuple):
@@ -54,7 +54,7 @@ def settling(
     office: Office,
     people: Sequence[Person],
     days: Iterable[date],
-    energies: Mapping[tuple[str, date], DayEnergy],
+    energies: Mapping[tuple[str, date], MarkedEnergy],
 ) -> Settling:
     """Plan the settlement of days, after moving their readings to the members who held the points.
 

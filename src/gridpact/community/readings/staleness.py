@@ -19,7 +19,14 @@ from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import LEAVES, rules_of
 from gridpact.ledger.kernel.memory_state import PlainState
 from gridpact.ledger.rules.interfaces import Claimed
-from gridpact.markets.sharing.days.types import DayEnergy, ReportDay, SettleDay, energy_key
+from gridpact.markets.sharing.days.types import (
+    DayEnergy,
+    MarkedEnergy,
+    ReportDay,
+    SettleDay,
+    energy_key,
+    split_marks,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -85,10 +92,13 @@ def simulate(office: Office, tasks: Iterable[Task]) -> tuple[PlainState, set[dat
     changed_days = set()
     for task in tasks:
         body, draft, verdict = task.body, state.draft(0), Verdict.ACCEPTED
-        if isinstance(body, ReportDay) and isinstance(task.payload, DayEnergy):
-            draft.put(energy_key(body.participant, MARKET, body.day), task.payload)
+        payload = task.payload
+        if isinstance(payload, MarkedEnergy):
+            payload, _ = split_marks(payload)  # quality marks change no amount
+        if isinstance(body, ReportDay) and isinstance(payload, DayEnergy):
+            draft.put(energy_key(body.participant, MARKET, body.day), payload)
         elif effect := rules.kinds[task.kind].effect:
-            verdict = effect(Claimed(rules, draft, OFFICE, b""), body, task.payload)
+            verdict = effect(Claimed(rules, draft, OFFICE, b""), body, payload)
         # Settling a day writes nothing if the result is the stored one.
         if isinstance(body, SettleDay) and (draft.writes or verdict != Verdict.ACCEPTED):
             changed_days.add(date.fromisoformat(body.day))

@@ -123,6 +123,7 @@ class Kind(IntEnum):
     END_DAY = 134
     MEMBER_KEY = 135
     SETTLE_TIMED_DAY = 136
+    MARKED_DAY_ENERGY = 137
 
 
 class RegisterParticipant(Wire, frozen=True):

@@ -125,6 +125,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.SETTLE_DAY: {Role.OPERATOR},
     Kind.ISSUE_DOCUMENTS: {Role.OPERATOR},
     Kind.SETTLE_TIMED_DAY: {Role.OPERATOR},
+    Kind.MARKED_DAY_ENERGY: {Role.METERING_OPERATOR},
     Kind.END_DAY: {Role.OPERATOR},
     Kind.MEMBER_KEY: {Role.OPERATOR},
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 import pytest
-from tests.support.community_cases import DAY, LATER, NEXT, PERIOD, Community
+from tests.support.community_cases import DAY, LATER, NEXT, PERIOD, REPORT, Community, marked
 from tests.support.ledger_harness import MARKET, METERING
 
 from gridpact.core.model import Bill, Role, Verdict
@@ -15,6 +15,7 @@ from gridpact.markets.sharing.days.balance import unbalanced_days
 from gridpact.markets.sharing.days.types import (
     CommunityDay,
     DayEnergy,
+    DayMarks,
     DocumentCount,
     EndDay,
     MemberDay,
@@ -28,6 +29,8 @@ from gridpact.markets.sharing.days.types import (
     count_key,
     day_key,
     energy_key,
+    join_marks,
+    marks_key,
     member_day_key,
     member_key_key,
     midnight_s,
@@ -212,6 +215,37 @@ def test_an_ended_day_leaves_only_what_everybody_may_know() -> None:
     assert chain.value(day_key(MARKET, DAY), CommunityDay).ended
     chain.refuse(chain.saw("ann", [1], [], version=2), Verdict.DAY_ENDED)
     assert chain.settle() == Verdict.DAY_ENDED
+
+
+def test_quality_marks_are_stored_with_the_readings_and_replaced_with_them():
+    chain, key = Community(), marks_key("ann", MARKET, DAY)
+    chain.accept(chain.ask(Kind.MARKED_DAY_ENERGY, REPORT, marked([0], [1, 2]), METERING))
+    energy = chain.value(energy_key("ann", MARKET, DAY), DayEnergy)
+    assert join_marks(energy, chain.value(key, DayMarks)) == marked([0], [1, 2])
+    chain.refuse(
+        chain.ask(Kind.MARKED_DAY_ENERGY, REPORT, marked([], [0]), METERING), Verdict.VERSION_STALE
+    )
+    chain.accept(chain.saw("ann", [1, 2, 3, 4], [], version=3))
+    assert key not in chain.application.state.entries
+
+
+def test_ending_a_day_removes_its_quality_marks():
+    chain = Community()
+    chain.accept(
+        chain.ask(Kind.MARKED_DAY_ENERGY, REPORT, marked([0], [1]), METERING),
+        chain.saw("ben", [1] * 4, []),
+        chain.saw("sun", [], [9] * 4),
+    )
+    assert chain.settle() == Verdict.ACCEPTED
+    chain.accept(chain.ask(Kind.END_DAY, EndDay(MARKET, DAY, 0)))
+    chain.barrier()
+    assert marks_key("ann", MARKET, DAY) not in chain.application.state.entries
+
+
+def test_rules_5_reject_quality_marks():
+    chain = Community(rules=5)
+    report = chain.ask(Kind.MARKED_DAY_ENERGY, REPORT, marked([0], []), METERING)
+    assert chain.candidate(*report).verdict == Verdict.UNKNOWN_KIND
 
 
 def test_the_operator_replaces_keys_of_members_that_only_take_part() -> None:

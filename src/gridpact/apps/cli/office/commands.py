@@ -173,7 +173,7 @@ def import_(
     require_past(found, clock.today(office.settings), files)
     for line in found.about_files:
         typer.echo(line)
-    for line in found.left_out:
+    for line in (*found.left_out, *found.quality):
         typer.echo(f"! {line}")
     for line in (*found.corrections, *found.estimates, *found.waits):
         typer.echo(line)
@@ -211,6 +211,7 @@ def import_(
         corrections=found.corrections,
         estimates=found.estimates,
         waiting=found.waits,
+        quality=list(map(str, found.quality)),
     )
 
 
@@ -231,21 +232,27 @@ def close(
 
     Example: `gridpact community close sonnfeld 2026-11`
     """
+    from gridpact.community.membership.directory import read_people
     from gridpact.community.periods.close import close as close_period
+    from gridpact.community.readings.quality import find_period_marks
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)
     office = open_office(folder, command)
+    # Closing may end days, which removes their marks from the state.
+    quality = list(map(str, find_period_marks(office, read_people(folder), period).describe()))
     before = {path.name for path in (folder / "documents" / period).glob("*.pdf")}
     with progress_bar("documents", quiet=False) as show:
         key, today = open_key(office, passphrase_file), clock.today(office.settings)
         pages = close_period(office, period, key, today, show, issue_date=day and day.date())
+    for line in quality:
+        typer.echo(f"! {line}")
     where = f" in {pages[0].parent}" if pages else ""
     new = [page.stem for page in pages if page.name not in before]
     listed = f"; new: {', '.join(new) or 'none'}" if before else ""
     typer.echo(f"{counted(len(pages), 'document')}{where}{listed}")
     numbers = {page.stem for page in pages}
-    output.print_documents(office, numbers, period=period, files=pages, new=new)
+    output.print_documents(office, numbers, period=period, files=pages, new=new, quality=quality)
 
 
 def cancel(
@@ -291,6 +298,7 @@ def status(folder: Folder) -> None:
     from gridpact.community.membership.keys import holds_own_key
     from gridpact.community.payments.balances import open_lines
     from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days
+    from gridpact.community.readings.quality import find_marks
     from gridpact.core.text.amounts import counted
 
     office = open_office(folder)
@@ -302,7 +310,8 @@ def status(folder: Folder) -> None:
         periods = counted(len(office.issued_periods()), "period")
         typer.echo(f"last settled day: {days[-1]}; documents of {periods}")
     waiting = waiting_days(office, people, days_with_readings(office))
-    warnings = [*waiting, *not_yet_active(members)]
+    provisional = find_marks(office, people, days).describe_provisional()
+    warnings = [*waiting, *provisional, *not_yet_active(members)]
     for line in warnings:
         typer.echo(f"! {line}")
     if own := [one.member.name for one in members if holds_own_key(office, one)]:

@@ -8,6 +8,7 @@ from functools import lru_cache, partial
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.day_chart import DayCurve
+from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import MARKET
 from gridpact.core.model import LineKind, Verdict
 from gridpact.core.units import floor_divide, money_nano
@@ -18,7 +19,6 @@ from gridpact.markets.sharing.days.types import (
     MemberDay,
     Membership,
     day_key,
-    energy_key,
     member_day_key,
 )
 from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingRules
@@ -57,7 +57,7 @@ class Energies:
 
     def curve(self, member: str, day: date) -> DayCurve | None:
         """Return a member's energy of a settled day by interval; None without readings."""
-        own = self._office.value(energy_key(member, MARKET, day.isoformat()), DayEnergy)
+        own = energy_of(self._office, member, day)
         found = self._split(day) if own is not None else {}
         points = [one for one in own.points if one.point in found] if own else []
         if not points:
@@ -66,9 +66,14 @@ class Energies:
         sums = Registers(
             *([sum(wh) for wh in zip(*each, strict=True)] for each in zip(*registers, strict=True))
         )
-        estimated = sorted({place for one in points for place in one.estimated})
         return DayCurve(
-            sums.taken_wh, sums.allocated_wh, sums.given_wh, sums.sold_wh, tuple(estimated)
+            sums.taken_wh,
+            sums.allocated_wh,
+            sums.given_wh,
+            sums.sold_wh,
+            estimated=tuple(sorted({index for point in points for index in point.estimated})),
+            substitute=tuple(sorted({index for point in points for index in point.substitute})),
+            provisional=tuple(sorted({index for point in points for index in point.provisional})),
         )
 
 

@@ -49,7 +49,7 @@ COLUMNS = ("begins", "taken", "from_community", "given", "to_community", "estima
 
 
 def _rows(copy: Copy, member: str, month: str, words: Words) -> list[list[str]]:
-    """Return a row per interval of a month's settled days: local time, kWh, estimate flag."""
+    """Return a row per interval of a month's settled days: local time, kWh and quality."""
     rows, zone = [], copy.office.settings.zone
     for day in copy.energies.days_of(member):
         found = copy.energies.curve(member, day) if day.isoformat()[:7] == month else None
@@ -60,9 +60,15 @@ def _rows(copy: Copy, member: str, month: str, words: Words) -> list[list[str]]:
         length_s = (end_s - start_s) // len(found.taken)
         for number, each in enumerate(zip(*energies, strict=True)):
             begins = datetime.fromtimestamp(start_s + number * length_s, zone)
-            estimated = words("energy_table.yes") if number in found.estimated else ""
+            quality = ""
+            if number in found.estimated:
+                quality = words("energy_table.yes")
+            elif number in found.provisional:
+                quality = words("energy_table.provisional")
+            elif number in found.substitute:
+                quality = words("energy_table.substitute")
             energy = (_kwh(wh, words) for wh in each)
-            rows.append([f"{begins:%Y-%m-%d %H:%M}", *energy, estimated])
+            rows.append([f"{begins:%Y-%m-%d %H:%M}", *energy, quality])
     return rows
 
 

@@ -11,6 +11,7 @@ from gridpact.markets.sharing.days import invoices, participation, settlement
 from gridpact.markets.sharing.days.types import (
     CommunityDay,
     DayEnergy,
+    DayMarks,
     DocumentCount,
     Issued,
     MemberDay,
@@ -28,6 +29,9 @@ DAY_KINDS: dict[int, KindRule] = {
         since=5,
     ),
     Kind.DAY_ENERGY: KindRule(Role.METERING_OPERATOR, participation.report_day, since=5),
+    Kind.MARKED_DAY_ENERGY: KindRule(
+        Role.METERING_OPERATOR, participation.report_marked_day, since=6
+    ),
     Kind.SETTLE_DAY: KindRule(
         Role.OPERATOR, settlement.settle_day, effect=settlement.apply_day, rank=97, since=5
     ),
@@ -53,6 +57,7 @@ DAY_LEAVES = (
     Leaf("membership", Membership, Privacy.OWNED, of_slot),
     Leaf("member-key", MemberKey, Privacy.OWNED),
     Leaf("energy", DayEnergy, Privacy.OWNED, of_slot, of_a_slot=True),
+    Leaf("marks", DayMarks, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("member-day", MemberDay, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("day", CommunityDay, Privacy.PUBLIC),
     Leaf("timed-prices", TimedPrices, Privacy.PUBLIC),

@@ -12,6 +12,9 @@ from gridpact.ledger.rules.keys import metering_key, party_key
 from gridpact.markets.sharing.days.types import (
     CommunityDay,
     DayEnergy,
+    DayMarks,
+    MarkedEnergy,
+    MarkedPoint,
     MemberKey,
     Membership,
     ReportDay,
@@ -19,8 +22,10 @@ from gridpact.markets.sharing.days.types import (
     SetMembership,
     day_key,
     energy_key,
+    marks_key,
     member_key_key,
     membership_key,
+    split_marks,
 )
 from gridpact.markets.sharing.rules import SharingRules, rule_problems, sharing_rules
 
@@ -99,7 +104,7 @@ def enter_member_key(draft: Draft, _: str, body: SetMemberKey) -> None:
 
 
 def report_day(call: Call, body: ReportDay, payload: DayEnergy) -> Verdict:
-    """Store the latest version of a member's readings for a day.
+    """Store the latest version of a member's readings for a day, and drop earlier quality marks.
 
     Rejections: UNKNOWN_MARKET, UNKNOWN_PARTY, VERSION_STALE, DAY_ENDED.
     """
@@ -115,4 +120,33 @@ def report_day(call: Call, body: ReportDay, payload: DayEnergy) -> Verdict:
     if day is not None and day.ended:
         return Verdict.DAY_ENDED
     call.draft.put(key, payload)
+    marks = marks_key(body.participant, body.market, body.day)
+    if call.draft.get(marks, DayMarks) is not None:  # never true before rules 6
+        call.draft.delete(marks)
     return Verdict.ACCEPTED
+
+
+def report_marked_day(call: Call, body: ReportDay, payload: MarkedEnergy) -> Verdict:
+    """Store a member's readings for a day together with their quality marks.
+
+    Rejections: RANGE_WRONG if a metering point is repeated, or a mark is out of order, outside the
+    day or on an interval with another mark; then those of `report_day`.
+    """
+    names = {point.point for point in payload.points}
+    if len(names) < len(payload.points) or not all(map(_has_valid_marks, payload.points)):
+        return Verdict.RANGE_WRONG
+    energy, marks = split_marks(payload)
+    verdict = report_day(call, body, energy)
+    if verdict == Verdict.ACCEPTED and marks.points:
+        call.draft.put(marks_key(body.participant, body.market, body.day), marks)
+    return verdict
+
+
+def _has_valid_marks(point: MarkedPoint) -> bool:
+    marks = point.estimated, point.substitute, point.provisional
+    indices = [index for mark in marks for index in mark]
+    return (
+        all(mark == sorted(mark) for mark in marks)
+        and len(set(indices)) == len(indices)
+        and max(indices, default=-1) < len(point.taken_wh or point.given_wh)
+    )

@@ -306,7 +306,7 @@ def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
     day = draft.get(key, CommunityDay)
     if day is None or day.ended:
         return Verdict.DAY_ENDED
-    for what in ("energy", "member-day"):
+    for what in ("energy", "marks", "member-day"):
         for held in draft.group(f"{what}/{body.market}/{body.day}"):
             draft.delete(held)
     draft.put(key, msgspec.structs.replace(day, ended=1))

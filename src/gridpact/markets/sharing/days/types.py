@@ -112,6 +112,60 @@ class DayEnergy(Wire, frozen=True):
     points: list[PointEnergy]
 
 
+class MarkedPoint(PointEnergy, frozen=True):
+    """A metering point's readings for one day, with the grid operator's quality marks."""
+
+    substitute: list[Quantity]
+    """Ascending indices of the intervals with a final substitute value (L2 in Austria)."""
+    provisional: list[Quantity]
+    """Ascending indices of the intervals whose value will be replaced (L3 in Austria)."""
+
+
+class MarkedEnergy(Wire, frozen=True):
+    """Payload of `ReportDay` with quality marks, which is stored as `DayEnergy` and `DayMarks`."""
+
+    version: PositiveQuantity
+    points: list[MarkedPoint]
+
+
+class PointMarks(Wire, frozen=True):
+    """The quality marks of a `MarkedPoint`."""
+
+    point: Name
+    substitute: list[Quantity]
+    provisional: list[Quantity]
+
+
+class DayMarks(Wire, frozen=True):
+    """The quality marks of a member's stored readings, for the metering points that have any."""
+
+    points: list[PointMarks]
+
+
+def split_marks(energy: MarkedEnergy) -> tuple[DayEnergy, DayMarks]:
+    """Separate readings from their quality marks."""
+    readings, marks = [], []
+    for point in energy.points:
+        registers = point.taken_wh, point.given_wh, point.allocated_wh, point.sold_wh
+        readings.append(PointEnergy(point.point, *registers, point.estimated))
+        if point.substitute or point.provisional:
+            marks.append(PointMarks(point.point, point.substitute, point.provisional))
+    return DayEnergy(energy.version, readings), DayMarks(marks)
+
+
+def join_marks(energy: DayEnergy, marks: DayMarks | None) -> MarkedEnergy:
+    """Combine readings with their quality marks; the inverse of `split_marks`."""
+    by_point = {mark.point: mark for mark in marks.points} if marks else {}
+    points = []
+    for point in energy.points:
+        mark = by_point.get(point.point) or PointMarks(point.point, [], [])
+        registers = point.taken_wh, point.given_wh, point.allocated_wh, point.sold_wh
+        points.append(
+            MarkedPoint(point.point, *registers, point.estimated, mark.substitute, mark.provisional)
+        )
+    return MarkedEnergy(energy.version, points)
+
+
 class SettleDay(Wire, frozen=True):
     """Splits a day's energy and books it. It is repeated after any change to the day."""
 
@@ -255,6 +309,11 @@ def member_key_key(owner: str, market: str) -> str:
 def energy_key(owner: str, market: str, day: str) -> str:
     """Return the state key of a member's readings for a day."""
     return f"energy/{owner}/{market}/{day}"
+
+
+def marks_key(owner: str, market: str, day: str) -> str:
+    """Return the state key of the quality marks of a member's day; absent if it has none."""
+    return f"marks/{owner}/{market}/{day}"
 
 
 def member_day_key(owner: str, market: str, day: str) -> str:

@@ -19,6 +19,7 @@ from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import visit_of
 from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import read_bills
+from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.core.text.markup import Html, joined, tag
 
 if TYPE_CHECKING:
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
     from litestar.handlers import HTTPRouteHandler
 
     from gridpact.apps.web.community.office.context import Workplace
+    from gridpact.apps.web.community.source import Copy
     from gridpact.apps.web.words import Words
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
@@ -42,7 +44,8 @@ def closing_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         visit, copy = visit_of(request), await source.copy()
         words = visit.words
         found = await sync_to_thread(lambda: list(periods_of(copy, today_of(visit, copy))))
-        listed = tag("ul", *(_period_row(words, one) for one in in_spans(found)), class_="tasks")
+        rows = (_period_row(words, copy, period) for period in in_spans(found))
+        listed = tag("ul", *rows, class_="tasks")
         return page(
             visit,
             words("office.closing.title"),
@@ -91,12 +94,15 @@ def in_spans(periods: Iterable[Period]) -> list[Period]:
     return found
 
 
-def _period_row(words: Words, period: Period) -> Html:
+def _period_row(words: Words, copy: Copy, period: Period) -> Html:
     name = words.writing.period(period.first_day, period.last_day)
     text = joined(tag("b", name), " ", words(f"office.closing.{period.state}"))
+    if period.state is State.PROVISIONAL:
+        reasons = explain_wait_for_final_values(copy.office, copy.members, period.name)
+        text = joined(text, " ", " ".join(map(words.translator.render, reasons)))
     if period.state in TO_CLOSE:
         step = close_button(words, period)
-    elif period.state is State.WAITING:
+    elif period.state in {State.WAITING, State.PROVISIONAL}:
         step = button_link(words("office.readings.send"), "/office/readings")
     elif period.state is State.ISSUED:
         step = button_link(words("office.closing.open"), f"{PATH}/{period.name}")

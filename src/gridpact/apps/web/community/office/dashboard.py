@@ -91,6 +91,10 @@ def _tasks(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str
         if period.state in TO_CLOSE and job is None:  # the job may be closing this period
             name = words.writing.period(period.first_day, period.last_day)
             yield words(f"office.todo.{period.state}", name), close_button(words, period)
+        elif period.state is State.PROVISIONAL:
+            name = words.writing.period(period.first_day, period.last_day)
+            text = f"{name} {words('office.closing.provisional')}"
+            yield text, button_link(words("office.closing.link"), "/office/closing")
     for text in missing(visit, copy):
         yield text, button_link(words("office.readings.send"), "/office/readings")
     if not any(one.state is State.INTERRUPTED for one in periods):

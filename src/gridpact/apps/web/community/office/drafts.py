@@ -11,13 +11,14 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.community.office.components import button, counted, hidden, way_back
+from gridpact.apps.web.community.office.components import button, counted, hidden, reasons, way_back
 from gridpact.apps.web.community.office.context import today_of
 from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import visit_of
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.invoicing.labels import name_kind
 from gridpact.community.periods.close import drafts
+from gridpact.community.readings.quality import find_period_marks
 from gridpact.core.codec import sha256
 from gridpact.core.text.markup import Html, tag
 
@@ -52,6 +53,7 @@ def draft_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
             visit,
             words("office.drafts.title", title),
             _sums(words, found),
+            reasons(words, find_period_marks(copy.office, copy.members, name).describe()),
             tag("ul", *rows, class_="documents"),
             tag("p", words("office.drafts.note")),
             button(words("office.drafts.close"), address, hidden("seen", seen(found))),

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.periods.close import days_to_settle
 from gridpact.community.periods.issue_log import DOCUMENTS, exclude_forgotten, list_unreplaced
 from gridpact.community.readings.gaps import days_with_readings
+from gridpact.community.readings.quality import explain_wait_for_final_values
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -23,6 +24,8 @@ class State(StrEnum):
     RUNNING = "running"
     WAITING = "waiting"
     """The period has ended, but readings are missing."""
+    PROVISIONAL = "provisional"
+    """All readings are there, but the settings require final values."""
     READY = "ready"
     INTERRUPTED = "interrupted"
     REPLACING = "replacing"
@@ -71,4 +74,7 @@ def _state(copy: Copy, name: str, papers: Sequence[ClosedBill], today: date) -> 
         return State.REPLACING if replaces else State.ISSUED
     if office.settings.days_of(name)[1] >= today:
         return State.RUNNING
-    return State.WAITING if days_to_settle(office, copy.members, name) else State.READY
+    if days_to_settle(office, copy.members, name):
+        return State.WAITING
+    waits = explain_wait_for_final_values(office, copy.members, name)
+    return State.PROVISIONAL if waits else State.READY

@@ -171,9 +171,11 @@ def _what(words: Words, found: Import, copy: Copy) -> Html:
         words("office.readings.gaps", words.writing.period(first, last), named(words, names))
         for first, last, names in spans_of(found.gaps)
     ]
+    quality = list(map(words.translator.render, found.quality))
     if not found.tasks:
         lacks = lacking(words, found.waiting, copy)
-        return joined(tag("p", words("office.readings.nothing")), bullets([*gaps, *lacks]))
+        nothing = tag("p", words("office.readings.nothing"))
+        return joined(nothing, bullets([*gaps, *quality, *lacks]))
     texts = gaps
     if found.days:
         span = words.writing.period(found.days[0], found.days[-1])
@@ -181,6 +183,7 @@ def _what(words: Words, found: Import, copy: Copy) -> Html:
     for first, last, names in spans_of(found.estimated):
         whose = words("office.readings.all") if first in found.silent else named(words, names)
         texts.append(words("office.readings.estimated", words.writing.period(first, last), whose))
+    texts += quality
     if found.settled:
         texts.append(counted(words, "readings.settled", len(found.settled)))
     texts += lacking(words, found.waiting, copy)

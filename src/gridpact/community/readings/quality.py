@@ -1,0 +1,138 @@
+"""Reports on the grid operator's substitute and provisional values.
+
+A substitute value is final although it was not measured. A provisional value will be replaced.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.membership.terms import point_id
+from gridpact.community.office import MARKET, SETTINGS
+from gridpact.community.readings.gaps import spans_of
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import days_between
+from gridpact.markets.sharing.days.types import DayMarks, marks_key, split_marks
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from datetime import date
+
+    from gridpact.community.membership.types import Person
+    from gridpact.community.office import Office
+    from gridpact.markets.sharing.days.types import MarkedEnergy
+
+
+class Marks(NamedTuple):
+    """Names of the members with substitute and with provisional values, by day."""
+
+    substitute: dict[date, list[str]]
+    provisional: dict[date, list[str]]
+
+    def describe(self) -> Iterator[Message]:
+        """Describe each span of days on which the same members have marked values."""
+        for first, last, names in spans_of(self.substitute):
+            yield Message(
+                "{first} has the grid operator's substitute values for {names}.",
+                "{count} days from {first} on have the grid operator's substitute values for "
+                "{names}.",
+                count=(last - first).days + 1,
+                first=first,
+                names=", ".join(names),
+            )
+        yield from self.describe_provisional()
+
+    def describe_provisional(self) -> Iterator[Message]:
+        """Describe each span of days on which the same members have provisional values."""
+        for first, last, names in spans_of(self.provisional):
+            yield Message(
+                "{first} has provisional values for {names}.",
+                "{count} days from {first} on have provisional values for {names}.",
+                count=(last - first).days + 1,
+                first=first,
+                names=", ".join(names),
+            )
+
+
+def find_marks(
+    office: Office,
+    people: Sequence[Person],
+    days: Sequence[date],
+    pending: Mapping[tuple[str, date], MarkedEnergy] | None = None,
+) -> Marks:
+    """Find the members with marked values at a metering point that they held on that day.
+
+    Args:
+        pending: readings that are about to replace the stored ones, by member id and day.
+    """
+    substitute, provisional = defaultdict(list), defaultdict(list)
+    for day in days:
+        for person in people:
+            marks = office.value(marks_key(person.id, MARKET, day.isoformat()), DayMarks)
+            if pending and (person.id, day) in pending:
+                _, marks = split_marks(pending[person.id, day])
+            if marks is None or not marks.points:
+                continue
+            held = {
+                point_id(holding.point)
+                for holding in person.member.holdings
+                if holding.first_day <= day <= holding.last_day
+            }
+            points = [point for point in marks.points if point.point in held]
+            if any(point.substitute for point in points):
+                substitute[day].append(person.member.name)
+            if any(point.provisional for point in points):
+                provisional[day].append(person.member.name)
+    return Marks(dict(substitute), dict(provisional))
+
+
+def find_period_marks(office: Office, people: Sequence[Person], period: str) -> Marks:
+    """Find the marked values of a billing period."""
+    return find_marks(office, people, days_between(*office.settings.days_of(period)))
+
+
+def explain_wait_for_final_values(
+    office: Office, people: Sequence[Person], period: str
+) -> list[Message]:
+    """Return why a period must wait for final values and how to go on; empty if it need not."""
+    if not office.settings.wait_for_final_values:
+        return []
+    reasons = list(find_period_marks(office, people, period).describe_provisional())
+    remedy = Message(
+        "Import the grid operator's final values for these days, then close the period. To bill "
+        "the provisional values now and correct them on the next invoices, set "
+        "wait_for_final_values = false in {file}.",
+        file=SETTINGS,
+    )
+    return [*reasons, remedy] if reasons else []
+
+
+def describe_ignored(ignored: Mapping[date, list[str]]) -> Iterator[Message]:
+    """Describe the days whose stored final values were kept in place of provisional ones."""
+    for first, last, names in spans_of(ignored):
+        yield Message(
+            "{first} already has final values for {names}; the provisional ones were ignored.",
+            "{count} days from {first} on already have final values for {names}; the provisional "
+            "ones were ignored.",
+            count=(last - first).days + 1,
+            first=first,
+            names=", ".join(names),
+        )
+
+
+def note_marks(substitute: int, provisional: int, total: int) -> Iterator[Message]:
+    """Yield an invoice's notes, given its numbers of days with marked values and in total."""
+    if substitute:
+        yield Message(
+            "On {days} of {total} days the readings include the grid operator's substitute values.",
+            days=substitute,
+            total=total,
+        )
+    if provisional:
+        yield Message(
+            "On {days} of {total} days the readings include the grid operator's provisional "
+            "values. A later invoice or credit note corrects any difference.",
+            days=provisional,
+            total=total,
+        )
