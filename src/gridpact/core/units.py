@@ -92,18 +92,21 @@ def split_by_largest_remainder(total: int, weights: Sequence[int]) -> list[int]:
         InvariantError: a negative total or weight, or weights that are all zero.
     """
     invariant(total >= 0, f"split of the negative total {total}")
-    invariant(all(weight >= 0 for weight in weights), "split by a negative weight")
-    weight_sum = sum(weights)
-    if weight_sum == 0:
-        invariant(total == 0, f"{total} to split, but all weights are zero")
+    invariant(min(weights, default=0) >= 0, "split by a negative weight")
+    # These two cases cover most intervals of a community: night, and enough energy for all.
+    if total == 0:
         return [0] * len(weights)
+    weight_sum = sum(weights)
+    if total == weight_sum:
+        return list(weights)
+    invariant(weight_sum > 0, f"{total} to split, but all weights are zero")
     parts = [total * weight // weight_sum for weight in weights]
     leftover = total - sum(parts)
     if leftover == 0:
         return parts
-    by_remainder = sorted(
-        range(len(weights)), key=lambda i: (-(total * weights[i] % weight_sum), i)
-    )
+    remainders = [total * weight % weight_sum for weight in weights]
+    # The sort is stable, also in reverse, so ties stay in input order.
+    by_remainder = sorted(range(len(weights)), key=remainders.__getitem__, reverse=True)
     for i in by_remainder[:leftover]:
         parts[i] += 1
     return parts

@@ -6,6 +6,7 @@ dependencies inside its function; `verify` runs with the base dependencies alone
 
 from __future__ import annotations
 
+import atexit
 import gc
 import signal
 import sys
@@ -60,6 +61,7 @@ def main() -> None:
     """Run the CLI; expected errors print a message and exit, while bugs keep their traceback."""
     signal.signal(signal.SIGTERM, _interrupt)
     gc.set_threshold(50_000, 20, 50)  # ledgers allocate many objects but few cycles
+    atexit.register(gc.freeze)  # skips the final collections, which would visit every object
     try:
         app()
     except Exception as error:  # noqa: BLE001 - what is not expected is raised again

@@ -6,6 +6,7 @@ import re
 import unicodedata
 from dataclasses import replace
 from datetime import timedelta
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import QUANTITY_MAX
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 POINT_LETTERS = 48
 
 
+@lru_cache(maxsize=2**14)  # an import needs each id for every day
 def point_id(point: str) -> str:
     """Return a metering point's id on the ledger.
 

@@ -151,7 +151,7 @@ def _apply_participation(energy_wh: Sequence[int], percents: Sequence[int]) -> l
 
     Rounding down ensures that a meter's parts in several communities never exceed its reading.
     """
-    if all(percent == WHOLE_PERCENT for percent in percents):
+    if percents.count(WHOLE_PERCENT) == len(percents):
         return list(energy_wh)
     return [
         floor_divide(wh * percent, WHOLE_PERCENT)

@@ -239,16 +239,12 @@ def split_intervals(
     )
     if any(len(column) != count for each in (taken, given, allocated, sold) for column in each):
         return Verdict.RANGE_WRONG
-    if not stated:
+    if not stated and count:
         key = Community(rules, points)
-        parts = [
-            key.split(
-                at_s, [column[place] for column in given], [column[place] for column in taken]
-            )
-            for place in range(count)
-        ]
-        allocated = [[part.allocated_wh[row] for part in parts] for row in range(len(points))]
-        sold = [[part.shared_wh[row] for part in parts] for row in range(len(points))]
+        intervals = zip(zip(*given, strict=True), zip(*taken, strict=True), strict=True)
+        parts = [key.split(at_s, given_wh, taken_wh) for given_wh, taken_wh in intervals]
+        allocated = [list(wh) for wh in zip(*(part.allocated_wh for part in parts), strict=True)]
+        sold = [list(wh) for wh in zip(*(part.shared_wh for part in parts), strict=True)]
     columns = zip(taken, given, allocated, sold, strict=True)
     return {point: Registers(*four) for point, four in zip(points, columns, strict=True)}
 
