@@ -14,7 +14,8 @@ from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_pro
 from gridpact.community.membership.table import read_members
 from gridpact.community.membership.types import key_of
 from gridpact.community.periods.billing import Billing, Outcome, Prices
-from gridpact.community.readings.meter_files import odd_peaks, read_meter_files
+from gridpact.community.readings.amounts import Comparison, compare_amounts, sum_readings
+from gridpact.community.readings.meter_files import read_member_readings
 from gridpact.community.readings.operator_report import Difference, differences
 from gridpact.community.readings.series import ALLOCATED, FED_IN, SHARED, by_day, rules_for
 from gridpact.community.tariffs.prices import SHARED_CENTS, cents_text
@@ -22,6 +23,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.amounts import counted, energy_text, price_text
 from gridpact.core.text.translation import Translator, check_language
 from gridpact.energy.metering.folders import listed
+from gridpact.energy.metering.types import ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
 
 NAMES_MAX = 5
@@ -61,6 +63,8 @@ class Preview:
     """One line for each file, describing how it was read."""
     remarks: list[str]
     """Warnings about missing or implausible data."""
+    comparison: Comparison
+    """Each member's energy beside the usual amount."""
 
     @property
     def kept_cents(self) -> int:
@@ -119,9 +123,10 @@ def preview(  # noqa: PLR0913 (the options of the command)
     if unpriced := sorted(tariffs - prices.tariffs.keys()):
         remedy = f"add --price NAME={profile.currency}"
         findings.append(f"tariffs without a price: {', '.join(unpriced)}; {remedy}")
-    readings, about_files, remarks = read_meter_files(
-        listed(files, besides=table), members, time_zone, form or {}
+    readings, _, about_files, remarks = read_member_readings(
+        listed(files, besides=table), members, ReadOptions(time_zone, form or {})
     )
+    comparison = compare_amounts(members, sum_readings(readings), {})
     remarks += map(str, member_table.warnings)
     deviations = list(differences(readings, rules, zone)) if readings.stated else []
     if deviations:
@@ -152,7 +157,8 @@ def preview(  # noqa: PLR0913 (the options of the command)
         lacking=_list_incomplete(members, energies),
         differences=deviations,
         findings=[*findings, *about_files],
-        remarks=[*remarks, *odd_peaks(readings, members, {}), *oddities(members, energies)],
+        remarks=[*remarks, *map(str, comparison.outliers), *oddities(members, energies)],
+        comparison=comparison,
     )
 
 

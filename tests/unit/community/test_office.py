@@ -158,17 +158,6 @@ def test_a_correction_after_the_invoice_is_on_the_next_one(office: Office) -> No
     assert (late.tasks, "too late" in late.left_out[0]) == ([], True)
 
 
-def test_a_reading_ten_times_too_high_is_told_and_taken(office: Office) -> None:
-    folder = office.folder.parent
-    days = [FIRST + timedelta(days=n) for n in range(8)]
-    take(office, *(day_file(folder, day) for day in days[:7]))
-    assert import_of(office, [day_file(folder, days[7])], {}, estimates=False).left_out == []
-    found = import_of(office, [day_file(folder, days[7], sun=20)], {}, estimates=False)
-    told = f"Sun GmbH, {SUN} fed in up to 20.0 kW on 2026-11-08, usually no more than 2.0 kW"
-    assert found.left_out == [f"{told}: check the readings"]
-    assert found.settled == [days[7]]
-
-
 def test_only_readings_that_differ_come_too_late(office: Office) -> None:
     month(office)
     key = unlock(office.folder / KEY)

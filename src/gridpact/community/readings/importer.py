@@ -14,9 +14,12 @@ from gridpact.community.office import Task
 from gridpact.community.periods.corrections import Correction, corrections
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.preview_pages import csv_bytes
+from gridpact.community.readings.amounts import Comparison, compare_amounts, sum_ledger, sum_updates
 from gridpact.community.readings.estimates import with_estimates
+from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.gaps import days_with_readings, in_spans, silent_days
-from gridpact.community.readings.meter_files import odd_peaks, read_meter_files
+from gridpact.community.readings.import_log import hash_file, record_imported
+from gridpact.community.readings.meter_files import read_member_readings
 from gridpact.community.readings.operator_points import (
     OperatorPoints,
     contradictions,
@@ -31,6 +34,7 @@ from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.energy.metering.folders import listed
+from gridpact.energy.metering.types import FileFormat, ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.markets.sharing.days.types import DayEnergy
 
@@ -77,12 +81,20 @@ class Import(NamedTuple):
     """Metering points of the grid operator's reports, if files are such."""
     changes: list[Correction]
     """What members get or owe for days that were invoiced."""
+    comparison: Comparison
+    """Each member's new or changed readings beside the usual amount."""
+    replaces: bool
+    """Whether any stored readings change."""
+    formats: Sequence[FileFormat]
+    digests: list[str]
+    """SHA-256 digests of the files."""
 
     @property
     def left_out(self) -> list[str]:
         """Write a sentence for all that was not taken or is in doubt."""
         gaps = in_spans(self.gaps, ("lacks some", "lack some"))
-        return [*self.doubts, *(f"{text}: not taken; add --estimate to fill gaps" for text in gaps)]
+        skipped = (f"{text}: not taken; add --estimate to fill gaps" for text in gaps)
+        return [*self.doubts, *map(str, self.comparison.outliers), *skipped]
 
     @property
     def estimates(self) -> list[str]:
@@ -126,9 +138,10 @@ def import_of(
     people = read_people(office.folder)
     require_enrolled(office, people)
     members = [one.member for one in people]
-    readings, about_files, left_out = read_meter_files(
-        files, members, office.settings.time_zone, form
-    )
+    digests = [hash_file(path) for path in files if path.is_file()]
+    confirmed = list(load_formats(office.folder).values())
+    options = ReadOptions(office.settings.time_zone, form, confirmed)
+    readings, formats, about_files, left_out = read_member_readings(files, members, options)
     differing: list[Difference] = []
     reported = None
     if readings.stated:
@@ -136,13 +149,13 @@ def import_of(
         left_out.extend(contradictions(reported, members))
         zone = parse_zone(office.settings.time_zone)
         differing = list(differences(readings, rules_for(members, office.sharing_key, zone), zone))
-    left_out.extend(odd_peaks(readings, members, _peaks_w(office)))
     energies, ignored = find_updates(office, people, readings, estimates=estimates)
     ended = {day for day in {day for _, day in energies} if _has_ended(office, day)}
     if late := {day for day in ended if not _is_known(office, day, energies)}:
         text = f"from {min(late)} to {max(late)}" if len(late) > 1 else f"of {min(late)}"
         left_out.append(f"readings {text} come too late: those days can no longer be corrected")
     energies = {place: energy for place, energy in energies.items() if place[1] not in ended}
+    comparison = compare_amounts(members, sum_updates(office, energies), sum_ledger(office))
     silent = silent_days(office, people, {day for _, day in energies})
     if estimates and (span := days_with_readings(office, {day for _, day in energies})):
         filled = with_estimates(office, people, energies, span)
@@ -171,6 +184,10 @@ def import_of(
         tasks=tasks,
         operator_points=reported,
         changes=list(corrections(office, people, tasks)),
+        comparison=comparison,
+        replaces=_replaces_readings(office, energies),
+        formats=formats,
+        digests=digests,
     )
 
 
@@ -190,14 +207,22 @@ def differences_file(office: Office, found: Import) -> Path:
     return office.folder / "differences" / f"{found.differences[0].start[:10]}.csv"
 
 
-def keep_findings(office: Office, found: Import) -> None:
-    """Store an import's allocation differences and the grid operator's metering points."""
+def keep_findings(office: Office, found: Import) -> list[Path]:
+    """Store the results of an import that are not on the ledger; return the new format files."""
     if found.differences:
         path = differences_file(office, found)
         make_folder(path.parent)
         write_atomically(path, csv_bytes([Difference._fields, *found.differences]), OWNER_ONLY)
     if found.operator_points is not None:
         keep_points(office.folder, found.operator_points)
+    new_formats = remember_formats(office.folder, found.formats)
+    record_imported(office.folder, found.digests)  # last, because the inbox then skips the files
+    return new_formats
+
+
+def _replaces_readings(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) -> bool:
+    stored = ((energy_of(office, *key), energy) for key, energy in energies.items())
+    return any(point not in new.points for old, new in stored if old for point in old.points)
 
 
 def _sums_wh(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) -> tuple[int, int]:
@@ -228,16 +253,6 @@ def _estimated_days(
     return dict(found)
 
 
-def _peaks_w(office: Office) -> dict[tuple[str, int], list[int]]:
-    """Return the highest power of each day on the ledger, as `odd_peaks` takes it."""
-    found = defaultdict(list)
-    for entry in office.entries.values():
-        for one in entry.value.points if isinstance(entry.value, DayEnergy) else ():
-            for way, wh in enumerate((one.taken_wh, one.given_wh)):
-                found[one.point, way].append(max(wh, default=0) * len(wh) // 24)
-    return found
-
-
 def _is_known(office: Office, day: date, energies: Mapping[tuple[str, date], MarkedEnergy]) -> bool:
     """Tell whether a day that has ended had these readings, by the sums that the ledger keeps."""
     known = settled_day(office, day)
@@ -257,8 +272,9 @@ def _gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[str]]
     ends = [*readings.firsts[1:], len(readings.starts_s)]
     found = {}
     for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
-        unread = {point: readings.unread[row, first:end] for point, row in rows.items()}
-        partly = {point for point, one in unread.items() if one.any() and not one.all()}
+        unread = readings.unread[:, first:end]
+        is_partial = (unread.any(axis=1) & ~unread.all(axis=1)).tolist()
+        partly = {point for point, row in rows.items() if is_partial[row]}
         names = [
             one.member.name
             for one in people

@@ -6,14 +6,13 @@ import re
 from datetime import timedelta
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from gridpact.community.membership.terms import point_id
 from gridpact.community.membership.types import key_of
 from gridpact.community.readings.operator_report import is_report, read_reports
-from gridpact.community.readings.series import FED_IN, TAKEN, Readings
+from gridpact.community.readings.series import Readings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Quality
 from gridpact.core.text.amounts import energy_text
@@ -27,41 +26,51 @@ from gridpact.simulation.scenario.loader import load_scenario
 from gridpact.simulation.scenario.survey import survey
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Sequence
 
     from numpy.typing import NDArray
 
     from gridpact.community.membership.types import Holding, Member
     from gridpact.core.model import Member as Metered
+    from gridpact.energy.metering.types import FileFormat, ReadOptions
     from gridpact.energy.tables.reader import MeterTable
 
-FAR_ABOVE, HARMLESS_W, PEAKS_MIN = 5, 5_000, 7
-"""Power is odd at so many times the usual peak, from so many watts on, once so many days are known.
-A reading that is ten times too high is not always one of the highest."""
 NUMBER_LETTERS = 8
 """A metering point of so many letters and digits is found inside other text."""
 
 
-def read_meter_files(
-    files: Sequence[Path], members: Sequence[Member], time_zone: str, keys: Mapping[str, str]
-) -> tuple[Readings, list[str], list[str]]:
+class MeterFiles(NamedTuple):
+    """The members' readings in some meter files."""
+
+    readings: Readings
+    formats: Sequence[FileFormat]
+    notes: list[str]
+    """Sentences on how the files were read."""
+    warnings: list[str]
+    """Sentences on energy that was skipped."""
+
+
+def read_member_readings(
+    files: Sequence[Path], members: Sequence[Member], options: ReadOptions
+) -> MeterFiles:
     """Read the consumption and feed-in of the members' metering points.
 
     The grid operator's reports also say how it was split. In other files a missing reading takes
     the energy of the week or day before, if there is any, and counts as unread.
 
     Args:
-        keys: of [profiles], where the files do not tell.
+        options: for the reader.
     Returns:
         the readings, how files were read, and whose energy was left out.
     Raises:
         InputError: a file cannot be read, or no series is a member's.
     """
+    time_zone, keys = options.time_zone, options.settings
     tables = [open_table(path) for path in files]
     others = [table.path.name for table in tables if not is_report(table)]
     if not others:
         points = [one.point for member in members for one in member.holdings]
-        return read_reports(tables, points, parse_zone(time_zone)), [], []
+        return MeterFiles(read_reports(tables, points, parse_zone(time_zone)), [], [], [])
     if len(others) < len(tables):
         message = "has no allocation as other files have; give reports alone, or meter files alone"
         raise InputError([Problem(others[0], message)])
@@ -121,7 +130,8 @@ def read_meter_files(
     wh = np.stack([taken, nothing, fed_in, nothing])
     firsts = [first for first, _ in profiles.days]
     flags = np.where(unread, Flag.MISSING, Flag.MEASURED).astype(np.uint8)
-    return Readings(points, days, firsts, starts_s, wh, flags), list(found.about_files), remarks
+    readings = Readings(points, days, firsts, starts_s, wh, flags)
+    return MeterFiles(readings, [], list(found.about_files), remarks)
 
 
 def _tells_ways(members: Sequence[Member], homes: Sequence[Metered]) -> bool:
@@ -140,38 +150,6 @@ def _fitting(owned: list[Holding], way: int, column: str) -> tuple[list[Holding]
     fits = [one for one in owned if (one.takes, one.gives)[way]]
     role = role_in(column.rpartition("/")[2])  # without the name of its file
     return (owned, 1 - way) if not fits and role in {"", "load"} else (fits, way)
-
-
-def odd_peaks(
-    readings: Readings,
-    members: Sequence[Member],
-    earlier_w: Mapping[tuple[str, int], Sequence[int]],
-) -> Iterator[str]:
-    """Write a sentence for each metering point with power far above its usual peak of a day.
-
-    Args:
-        earlier_w: peaks of days before, by `point_id` and 0 for what was taken, 1 for fed in.
-    """
-    names = {
-        one.point: f"{member.name}, {one.point}" for member in members for one in member.points
-    }
-    counts = np.diff([*readings.firsts, len(readings.starts_s)])
-    peaks_w = np.maximum.reduceat(readings.wh[[TAKEN, FED_IN]], readings.firsts, 2) * counts // 24
-    for way, row in np.ndindex(peaks_w.shape[:2]):
-        point, days_w = readings.points[row], peaks_w[way, row].tolist()
-        known = sorted(filter(None, [*days_w, *earlier_w.get((point_id(point), way), ())]))
-        if len(known) < PEAKS_MIN:
-            continue
-        usual_w = known[(len(known) - 1) * 9 // 10]  # some days may be wrong
-        limit_w = max(FAR_ABOVE * usual_w, HARMLESS_W)
-        odd = {day: w for day, w in zip(readings.days, days_w, strict=True) if w > limit_w}
-        if odd:
-            day, more = next(iter(odd)), f" and {len(odd) - 1} more days" * (len(odd) > 1)
-            what = (
-                f"{('took', 'fed in')[way]} up to {max(odd.values()) / 1000:,.1f} kW on {day}{more}"
-            )
-            usual = f"usually no more than {usual_w / 1000:,.1f} kW"
-            yield f"{names.get(point, point)} {what}, {usual}: check the readings"
 
 
 def _left_out(column: str, energy_wh: int, way: int, owned: Sequence[Holding]) -> str:

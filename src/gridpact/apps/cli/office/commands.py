@@ -154,11 +154,14 @@ def import_(
 ) -> None:
     """Read meter files or the grid operator's reports, and settle the days that are complete.
 
-    The same file twice changes nothing. A corrected file changes the days that differ.
+    It first shows each member's energy beside the usual amount, and on a terminal asks about
+    outliers. The same file twice changes nothing. A corrected file changes the days that differ.
 
     Example: `gridpact community import sonnfeld 2026-11-03.csv`
     """
+    from gridpact.apps.cli.office.amounts import print_amounts
     from gridpact.apps.cli.simulation.init import profile_keys
+    from gridpact.community.office import command_line
     from gridpact.community.readings.importer import (
         differences_file,
         import_of,
@@ -173,6 +176,7 @@ def import_(
     require_past(found, clock.today(office.settings), files)
     for line in found.about_files:
         typer.echo(line)
+    print_amounts(found.comparison)
     for line in (*found.left_out, *found.quality):
         typer.echo(f"! {line}")
     for line in (*found.corrections, *found.estimates, *found.waits):
@@ -188,10 +192,14 @@ def import_(
     if not found.tasks:
         typer.echo("nothing new")
     elif not dry_run:
+        if found.comparison.outliers:
+            _confirm_outliers()
         with progress_bar("import", quiet=False) as show:
             office.write(found.tasks, open_key(office, passphrase_file), show)
     if not dry_run:
-        keep_findings(office, found)
+        for path in keep_findings(office, found):
+            undo = command_line("formats", folder, "--forget", path.stem)
+            typer.echo(f"this format is now confirmed for later files; to undo that: `{undo}`")
     if found.days:
         sums = energy_text(found.taken_wh), energy_text(found.fed_in_wh)
         typer.echo("members took {} and fed in {}".format(*sums))
@@ -212,7 +220,16 @@ def import_(
         estimates=found.estimates,
         waiting=found.waits,
         quality=list(map(str, found.quality)),
+        amounts=[amount._asdict() for amount in found.comparison.amounts],
+        outliers=list(map(str, found.comparison.outliers)),
     )
+
+
+def _confirm_outliers() -> None:
+    """Ask before unusual amounts are written. A script cannot answer, so it only gets warnings."""
+    is_interactive = sys.stdin.isatty() and sys.stdout.isatty()
+    if is_interactive and not typer.confirm("Import these unusual amounts?", err=True):
+        raise InputError([Problem("import", "cancelled; nothing was written")])
 
 
 def close(
@@ -290,7 +307,7 @@ def cancel(
 
 
 def status(folder: Folder) -> None:
-    """List missing readings, metering points that are not active yet, and unpaid documents.
+    """List missing readings, held inbox files, inactive metering points and unpaid documents.
 
     Example: `gridpact community status sonnfeld`
     """
@@ -298,6 +315,7 @@ def status(folder: Folder) -> None:
     from gridpact.community.membership.keys import holds_own_key
     from gridpact.community.payments.balances import open_lines
     from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days
+    from gridpact.community.readings.inbox import describe_held, list_held
     from gridpact.community.readings.quality import find_marks
     from gridpact.core.text.amounts import counted
 
@@ -314,6 +332,8 @@ def status(folder: Folder) -> None:
     warnings = [*waiting, *provisional, *not_yet_active(members)]
     for line in warnings:
         typer.echo(f"! {line}")
+    for line in describe_held(folder, list_held(folder)):
+        typer.echo(line)
     if own := [one.member.name for one in members if holds_own_key(office, one)]:
         typer.echo(f"members with a key of their own: {', '.join(own)}")
     for line in open_lines(office, clock.today(office.settings)):

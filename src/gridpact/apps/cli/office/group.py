@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import typer
 
+from gridpact.apps.cli.office.amounts import print_amounts
 from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
 from gridpact.apps.cli.office.books import account, books, invoices
 from gridpact.apps.cli.office.commands import (
@@ -21,6 +22,7 @@ from gridpact.apps.cli.office.commands import (
     status,
 )
 from gridpact.apps.cli.office.entry import entry
+from gridpact.apps.cli.office.inbox import formats, inbox
 from gridpact.apps.cli.office.invite import invite
 from gridpact.apps.cli.office.keys import key
 from gridpact.apps.cli.office.pay import pay
@@ -46,6 +48,8 @@ community = typer.Typer(
 community.command()(init)
 community.command()(members)
 community.command(name="import")(import_)
+community.command()(inbox)
+community.command()(formats)
 community.command()(close)
 community.command()(cancel)
 community.command()(send)
@@ -187,8 +191,11 @@ def _print(found: Preview, out: Path, names: list[str]) -> None:
     from gridpact.community.invoicing.types import NANO_PER_CENT
     from gridpact.core.text.amounts import counted, money_with_code
 
-    for line in (*found.findings, *(f"! {remark}" for remark in found.remarks)):
+    for line in found.findings:
         typer.echo(line)
+    print_amounts(found.comparison)
+    for remark in found.remarks:
+        typer.echo(f"! {remark}")
     gains, kept = [one.gain_cents for one in found.outcomes], found.kept_cents
     owed = map(sum, zip(*(one.owed_cents for one in found.outcomes), strict=True))
     gained, more, pays, gets = (
@@ -215,6 +222,7 @@ def _summary(found: Preview, out: Path, names: list[str]) -> dict[str, Any]:
         "gain_nano": sum(one.gain_nano for one in found.outcomes),
         "differences": len(found.differences),
         "remarks": found.remarks,
+        "amounts": [amount._asdict() for amount in found.comparison.amounts],
         "members": [
             {
                 "member": one.member.name,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from threading import Event, Thread
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from gridpact.community.office import Office, alone
 from gridpact.community.office_key import check_key
@@ -16,6 +16,7 @@ from gridpact.node.signer.keyfile import SigningKey
 if TYPE_CHECKING:
     from pathlib import Path
 
+Result = TypeVar("Result")
 Work = Callable[[Office, SigningKey, Callable[[int, int], None]], Html]
 """Job function, which returns the HTML of its result.
 
@@ -97,17 +98,28 @@ class Jobs:
             raise BusyError(self.running.title)
         job = self.latest = Job(title, back)
         # Not a daemon thread, so that shutdown waits until the job has finished writing.
-        Thread(target=self._run, args=(job, self._key, work), name=title).start()
+        Thread(target=self._run, args=(job, work), name=title).start()
 
-    def _run(self, job: Job, key: SigningKey, work: Work) -> None:
+    def run_now(self, work: Callable[[Office, SigningKey], Result]) -> Result:
+        """Do work under the write lock, without a progress page. Any thread may call this.
+
+        Raises:
+            NoKeyError: the server is read-only.
+            InputError: a job or a command holds the lock.
+        """
+        if self._key is None:
+            raise NoKeyError(self._folder.name)
+        with alone(self._folder):
+            office = Office.open(self._folder)
+            check_key(office)
+            if self._key.public != office.public_key:
+                text = "was replaced since this server was started; start it again"
+                raise InputError([Problem("the office's key", text)])
+            return work(office, self._key)
+
+    def _run(self, job: Job, work: Work) -> None:
         try:
-            with alone(self._folder):
-                office = Office.open(self._folder)
-                check_key(office)
-                if key.public != office.public_key:
-                    text = "was replaced since this server was started; start it again"
-                    raise InputError([Problem("the office's key", text)])
-                job.result = work(office, key, job.tell)
+            job.result = self.run_now(lambda office, key: work(office, key, job.tell))
         except GridpactError as error:
             job.error = error
         finally:  # after any other exception there is no result, and Python writes the trace

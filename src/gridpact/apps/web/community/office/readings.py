@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from datetime import date, timedelta
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
+from urllib.parse import urlencode
 
 from litestar import Request, Response, get, post
 from litestar.concurrency import sync_to_thread
@@ -14,25 +15,33 @@ from gridpact.apps.web.community.office.changes import corrected
 from gridpact.apps.web.community.office.components import (
     bullets,
     button,
+    button_link,
     counted,
     named,
     reasons,
+    table,
     told,
     way_back,
 )
 from gridpact.apps.web.community.office.context import today_of
+from gridpact.apps.web.community.office.inbox import render_formats, render_held_files
 from gridpact.apps.web.community.office.progress import to_job
 from gridpact.apps.web.community.office.uploads import REQUEST_BYTES_MAX, file_form
 from gridpact.apps.web.layout import page
+from gridpact.apps.web.reasons import reason
 from gridpact.apps.web.request_context import visit_of
 from gridpact.community.readings.gaps import days_with_readings, spans_of
 from gridpact.community.readings.importer import import_of, keep_findings, require_past
 from gridpact.community.readings.settlement import settling
 from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.text.translation import Energy
+from gridpact.core.units import WH_PER_KWH
+from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
+    from pathlib import Path
 
     from litestar.handlers import HTTPRouteHandler
 
@@ -41,10 +50,27 @@ if TYPE_CHECKING:
     from gridpact.apps.web.request_context import Visit
     from gridpact.apps.web.words import Words
     from gridpact.community.office import Office
+    from gridpact.community.readings.amounts import Comparison
     from gridpact.community.readings.importer import Import
     from gridpact.node.signer.keyfile import SigningKey
 
 PATH = "/office/readings"
+
+
+class _Target(NamedTuple):
+    """An upload and the user's decisions about it, which its URLs carry."""
+
+    path: str
+    estimates: bool
+    choices: list[int]
+    """The index of the chosen interpretation, for each question about the files' format."""
+
+    @property
+    def url(self) -> str:
+        """The address of the preview and of the import."""
+        query = [("estimates", "true")] if self.estimates else []
+        query += [("choice", str(index)) for index in self.choices]
+        return f"{self.path}?{urlencode(query)}" if query else self.path
 
 
 def reading_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
@@ -60,8 +86,10 @@ def reading_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
             visit,
             words("office.readings.title"),
             bullets(await sync_to_thread(lambda: list(missing(visit, copy)))),
+            await sync_to_thread(render_held_files, words, source.folder),
             file_form(words("office.readings.files"), PATH, words("office.check")),
             tag("p", words("office.readings.note"), class_="note"),
+            await sync_to_thread(render_formats, words, source.folder),
         )
 
     @post("/readings", request_max_body_size=REQUEST_BYTES_MAX)
@@ -74,27 +102,33 @@ def reading_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         request: Request[Any, Any, Any],
         key: FromPath[str],
         estimates: FromQuery[bool] = False,
+        choice: FromQuery[list[int] | None] = None,
     ) -> Response[Any]:
         """Preview the effect of an import."""
         visit, copy = visit_of(request), await source.copy()
         paths = uploads.paths(key)
-        found = await sync_to_thread(import_of, copy.office, paths, {}, estimates=estimates)
+        target = _Target(f"{PATH}/{key}", estimates, choice or [])
+        try:
+            found = await sync_to_thread(_plan_import, copy.office, paths, target)
+        except AmbiguousFormatError as error:
+            return _ask_format(visit, error, target)
         require_past(found, today_of(visit, copy), paths)
         what = _what(visit.words, found, copy)
-        return _preview(visit, found, what, f"{PATH}/{key}", estimates=estimates)
+        return _preview(visit, found, what, target)
 
     @post("/readings/{key:str}")
     async def import_readings(
         request: Request[Any, Any, Any],
         key: FromPath[str],
         estimates: FromQuery[bool] = False,
+        choice: FromQuery[list[int] | None] = None,
     ) -> Redirect:
         """Import files."""
         words, paths = visit_of(request).words, uploads.paths(key)
         copy = await source.copy()
 
         def work(office: Office, own: SigningKey, tell: Callable[[int, int], None]) -> Html:
-            found = import_of(office, paths, {}, estimates=estimates)
+            found = _plan_import(office, paths, _Target(f"{PATH}/{key}", estimates, choice or []))
             office.write(found.tasks, own, tell)
             keep_findings(office, found)
             uploads.remove(key)
@@ -136,24 +170,100 @@ def lacking(
             yield words(f"office.readings.{key}", days, named(words, names))
 
 
-def _preview(
-    visit: Visit, found: Import, what: Html, address: str, *, estimates: bool
-) -> Response[Any]:
-    words = visit.words
-    query = "?estimates=true" if estimates else ""
-    does = button(words("office.apply"), f"{address}{query}") if found.tasks else Html()
-    other = Html()
-    if found.gaps or (found.waiting and not estimates):
-        other = tag(
-            "p", tag("a", words("office.readings.estimate"), href=f"{address}?estimates=true")
+def _plan_import(office: Office, paths: list[Path], target: _Target) -> Import:
+    """Plan an import, answering the reader's questions with the user's choices.
+
+    URLs carry indices instead of settings, because a setting can name any file on the server.
+    """
+    settings: dict[str, str] = {}
+    choices = iter(target.choices)
+    while True:
+        try:
+            return import_of(office, paths, settings, estimates=target.estimates)
+        except AmbiguousFormatError as error:
+            index = next(choices, -1)
+            if not 0 <= index < len(error.interpretations):
+                raise
+            settings.update(error.interpretations[index].settings)
+
+
+def _ask_format(visit: Visit, error: AmbiguousFormatError, target: _Target) -> Response[Any]:
+    """Render the interpretations of an ambiguous file, each with its totals."""
+    words, translator = visit.words, visit.words.translator
+    rows = []
+    for index, option in enumerate(error.interpretations):
+        totals = translator.gettext(
+            "Consumption {consumption}, feed-in {feed_in}",
+            consumption=Energy(option.import_wh),
+            feed_in=Energy(option.export_wh),
         )
+        text = tag("div", tag("h2", totals), tag("p", reason(words, option.description)))
+        chosen = target._replace(choices=[*target.choices, index])
+        rows.append(tag("li", text, button_link(translator.gettext("Choose"), chosen.url)))
+    explanation = translator.gettext(
+        "{file} can be read in more than one way. Your choice will apply to later files of this "
+        "format too.",
+        file=error.problems[0].where,
+    )
+    return page(
+        visit,
+        translator.gettext("Which totals are right?"),
+        tag("p", explanation),
+        tag("ul", *rows, class_="people"),
+        way_back(words("office.others"), PATH),
+    )
+
+
+def _render_amounts(words: Words, comparison: Comparison) -> Html:
+    """Render each member's energy beside the usual amount, with the outliers first."""
+    if not comparison.amounts:
+        return Html()
+    translator = words.translator
+    title, usual = translator.gettext("Energy per member in kWh"), translator.gettext("Usual")
+    head = (
+        translator.gettext("Member"),
+        translator.gettext("Consumption"),
+        usual,
+        translator.gettext("Feed-in"),
+        usual,
+    )
+
+    def format_pair(energy_wh: int, usual_wh: int | None) -> list[str]:
+        if not energy_wh and not usual_wh:
+            return ["", ""]
+        return [
+            "\N{EN DASH}" if wh is None else translator.format_fraction(wh, WH_PER_KWH, 1)
+            for wh in (energy_wh, usual_wh)
+        ]
+
+    rows = (
+        [
+            tag("strong", f"{amount.member} (!)") if amount.outlier else amount.member,
+            *format_pair(amount.consumption_wh, amount.usual_consumption_wh),
+            *format_pair(amount.feed_in_wh, amount.usual_feed_in_wh),
+        ]
+        for amount in sorted(comparison.amounts, key=lambda amount: not amount.outlier)
+    )
+    note = tag("p", translator.render(comparison.note), class_="note") if comparison.note else ""
+    return tag("section", tag("h2", title), table(title, head, rows), note)
+
+
+def _preview(visit: Visit, found: Import, what: Html, target: _Target) -> Response[Any]:
+    words = visit.words
+    does = button(words("office.apply"), target.url) if found.tasks else Html()
+    other = Html()
+    if found.gaps or (found.waiting and not target.estimates):
+        address = target._replace(estimates=True).url
+        other = tag("p", tag("a", words("office.readings.estimate"), href=address))
     return page(
         visit,
         words("office.preview"),
         what,
+        reasons(words, found.comparison.outliers, class_="problem", role="alert"),
+        told(words, "office.remarks", found.doubts),
+        _render_amounts(words, found.comparison),
         does,
         other,
-        told(words, "office.remarks", found.doubts),
         tag(
             "details",
             tag("summary", words("office.readings.about")),

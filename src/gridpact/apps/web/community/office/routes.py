@@ -15,6 +15,7 @@ from gridpact.apps.web.community.office.dashboard import start_pages
 from gridpact.apps.web.community.office.documents import document_pages
 from gridpact.apps.web.community.office.drafts import draft_pages
 from gridpact.apps.web.community.office.gains import gain_pages
+from gridpact.apps.web.community.office.inbox import InboxWatcher, inbox_routes
 from gridpact.apps.web.community.office.invitations import invitation_pages
 from gridpact.apps.web.community.office.jobs import Jobs
 from gridpact.apps.web.community.office.mail import letter_pages
@@ -50,6 +51,7 @@ def office_pages(source: Source, key: SigningKey | None, mail_password: str) -> 
             *start_pages(workplace),
             *progress_pages(jobs),
             *reading_pages(workplace),
+            *inbox_routes(workplace),
             *member_table_pages(workplace),
             *invitation_pages(workplace),
             *closing_pages(workplace),
@@ -69,4 +71,5 @@ def office_pages(source: Source, key: SigningKey | None, mail_password: str) -> 
     )
     roles = frozenset({Role.OPERATOR})
     links = [Link(f"/office/{name}", f"office.{name}.link", roles) for name in SECTIONS]
-    return Part([router], [Link("/office", "office.link", roles), *links])
+    links.insert(0, Link("/office", "office.link", roles))
+    return Part([router], links, InboxWatcher(workplace).running)

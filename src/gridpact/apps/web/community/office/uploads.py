@@ -8,7 +8,7 @@ import weakref
 from pathlib import Path
 from secrets import token_urlsafe
 from tempfile import mkdtemp
-from typing import TYPE_CHECKING, Any
+from typing import IO, TYPE_CHECKING, Any
 
 from litestar.concurrency import sync_to_thread
 from litestar.datastructures import UploadFile
@@ -47,7 +47,12 @@ class Uploads:
         sent = [one for one in (await request.form()).getall("files", []) if _is_file(one)]
         if not sent:
             raise PageError("office.no_file")
-        return await sync_to_thread(self._keep, sent)
+        return await sync_to_thread(self._keep, [(file.filename, file.file) for file in sent])
+
+    def copy(self, path: Path) -> str:
+        """Store a copy of a file on the server as if it had been uploaded, and return its key."""
+        with path.open("rb") as file:
+            return self._keep([(path.name, file)])
 
     def paths(self, key: str) -> list[Path]:
         """Return the paths of an upload.
@@ -64,19 +69,19 @@ class Uploads:
         self._sets.pop(key, None)
         shutil.rmtree(self._folder / key, ignore_errors=True)
 
-    def _keep(self, sent: Sequence[UploadFile]) -> str:
+    def _keep(self, sent: Sequence[tuple[str, IO[bytes]]]) -> str:
         key = token_urlsafe(12)
         folder = self._folder / key
         folder.mkdir()
         paths: list[Path] = []
-        for one in sent:
-            name = file_name(one.filename)
+        for sent_name, content in sent:
+            name = file_name(sent_name)
             path = folder / name
             while path in paths:
                 name = f"2-{name}"
                 path = folder / name
             with path.open("wb") as file:
-                shutil.copyfileobj(one.file, file)
+                shutil.copyfileobj(content, file)
             if path.stat().st_size > FILE_BYTES_MAX:
                 shutil.rmtree(folder)
                 raise PageError("office.large_file", name, FILE_BYTES_MAX // 2**20)

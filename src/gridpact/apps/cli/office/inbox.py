@@ -1,0 +1,101 @@
+"""`gridpact community inbox` and `formats`: unattended imports and the formats that allow them."""
+
+from __future__ import annotations
+
+import time
+from functools import cache
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import Folder, Json, Passphrase, open_key, open_office
+from gridpact.apps.cli.office.json_output import JsonOutput
+
+if TYPE_CHECKING:
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def inbox(
+    command: typer.Context,
+    folder: Folder,
+    min_age: Annotated[
+        int,
+        typer.Option(
+            min=0, metavar="SECONDS", help="Skip files that changed more recently than this."
+        ),
+    ] = 60,
+    passphrase_file: Passphrase = None,
+    as_json: Json = False,
+) -> None:
+    """Import the files in the community's `inbox` folder that need no decision; hold the others.
+
+    It never asks about a file and is silent if the inbox is empty, so cron can run it.
+
+    Example: `gridpact community inbox sonnfeld --passphrase-file office.pass`
+    """
+    from gridpact.community.readings.inbox import describe_held, process_inbox
+    from gridpact.core.text.amounts import counted
+
+    output = JsonOutput(command, as_json)
+    office = open_office(folder, command)
+
+    @cache
+    def unlock() -> SigningKey:
+        return open_key(office, passphrase_file)
+
+    report = process_inbox(office, unlock, time.time(), min_age)
+    for name, result in report.imported.items():
+        days = counted(len(result.days), "day")
+        typer.echo(f"{name}: {days} with new readings; {len(result.settled)} settled")
+    for name in report.repeated:
+        typer.echo(f"{name} was imported before and changes nothing")
+    for name in report.arriving:
+        typer.echo(f"{name} may still be being written and is left for the next run")
+    for line in describe_held(folder, report.held):
+        typer.echo(line)
+    output.print(
+        imported=[
+            {
+                "name": name,
+                "days": result.days,
+                "settled": result.settled,
+                "amounts": [amount._asdict() for amount in result.comparison.amounts],
+            }
+            for name, result in report.imported.items()
+        ],
+        repeated=report.repeated,
+        arriving=report.arriving,
+        held=report.held,
+    )
+
+
+def formats(
+    command: typer.Context,
+    folder: Folder,
+    forget: Annotated[
+        str, typer.Option(metavar="NAME", help="Delete this format, so that it is detected anew.")
+    ] = "",
+) -> None:
+    """List the meter file formats that the community has confirmed or added, or delete one.
+
+    Example: `gridpact community formats sonnfeld --forget confirmed-1`
+    """
+    from gridpact.community.readings.formats import (
+        FORMATS,
+        describe_columns,
+        forget_format,
+        load_formats,
+    )
+
+    open_office(folder, command if forget else None)
+    if forget:
+        forget_format(folder, forget)
+        typer.echo(f"deleted the format {forget}; readings that were imported with it stay")
+        return
+    profiles = load_formats(folder)
+    for name, profile in profiles.items():
+        typer.echo(f"{name}: {profile.sender}")
+        for line in describe_columns(profile):
+            typer.echo(f"  {line}")
+    if not profiles:
+        typer.echo(f"no formats in {folder / FORMATS} yet; `import` stores those that it detects")

@@ -1,0 +1,246 @@
+"""Each member's energy in an import beside the usual amount, and the outliers among them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import date
+from decimal import Decimal
+from statistics import median, median_low
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from gridpact.community.ledger_days import energy_of
+from gridpact.community.membership.terms import point_id
+from gridpact.community.readings.series import FED_IN, TAKEN
+from gridpact.core.text.translation import Energy, Message
+from gridpact.energy.metering.types import Flag
+from gridpact.markets.sharing.days.types import DayEnergy
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from gridpact.community.membership.types import Member
+    from gridpact.community.office import Office
+    from gridpact.community.readings.series import Readings
+    from gridpact.markets.sharing.days.types import MarkedEnergy
+
+CONSUMPTION, FEED_IN = DIRECTIONS = (0, 1)
+REFERENCE_DAYS, REFERENCE_DAYS_MIN = 28, 7
+"""The usual amount comes from the stored days nearest to the import, which share its season."""
+HIGH_FACTOR, HIGH_EXCESS_WH = 3, 15_000
+"""A mean day is an outlier at this multiple of a high reference day, and this far above it."""
+LOW_FACTOR, LOW_USUAL_WH = 20, 1_000
+"""Consumption is an outlier at this fraction of a low reference day, if that has at least this much
+energy. A holiday stays above the limit. Feed-in has no lower limit, because of snow."""
+PEAK_FACTOR, PEAK_HARMLESS_W = 5, 5_000
+"""Power is an outlier at this multiple of a high daily peak, and above this many watts."""
+SHIFT_FACTOR, SHIFT_POINTS_MIN = 1.8, 5
+"""One household may double its consumption, but if most of several do, the file is suspect."""
+
+
+class DayTotal(NamedTuple):
+    """Energy and highest mean power of one metering point, direction and day."""
+
+    energy_wh: int
+    peak_w: int
+
+
+DayTotals = dict[tuple[str, int], dict[date, DayTotal]]
+"""Daily totals by `point_id` and direction."""
+
+
+class MemberAmount(NamedTuple):
+    """A member's energy in an import. The usual amounts are for the same number of days."""
+
+    member: str
+    days: int
+    consumption_wh: int
+    usual_consumption_wh: int | None
+    """None while too few days are known."""
+    feed_in_wh: int
+    usual_feed_in_wh: int | None
+    outlier: bool
+
+
+class Comparison(NamedTuple):
+    """The members' amounts in an import, and warnings about the implausible ones."""
+
+    amounts: list[MemberAmount]
+    outliers: list[Message]
+    note: Message | None
+    """A caveat if the usual amounts do not come from earlier readings."""
+
+
+def sum_readings(readings: Readings) -> DayTotals:
+    """Return the daily totals of all days that have readings."""
+    wh = readings.wh[[TAKEN, FED_IN]]
+    slots = np.diff([*readings.firsts, len(readings.starts_s)])
+    energies_wh = np.add.reduceat(wh, readings.firsts, axis=2).tolist()
+    peaks_w = (np.maximum.reduceat(wh, readings.firsts, axis=2) * slots // 24).tolist()
+    present = np.minimum.reduceat(readings.flags, readings.firsts, axis=1) < Flag.MISSING
+    return {
+        (point_id(point), direction): {
+            readings.days[day]: DayTotal(
+                energies_wh[direction][row][day], peaks_w[direction][row][day]
+            )
+            for day in np.flatnonzero(present[row]).tolist()
+        }
+        for row, point in enumerate(readings.points)
+        for direction in DIRECTIONS
+    }
+
+
+def sum_updates(office: Office, updates: Mapping[tuple[str, date], MarkedEnergy]) -> DayTotals:
+    """Return the daily totals of the metering points whose readings an import changes."""
+    totals: DayTotals = defaultdict(dict)
+    for (member, day), energy in updates.items():
+        stored = energy_of(office, member, day)
+        for point in energy.points:
+            if stored is None or point not in stored.points:
+                _add_day(totals, point.point, day, point.taken_wh, point.given_wh)
+    return totals
+
+
+def sum_ledger(office: Office) -> DayTotals:
+    """Return the daily totals of all readings in the ledger's state."""
+    totals: DayTotals = defaultdict(dict)
+    for key, entry in office.entries.items():
+        if isinstance(entry.value, DayEnergy):
+            day = date.fromisoformat(key.rpartition("/")[2])
+            for point in entry.value.points:
+                _add_day(totals, point.point, day, point.taken_wh, point.given_wh)
+    return totals
+
+
+def _add_day(totals: DayTotals, point: str, day: date, *directions: Sequence[int]) -> None:
+    for direction, wh in enumerate(directions):
+        if wh:
+            totals[point, direction][day] = DayTotal(sum(wh), max(wh) * len(wh) // 24)
+
+
+def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals) -> Comparison:
+    """Compare new readings with the stored ones, or with their own days if few are stored."""
+    amounts, outliers, ratios = [], [], []
+    note = None
+    for member in members:
+        series = list(_select_series(member, new))
+        energies_wh, usuals_wh, unknown, warnings = [0, 0], [0, 0], set(), []
+        for point, direction, days in series:
+            energy_wh = sum(total.energy_wh for total in days.values())
+            energies_wh[direction] += energy_wh
+            reference = _select_reference(stored.get((point_id(point), direction), {}), days)
+            if reference is None:
+                unknown.add(direction)
+                continue
+            usual_wh = median_low(total.energy_wh for total in reference) * len(days)
+            usuals_wh[direction] += usual_wh
+            if direction == CONSUMPTION and usual_wh:
+                ratios.append(energy_wh / usual_wh)
+            name = member.name if point == member.name else f"{member.name}, {point}"
+            if warning := _find_outlier(name, direction, days, reference, usual_wh):
+                warnings.append(warning)
+        if not series:
+            continue
+        if not any((point_id(point), direction) in stored for point, direction, _ in series):
+            note = Message(
+                "For members without earlier readings, the usual amount comes from the median day "
+                "of these files."
+            )
+        usual = [None if side in unknown else usuals_wh[side] for side in DIRECTIONS]
+        amounts.append(
+            MemberAmount(
+                member=member.name,
+                days=len({day for _, _, days in series for day in days}),
+                consumption_wh=energies_wh[CONSUMPTION],
+                usual_consumption_wh=usual[CONSUMPTION],
+                feed_in_wh=energies_wh[FEED_IN],
+                usual_feed_in_wh=usual[FEED_IN],
+                outlier=bool(warnings),
+            )
+        )
+        outliers += warnings
+    if not any(amount.usual_consumption_wh or amount.usual_feed_in_wh for amount in amounts):
+        note = None
+    return Comparison(amounts, [*_find_shift(ratios), *outliers], note)
+
+
+def _select_series(
+    member: Member, totals: DayTotals
+) -> Iterator[tuple[str, int, dict[date, DayTotal]]]:
+    """Yield each metering point and direction of a member, with the days on which it is theirs."""
+    for holding in member.holdings:
+        for direction, applies in enumerate((holding.takes, holding.gives)):
+            days = totals.get((point_id(holding.point), direction), {}) if applies else {}
+            if own := {
+                day: days[day] for day in days if holding.first_day <= day <= holding.last_day
+            }:
+                yield holding.point, direction, own
+
+
+def _select_reference(
+    stored: Mapping[date, DayTotal], new: Mapping[date, DayTotal]
+) -> list[DayTotal] | None:
+    """Return the days that define the usual amount, or None if there are too few."""
+    first = min(new)
+    nearest = sorted(stored, key=lambda day: (abs(day - first), day))[:REFERENCE_DAYS]
+    reference = [stored[day] for day in nearest]
+    if len(reference) < REFERENCE_DAYS_MIN:
+        reference += new.values()
+    return reference if len(reference) >= REFERENCE_DAYS_MIN else None
+
+
+def _find_outlier(
+    name: str,
+    direction: int,
+    days: Mapping[date, DayTotal],
+    reference: Sequence[DayTotal],
+    usual_wh: int,
+) -> Message | None:
+    """Return a warning if a metering point's energy or power is far from its reference days."""
+    # Percentiles instead of extremes, because some reference days may be wrong themselves.
+    daily_wh = [total.energy_wh for total in reference]
+    low_wh, high_wh = _percentile(daily_wh, 10), _percentile(daily_wh, 90)
+    energy_wh = sum(total.energy_wh for total in days.values())
+    mean_wh = energy_wh // len(days)
+    too_high = mean_wh > max(HIGH_FACTOR * high_wh, high_wh + HIGH_EXCESS_WH)
+    too_low = direction == CONSUMPTION and low_wh >= max(LOW_USUAL_WH, LOW_FACTOR * mean_wh)
+    quantity = Message("feed-in") if direction == FEED_IN else Message("consumption")
+    if too_high or too_low:
+        return Message(
+            "{name}: {quantity} is {energy}, but usually {usual}; check the readings and the unit",
+            name=name,
+            quantity=quantity,
+            energy=Energy(energy_wh),
+            usual=Energy(usual_wh),
+        )
+    peaks_w = [total.peak_w for total in reference if total.peak_w]
+    if len(peaks_w) < REFERENCE_DAYS_MIN:
+        return None
+    usual_w = _percentile(peaks_w, 90)
+    day = max(days, key=lambda day: days[day].peak_w)
+    if days[day].peak_w <= max(PEAK_FACTOR * usual_w, PEAK_HARMLESS_W):
+        return None
+    return Message(
+        "{name}: {quantity} reaches {peak} kW on {day}, but usually at most {usual} kW; "
+        "check the readings",
+        name=name,
+        quantity=quantity,
+        peak=Decimal(days[day].peak_w // 100) / 10,
+        day=day,
+        usual=Decimal(usual_w // 100) / 10,
+    )
+
+
+def _find_shift(ratios: Sequence[float]) -> Iterator[Message]:
+    """Warn if most metering points deviate alike, as with a wrong unit or a column read twice."""
+    if len(ratios) >= SHIFT_POINTS_MIN and not 1 / SHIFT_FACTOR < median(ratios) < SHIFT_FACTOR:
+        yield Message(
+            "The typical member consumed {factor} times the usual amount; check the unit and the "
+            "columns of the files",
+            factor=Decimal(f"{median(ratios):.2g}"),
+        )
+
+
+def _percentile(values: Sequence[int], percent: int) -> int:
+    return sorted(values)[(len(values) - 1) * percent // 100]

@@ -1,0 +1,40 @@
+"""The digests of all imported meter files, by which the inbox recognises a repeated delivery."""
+
+from __future__ import annotations
+
+import hashlib
+from typing import TYPE_CHECKING
+
+from gridpact.community.json_lists import read_list, write_list
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+    from pathlib import Path
+
+IMPORT_LOG = "imported-files.json"
+
+
+def hash_file(path: Path) -> str:
+    """Return the SHA-256 digest of a file.
+
+    Raises:
+        InputError: the file cannot be read.
+    """
+    try:
+        with path.open("rb") as file:
+            return hashlib.file_digest(file, "sha256").hexdigest()
+    except OSError as error:
+        raise InputError([Problem(path.name, f"cannot be read: {error.strerror}")]) from error
+
+
+def read_imported(folder: Path) -> set[str]:
+    """Return the digests of the files that a community has imported."""
+    return set(read_list(folder / IMPORT_LOG, str))
+
+
+def record_imported(folder: Path, digests: Iterable[str]) -> None:
+    """Add digests to the log."""
+    known = read_imported(folder)
+    if new := set(digests) - known:
+        write_list(folder / IMPORT_LOG, sorted(known | new))
