@@ -1,0 +1,38 @@
+"""Prompt for the interpretation of a meter file whose format is ambiguous."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING, TypeVar
+
+import typer
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+Result = TypeVar("Result")
+
+
+def read_with_questions(
+    read: Callable[[Mapping[str, str]], Result], settings: Mapping[str, str]
+) -> Result:
+    """Call `read` with the settings, and add the user's choice whenever a file is ambiguous.
+
+    Raises:
+        AmbiguousFormatError: a file is ambiguous, and there is no terminal on which to ask.
+    """
+    from gridpact.energy.metering.types import AmbiguousFormatError
+
+    while True:
+        try:
+            return read(settings)
+        except AmbiguousFormatError as error:
+            if not (sys.stdin.isatty() and sys.stderr.isatty()):
+                raise
+            typer.echo(str(error.problems[0]), err=True)
+            choices = {str(n): choice for n, choice in enumerate(error.interpretations, start=1)}
+        # There is no default, because pressing Enter must not decide a bill.
+        answer = ""
+        while answer not in choices:
+            answer = typer.prompt(f"Which is right (1 to {len(choices)})", err=True).strip()
+        settings = {**settings, **choices[answer].settings}
