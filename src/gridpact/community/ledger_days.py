@@ -40,7 +40,8 @@ def energy_of(office: Office, member: str, day: date) -> MarkedEnergy | None:
     """Return a member's readings with their quality marks, until the day has ended."""
     place = member, MARKET, day.isoformat()
     energy = office.value(energy_key(*place), DayEnergy)
-    return energy and join_marks(energy, office.value(marks_key(*place), DayMarks))
+    marks = office.value(marks_key(*place), DayMarks)
+    return None if energy is None else join_marks(energy, marks)
 
 
 def member_day(office: Office, member: str, day: date) -> MemberDay | None:

@@ -177,7 +177,7 @@ def import_(
     for line in found.about_files:
         typer.echo(line)
     print_amounts(found.comparison)
-    for line in (*found.left_out, *found.quality):
+    for line in (*found.left_out, *map(str, found.quality)):
         typer.echo(f"! {line}")
     for line in (*found.corrections, *found.estimates, *found.waits):
         typer.echo(line)
