@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import re
 import zipfile
 import zlib
 from collections import Counter
@@ -17,12 +16,12 @@ from gridpact.community.banking.readers.swift import is_mt940, read_mt940
 from gridpact.community.banking.readers.table import read_table
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
-from gridpact.energy.tables.reader import decoded, encoding_of, unreadable
+from gridpact.energy.tables.dialect import decode_text
+from gridpact.energy.tables.problems import unreadable_file
 
 SIZE_MAX_MB = 100
 """Limit for a file, and for the unpacked contents of an archive or a workbook."""
 ARCHIVE_FILES_MAX = 2_000
-_CELLS_MAX = 5_000_000
 _ZIP, _XLS, _PDF = b"PK", b"\xd0\xcf\x11\xe0", b"%PDF"
 _ZIP_ERRORS = (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueError)
 
@@ -78,7 +77,7 @@ def _read_path(path: Path, options: ReadOptions) -> list[Statement]:
         _check_size(path.stat().st_size, path.name)
         data = path.read_bytes()
     except OSError as error:
-        raise InputError([unreadable(path, error)]) from error
+        raise unreadable_file(path, error) from error
     try:
         if not _is_zip(data) or _is_workbook(data):
             return [_read_file(data, path.name, options)]
@@ -124,7 +123,7 @@ def _read_archive(data: bytes, name: str, options: ReadOptions) -> list[Statemen
 
 def _read_file(data: bytes, name: str, options: ReadOptions) -> Statement:
     if _is_workbook(data):
-        _check_sheets(data, name)
+        _check_size(_unpacked_size(data), name)
         return read_table(read_workbook_rows(data, name), name, options)
     if data.startswith(_XLS):
         return read_table(read_workbook_rows(data, name), name, options)
@@ -133,7 +132,7 @@ def _read_file(data: bytes, name: str, options: ReadOptions) -> Statement:
             "PDF files and nested ZIP files are not read. Download CAMT.053, MT940 or CSV."
         )
         raise rejection(name, message)
-    text = decoded(data, encoding_of(data))
+    text = decode_text(data)
     if text.lstrip().startswith("<"):
         return read_camt(data, name, options)
     if is_mt940(text):
@@ -168,21 +167,6 @@ def _unpack(data: bytes, name: str) -> list[tuple[str, bytes]]:
             with archive.open(member) as stream:
                 files.append((member.filename, stream.read(member.file_size + 1)))
     return files
-
-
-def _check_sheets(data: bytes, name: str) -> None:
-    """Reject a sheet with a far-off cell, because the whole rectangle up to it is allocated."""
-    for _, content in _unpack(data, name):
-        cells = re.findall(rb'<(?:\w+:)?c [^>]{0,99}?\br="([A-Z]{1,3})(\d{1,7})"', content)
-        letters = max((column for column, _ in cells), key=lambda c: (len(c), c), default=b"")
-        width = sum((letter - ord("@")) * 26**i for i, letter in enumerate(reversed(letters)))
-        height = max((int(row) for _, row in cells), default=0)
-        if width * height > _CELLS_MAX:
-            message = Message(
-                "A sheet extends to cell {cell}. Delete the cells outside the table.",
-                cell=f"{letters.decode()}{height}",
-            )
-            raise rejection(name, message)
 
 
 def _check_size(size: int, name: str) -> None:

@@ -11,8 +11,9 @@ from gridpact.core.model import IntervalLabel
 from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide
 from gridpact.energy.metering.directions import role_in
+from gridpact.energy.tables import fixed_point
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
-from gridpact.energy.tables.fixed_point import ONE, parse_odd
+from gridpact.energy.tables.fixed_point import ONE
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
 from gridpact.markets.sharing.keys import WHOLE_PPM
 from gridpact.markets.sharing.rules import WHOLE_PERCENT
@@ -95,7 +96,7 @@ def parse_price(text: str, *, cents: bool = False, profile: TaxProfile | None = 
 
 def parse_number(text: str) -> int | None:
     """Read a number with a decimal comma or point, in units of `ONE`."""
-    return parse_odd(text.replace(",", "."), ".")
+    return fixed_point.parse_number(text.replace(",", "."), ".")
 
 
 def parse_business_role(text: str) -> bool | None:

@@ -10,7 +10,7 @@ from gridpact.energy.metering.directions import role_in
 
 if TYPE_CHECKING:
     from gridpact.community.membership.cells import Directions
-    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.table import Table
 
 COLUMNS = {
     "id": (("mitgliedsnummer", "mitgliedsnr", "mit nr", "nr"), ("member number",)),
@@ -60,7 +60,9 @@ COLUMNS = {
     "tax_number": (("steuernr", "steuernummer"), ("tax number",)),
 }
 """German and English names of each column; the first that the table has is used."""
-LANDMARKS = [name for key in ("point", "name", "first", "last") for name in sum(COLUMNS[key], ())]
+KNOWN_COLUMNS = [
+    name for key in ("point", "name", "first", "last") for name in sum(COLUMNS[key], ())
+]
 """Columns by which the header is found."""
 _KIND = re.compile(r"(art|typ|type|kind)\b")
 """Names of columns that can have directions, as "Art" or "Zählpunkttyp"; their cells decide."""
@@ -89,7 +91,7 @@ class TableColumns(NamedTuple):
     """Language of most column names."""
 
 
-def columns_of(table: MeterTable) -> TableColumns:
+def columns_of(table: Table) -> TableColumns:
     """Find the columns that a table has."""
     points = {
         name: directions
@@ -119,7 +121,7 @@ def columns_of(table: MeterTable) -> TableColumns:
     return TableColumns(names, points, "de" if german > 0 else "en")
 
 
-def _find_point_directions(table: MeterTable, name: str) -> Directions | None:
+def _find_point_directions(table: Table, name: str) -> Directions | None:
     """Return the direction of a column of metering points, or None for any other column."""
     text = re.sub(r"feed\W?in\b", "feedin", name.casefold().replace("_", " "))
     if _KIND.search(text):
@@ -135,7 +137,7 @@ def _find_point_directions(table: MeterTable, name: str) -> Directions | None:
     return directions.pop()
 
 
-def _has_directions(table: MeterTable, name: str) -> bool:
+def _has_directions(table: Table, name: str) -> bool:
     """Check whether a column such as "Art" or "Bezug/Einspeisung" holds directions."""
     if not (_KIND.search(plain_name(name)) or role_in(name)):
         return False
@@ -143,7 +145,7 @@ def _has_directions(table: MeterTable, name: str) -> bool:
     return bool(cells) and all(map(parse_directions, cells))
 
 
-def _sample_cells(table: MeterTable, name: str) -> set[str]:
+def _sample_cells(table: Table, name: str) -> set[str]:
     """Return a column's distinct values in the first rows."""
     place = table.header.index(name)
     return {row[place].strip() for row in table.sample if len(row) > place} - {""}

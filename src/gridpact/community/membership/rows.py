@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.invoicing.tax_profile import TaxProfile
     from gridpact.community.membership.cells import Directions
-    from gridpact.energy.tables.problems import Complaints
+    from gridpact.energy.tables.problems import ProblemLog
 
 STATES: dict[State, str] = {
     "requested": "angefragt, requested, angemeldet, anmeldung, neu, new, init, approved",
@@ -46,7 +46,7 @@ class Row:
     line: int
     cells: dict[str, str]
     columns: Mapping[str, str]
-    complaints: Complaints
+    problem_log: ProblemLog
 
     @property
     def name(self) -> str:
@@ -71,7 +71,7 @@ class Row:
 
     def reject(self, message: str | Message) -> None:
         """Report a problem in this row."""
-        self.complaints.note(self.line, message)
+        self.problem_log.note(self.line, message)
 
     def is_filler(self, point_columns: Mapping[str, Directions]) -> bool:
         """Check for a total or a template's instruction. A member may be called "Total"."""

@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from gridpact.community.invoicing import Mandate, Party
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS, TaxProfile, get_shipped_profile
 from gridpact.community.membership import cells
-from gridpact.community.membership.columns import LANDMARKS, columns_of, plain_name
+from gridpact.community.membership.columns import KNOWN_COLUMNS, columns_of, plain_name
 from gridpact.community.membership.row_groups import ADDRESS, find_row, group_rows
 from gridpact.community.membership.rows import Row, mark_percentages, read_holdings
 from gridpact.community.membership.types import Holding, Member, count_unused_numbers, key_of
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE
-from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import filled_rows
 
@@ -74,17 +74,19 @@ def read_members(
         InputError: every problem of the table.
     """
     profile = profile or get_shipped_profile("AT")
-    table = open_table(path, landmarks=LANDMARKS)
+    table = open_table(path, known_columns=KNOWN_COLUMNS)
     names, point_columns, language = columns_of(table)
     columns = names | {name: name for name in point_columns}
     header = shown(", ".join(table.header))
     if not columns.keys() & {"name", "first", "last"}:
         message = "has no column with names of members; name one 'Name'; its columns: "
         raise InputError([Problem(path.name, message + header)])
-    complaints = Complaints(path.name, table.place)
+    problem_log = ProblemLog(path.name, table.row_term)
     rows, skipped, warnings = [], [], []
-    for line, *texts in filled_rows(table, list(columns.values()), complaints).iter_rows():
-        row = Row(line, dict(zip(columns, map(str.strip, texts), strict=True)), columns, complaints)
+    for line, *texts in filled_rows(table, list(columns.values()), problem_log).iter_rows():
+        row = Row(
+            line, dict(zip(columns, map(str.strip, texts), strict=True)), columns, problem_log
+        )
         if row.is_filler(point_columns):
             skipped.append(str(line))
         else:
@@ -93,7 +95,7 @@ def read_members(
         text = ", ".join(skipped)
         warnings.append(Message("Skipped as totals or instructions: row {rows}", rows=text))
     for key in ("percent", "share"):
-        warnings += mark_percentages(rows, key, is_text=table.place == "line")
+        warnings += mark_percentages(rows, key, is_text=table.row_term == "line")
     reader = _MemberReader(country, profile, has_vat_id, warnings)
     entries, terms = [], defaultdict(list)
     for name, group in group_rows(rows):
@@ -104,13 +106,15 @@ def read_members(
                 if holding.takes_part:
                     terms[key_of(holding.point)].append((holding, name, row))
         line = group[0].line
-        entries.append(TableEntry(reader.read(name, group, holdings), line, complaints.place(line)))
+        entries.append(
+            TableEntry(reader.read(name, group, holdings), line, problem_log.place(line))
+        )
     for point_terms in terms.values():
         _check_overlaps(point_terms)
-    if not entries and not complaints.count:
-        complaints.note_file("has no members; give a row for each metering point")
-    if complaints.count:
-        problems = complaints.problems()
+    if not entries and not problem_log.count:
+        problem_log.note_file("has no members; give a row for each metering point")
+    if problem_log.count:
+        problems = problem_log.problems()
         has_points = "point" in columns or point_columns
         if not has_points and any(len(point_terms) > 1 for point_terms in terms.values()):
             message = "has no column with metering points, which members with several rows need"
@@ -127,7 +131,7 @@ def _check_overlaps(terms: Sequence[tuple[Holding, str, Row]]) -> None:
     for (earlier, owner, earlier_row), (later, name, row) in pairwise(ordered):
         if earlier.last_day < later.first_day:
             continue
-        place = f"{row.complaints.unit} {earlier_row.line}"
+        place = f"{row.problem_log.unit} {earlier_row.line}"
         if earlier.point == owner == name:
             row.reject(f"{name} has no metering point, here and in {place}; add them")
             continue

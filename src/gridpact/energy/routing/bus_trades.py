@@ -8,7 +8,7 @@ from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.model.grid import BusTrade
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.grid.rows import Row, Source
-from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import filled_rows
 
@@ -48,15 +48,15 @@ def _read_bus(row: Row, column: str, buses: Collection[str]) -> str:
 
 
 def _read_rows(path: Path, source: Source) -> list[Row]:
-    table = open_table(path, landmarks=COLUMNS)
-    missing = [name for name in COLUMNS if table.place_of(name) < 0]
+    table = open_table(path, known_columns=COLUMNS)
+    missing = [name for name in COLUMNS if table.column_index(name) < 0]
     if missing:
         message = f"has no column {', '.join(missing)}; needed: {', '.join(COLUMNS)}; add it"
         raise InputError([Problem(f"{path.name}:{table.header_line or 1}", message)])
-    complaints = Complaints(path.name, table.place)
-    frame = filled_rows(table, COLUMNS, complaints)
-    source.problems += complaints.problems()
+    problem_log = ProblemLog(path.name, table.row_term)
+    frame = filled_rows(table, COLUMNS, problem_log)
+    source.problems += problem_log.problems()
     return [
-        Row(source, complaints.place(line), dict(zip(COLUMNS, cells, strict=True)))
+        Row(source, problem_log.place(line), dict(zip(COLUMNS, cells, strict=True)))
         for line, *cells in frame.iter_rows()
     ]

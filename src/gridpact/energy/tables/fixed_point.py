@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.quantize import whole_from_decimal
+from gridpact.energy.tables.encoded import split_distinct
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -29,10 +30,13 @@ ONE = 10**DECIMALS
 _LONGEST = 26
 """Maximum length of a text that cannot have more than 24 decimals."""
 _NUMBER = re.compile(r"[+-]?(\d{1,40}(\.\d{0,40})?|\.\d{1,40})([eE][+-]?\d{1,2})?", re.ASCII)
-_GROUPS = r"[+-]?[1-9]\d{0,2}(?:([%s' \u2019\u00a0\u202f])\d{3})(?:\1\d{3})*(?:%s\d*)?"
+_GROUP_MARKS = {".": ",' \u2019\u00a0\u202f", ",": ".' \u2019\u00a0\u202f"}
+"""Thousands separators, by decimal mark."""
 _GROUPED = {
-    ".": re.compile(_GROUPS % (",", "[.]"), re.ASCII),
-    ",": re.compile(_GROUPS % (".", ","), re.ASCII),
+    point: "|".join(
+        rf"[+-]?[1-9][0-9]{{0,2}}(?:[{mark}][0-9]{{3}})+(?:[{point}][0-9]*)?" for mark in marks
+    )
+    for point, marks in _GROUP_MARKS.items()
 }
 """Patterns of numbers with thousands separators, by decimal mark."""
 SAMPLE = 5_000
@@ -40,38 +44,53 @@ SAMPLE = 5_000
 
 
 def parse(texts: pl.Series, point: str) -> tuple[pl.Series, IntArray]:
-    """Parse plain numbers: digits with at most one decimal mark, ignoring surrounding spaces.
+    """Parse a plain or encoded column in bulk, ignoring surrounding spaces and thousands marks.
 
     Returns:
-        The numbers, and the indices of the texts that are not plain, whose numbers are null.
+        The numbers, and the indices of the other texts, whose numbers are null. `parse_number`
+        reads those of them that are numbers in a rare notation.
     """
-    if point == ",":
-        # With a decimal comma, a text that contains a point is not a plain number.
-        texts = texts.str.replace_all("[.]", "?").str.replace(",", ".", literal=True)
-    numbers = _plain(texts)
-    odd = numbers.is_null().arg_true()
-    if len(odd):
-        numbers = numbers.scatter(odd, _plain(texts.gather(odd).str.strip_chars()))
+    import polars as pl
+
+    if isinstance(texts.dtype, pl.Categorical):
+        distinct, codes = split_distinct(texts)
+        numbers = _parse_texts(distinct, point).gather(codes)
+    else:
+        numbers = _parse_texts(texts, point)
     return numbers, numbers.is_null().arg_true().to_numpy().astype(np.int64)
 
 
-def _plain(texts: pl.Series) -> pl.Series:
-    """Parse digits with at most one decimal point; any other text gives null."""
+def _parse_texts(texts: pl.Series, point: str) -> pl.Series:
+    numbers = _parse_plain(texts, point)
+    others = numbers.is_null().arg_true()
+    if len(others):
+        stripped = texts.gather(others).str.strip_chars()
+        ungrouped = stripped.str.replace_all(f"[{_GROUP_MARKS[point]}]", "")
+        cleaned = ungrouped.zip_with(stripped.str.contains(f"^(?:{_GROUPED[point]})$"), stripped)
+        numbers = numbers.scatter(others, _parse_plain(cleaned, point))
+    return numbers
+
+
+def _parse_plain(texts: pl.Series, point: str) -> pl.Series:
+    """Parse digits with at most one decimal mark; any other text gives null."""
     import polars as pl
 
+    if point == ",":
+        # With a decimal comma, a text that contains a point is not a plain number.
+        texts = texts.str.replace_all("[.]", "?").str.replace(",", ".", literal=True)
     numbers = texts.cast(pl.Decimal(38, DECIMALS), strict=False).to_physical()
     return numbers.set(texts.str.len_bytes() > _LONGEST, None)
 
 
-def parse_odd(text: str, point: str) -> int | None:
+def parse_number(text: str, point: str) -> int | None:
     """Parse a number in any common notation; return None if the text is not a number.
 
-    >>> parse_odd(" +1.234,5 ", ",") == 1234 * ONE + ONE // 2
+    >>> parse_number(" +1.234,5 ", ",") == 1234 * ONE + ONE // 2
     True
     """
     stripped = text.strip()
-    if grouped := _GROUPED[point].fullmatch(stripped):
-        stripped = stripped.replace(grouped[1], "")
+    if re.fullmatch(_GROUPED[point], stripped):
+        stripped = re.sub(f"[{_GROUP_MARKS[point]}]", "", stripped)
     if point == ",":
         if "." in stripped:
             return None
@@ -81,6 +100,9 @@ def parse_odd(text: str, point: str) -> int | None:
     value = Decimal(stripped)
     # Clamp the value, since anything beyond the range of meters is treated alike.
     return whole_from_decimal(min(max(value, Decimal(-(10**13))), Decimal(10**13)), ONE, 1)
+
+
+parse_odd = parse_number
 
 
 def whole_number(text: str) -> int | None:
@@ -114,13 +136,14 @@ def decimal_point(columns: Iterable[pl.Series]) -> str | None:
     import polars as pl
 
     signs = set()
-    for column in columns:
+    for cells in columns:
+        column = split_distinct(cells)[0] if isinstance(cells.dtype, pl.Categorical) else cells
         for values in (column.head(SAMPLE), column):
             marks = [m for m in ".," if values.str.contains(m, literal=True).any()]
             if not marks:
                 continue
-            told = values.filter(values.str.contains("[.,]")).unique(maintain_order=True)
-            clear = told.filter(~told.str.contains(r"^\s*[+-]?[1-9]\d{0,2}[.,]\d{3}\s*$"))
+            marked = values.filter(values.str.contains("[.,]")).unique(maintain_order=True)
+            clear = marked.filter(~marked.str.contains(r"^\s*[+-]?[1-9]\d{0,2}[.,]\d{3}\s*$"))
             if len(clear):
                 text = clear[0]
                 last = text[max(text.rfind(","), text.rfind("."))]

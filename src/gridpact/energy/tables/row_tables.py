@@ -7,23 +7,23 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, closest, shown
-from gridpact.energy.tables.fixed_point import ONE, parse_odd, whole_number
-from gridpact.energy.tables.reader import plain
+from gridpact.energy.tables.fixed_point import ONE, parse_number, whole_number
+from gridpact.energy.tables.header import normalise_name
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     import polars as pl
 
-    from gridpact.energy.tables.problems import Complaints
-    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.problems import ProblemLog
+    from gridpact.energy.tables.table import Table
 
 Forms = Mapping[str, int]
 """Accepted names of a column, each with its conversion factor to internal units."""
 
 
 def number_columns(
-    table: MeterTable,
+    table: Table,
     names: Sequence[str],
     required: Mapping[str, Forms],
     optional: Mapping[str, Forms],
@@ -42,24 +42,25 @@ def number_columns(
         InputError: columns are missing or duplicated, or a quantity is given in two units.
     """
     file, header = table.path.name, table.header
-    where = f"name one so in {table.place} {table.header_line or 1}"
+    where = f"name one so in {table.row_term} {table.header_line or 1}"
     problems = [
         Problem(file, f"has no column {name!r}{closest(name, header)}; {where}")
         for name in names
-        if table.place_of(name) < 0
+        if table.column_index(name) < 0
     ]
+    expected = set(map(normalise_name, names)).union(*required.values(), *optional.values())
     problems += [
         Problem(file, f"has the column {name!r} twice; remove one")
-        for name in names
-        if header.count(name) > 1
+        for name in table.repeated
+        if normalise_name(name) in expected
     ]
     columns = {}
     for quantity, forms in {**required, **optional}.items():
-        there = [name for name in header if plain(name) in forms]
-        if len(there) == 1:
-            columns[quantity] = (there[0], forms[plain(there[0])])
-        elif there:
-            problems.append(Problem(file, f"has {' and '.join(there)}; leave one of them"))
+        present = [name for name in header if normalise_name(name) in forms]
+        if len(present) == 1:
+            columns[quantity] = (present[0], forms[normalise_name(present[0])])
+        elif present:
+            problems.append(Problem(file, f"has {' and '.join(present)}; leave one of them"))
         elif quantity in required:
             known = " or ".join(repr(name) for name in forms)
             hint = closest(next(iter(forms)), header)
@@ -69,7 +70,7 @@ def number_columns(
     return columns
 
 
-def filled_rows(table: MeterTable, columns: Sequence[str], complaints: Complaints) -> pl.DataFrame:
+def filled_rows(table: Table, columns: Sequence[str], problem_log: ProblemLog) -> pl.DataFrame:
     """Read columns, skipping rows in which all of them are empty, as at the end of a sheet.
 
     Returns:
@@ -77,7 +78,7 @@ def filled_rows(table: MeterTable, columns: Sequence[str], complaints: Complaint
     """
     import polars as pl
 
-    frame, _ = table.rows(columns, complaints)
+    frame, _ = table.rows(columns, problem_log)
     fields = pl.exclude("line")
     return frame.fill_null("").filter(pl.any_horizontal(fields.str.strip_chars() != ""))
 
@@ -89,18 +90,18 @@ class RowReader:
         columns: column and factor of each number, as `number_columns` finds them.
     """
 
-    def __init__(self, complaints: Complaints, columns: Mapping[str, tuple[str, int]]) -> None:
-        self.complaints, self.columns, self.note = complaints, columns, complaints.note
+    def __init__(self, problem_log: ProblemLog, columns: Mapping[str, tuple[str, int]]) -> None:
+        self.problem_log, self.columns, self.note = problem_log, columns, problem_log.note
 
     def number(
-        self, line: int, what: str, text: str, low: int, high: int, remedy: str = "correct it"
+        self, line: int, quantity: str, text: str, low: int, high: int, remedy: str = "correct it"
     ) -> int:
         """Parse an integer in internal units; on an error, record it and return `low`."""
-        column, factor = self.columns[what]
+        column, factor = self.columns[quantity]
         if factor == 1:
             value, rest = whole_number(text), 0
         else:
-            number = parse_odd(text.replace(",", "."), ".")
+            number = parse_number(text.replace(",", "."), ".")
             value, rest = (None, 0) if number is None else divmod(number * factor, ONE)
         if value is not None and not rest and low <= value <= high:
             return value

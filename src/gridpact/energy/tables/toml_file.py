@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import read_text
-from gridpact.energy.tables.reader import WORKBOOKS
+from gridpact.energy.tables.workbook_limits import WORKBOOK_MAGIC
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -39,7 +39,7 @@ def read_toml(path: Path) -> dict[str, Any]:
             reason = f"has {size:,} bytes; allowed: {LARGEST_BYTES:,}; name a scenario"
             raise InputError([Problem(path.name, reason)])
         with path.open("rb") as stream:
-            if stream.read(4).startswith(WORKBOOKS):
+            if stream.read(4).startswith(WORKBOOK_MAGIC):
                 reason = f"is a workbook, no scenario; `gridpact init NAME --from {path}` makes one"
                 raise InputError([Problem(path.name, reason)])
     text = read_text(path)

@@ -23,7 +23,7 @@ from gridpact.core.model import PlacedOrder, Side
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import INT64_MAX, MICRO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
 from gridpact.energy.tables.fixed_point import whole_number
-from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import RowReader, filled_rows, number_columns
 from gridpact.ledger.orderbook.matching import Matching
@@ -81,21 +81,21 @@ def read_orders(path: Path) -> OrderFile:
     Raises:
         InputError: everything that is wrong with the file, by line.
     """
-    table = open_table(path, landmarks=NAMES)
+    table = open_table(path, known_columns=NAMES)
     columns = number_columns(table, NAMES, {"price": PRICE, "energy": ENERGY}, OPTIONAL)
-    complaints = Complaints(path.name, table.place)
+    problem_log = ProblemLog(path.name, table.row_term)
     known = [*NAMES, *(name for name, _ in columns.values())]
-    known_indexes = {table.place_of(name) for name in known}
+    known_indexes = {table.column_index(name) for name in known}
     others = [name for index, name in enumerate(table.header) if index not in known_indexes]
-    frame = filled_rows(table, [*known, *others], complaints)
-    _check_others(frame, others, len(known), complaints)
-    rows = _Rows(complaints, columns)
+    frame = filled_rows(table, [*known, *others], problem_log)
+    _check_others(frame, others, len(known), problem_log)
+    rows = _Rows(problem_log, columns)
     for line, *fields in frame.iter_rows():
         rows.take(line, dict(zip((*NAMES, *columns), map(str.strip, fields), strict=False)))
-    if not frame.height and not complaints.count:
-        complaints.note_file("has no orders below the header; add one line per order")
-    if complaints.count:
-        raise InputError(complaints.problems())
+    if not frame.height and not problem_log.count:
+        problem_log.note_file("has no orders below the header; add one line per order")
+    if problem_log.count:
+        raise InputError(problem_log.problems())
     return OrderFile(
         tuple(
             _book(slot_name(slot, in_time=rows.in_time), orders)
@@ -105,14 +105,14 @@ def read_orders(path: Path) -> OrderFile:
 
 
 def _check_others(
-    frame: pl.DataFrame, others: Sequence[str], first: int, complaints: Complaints
+    frame: pl.DataFrame, others: Sequence[str], first: int, problem_log: ProblemLog
 ) -> None:
     """Report unknown columns with numbers or times, which may be misspelt data columns."""
     for index, name in enumerate(others, first):
         lines = frame.filter(frame[str(index)].str.contains(r"^\s*[.,]?\d"))
         if lines.height:
             fact = f"{shown(name)} is not a known column, but has {shown(lines[str(index)][0])}"
-            complaints.note(lines["line"][0], f"{fact}; rename or remove it")
+            problem_log.note(lines["line"][0], f"{fact}; rename or remove it")
 
 
 def write_trades(path: Path, cleared: Sequence[tuple[SlotBook, Matching]]) -> None:
@@ -163,8 +163,8 @@ def _trade_rows(
 class OrderReader(RowReader):
     """Parses the fields that the order files of all markets share."""
 
-    def __init__(self, complaints: Complaints, columns: Mapping[str, tuple[str, int]]) -> None:
-        super().__init__(complaints, columns)
+    def __init__(self, problem_log: ProblemLog, columns: Mapping[str, tuple[str, int]]) -> None:
+        super().__init__(problem_log, columns)
         self._lines: dict[str, int] = {}
         self.in_time: bool | None = None
         """Whether slots are times rather than numbers; None before the first row."""
@@ -176,7 +176,7 @@ class OrderReader(RowReader):
         if not order_id:
             self.note(line, "has no order_id; give every order one of its own")
         elif first != line:
-            unit = self.complaints.unit
+            unit = self.problem_log.unit
             self.note(line, f"order_id {shown(order_id)} is that of {unit} {first}; rename one")
         side = texts["side"].casefold()
         if side not in SIDES:
@@ -192,14 +192,14 @@ class OrderReader(RowReader):
 
 
 class _Rows(OrderReader):
-    def __init__(self, complaints: Complaints, columns: Mapping[str, tuple[str, int]]) -> None:
-        super().__init__(complaints, columns)
+    def __init__(self, problem_log: ProblemLog, columns: Mapping[str, tuple[str, int]]) -> None:
+        super().__init__(problem_log, columns)
         self.orders: defaultdict[int, list[tuple[str, PlacedOrder]]] = defaultdict(list)
         """Orders with their ids, by slot."""
 
     def take(self, line: int, texts: Mapping[str, str]) -> None:
         """Validate every field of a row, and collect its order."""
-        before = self.complaints.count
+        before = self.problem_log.count
         side = self.side(line, texts)
         if not texts["participant"]:
             self.note(line, "has no participant; name who sent the order")
@@ -218,7 +218,7 @@ class _Rows(OrderReader):
         if texts.get("submitted"):
             remedy = "give milliseconds since 1970-01-01 UTC, or nothing"
             submitted = self.number(line, "submitted", texts["submitted"], 0, INT64_MAX, remedy)
-        if self.complaints.count == before and (
+        if self.problem_log.count == before and (
             limit < price if side == Side.BID else limit > price
         ):
             worse = "below the bid's" if side == Side.BID else "above the offer's"

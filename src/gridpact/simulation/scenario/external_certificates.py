@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
-from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, month_first
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     import polars as pl
 
-    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.table import Table
 
 HOUR_S = 3600
 _NO_ZONE = NOT_A_TIME - 1
@@ -71,15 +71,15 @@ def read_certified(path: Path, zone: tzinfo | None) -> list[CertifiedPeriod]:
         InputError: the columns match no format, or rows are invalid; each is given with its line.
     """
     known = [name for form in _FORMS for name in form]
-    table = open_table(path, landmarks=[*known, *(name.replace("_", " ") for name in known)])
+    table = open_table(path, known_columns=[*known, *(name.replace("_", " ") for name in known)])
     columns = next((names for form in _FORMS if (names := _match_columns(table, form))), None)
     if columns is None:
         needed = " or ".join(", ".join(form[:3]) for form in _FORMS)
         header = shown(", ".join(table.header))
         text = f"its columns are {header}; needed are {needed}; rename them"
         raise InputError([Problem(path.name, text)])
-    complaints = Complaints(path.name, table.place)
-    frame, _ = table.rows([name for name in columns if name], complaints)
+    problem_log = ProblemLog(path.name, table.row_term)
+    frame, _ = table.rows([name for name in columns if name], problem_log)
     texts = {
         name: frame[str(index)].fill_null("").str.strip_chars()
         for index, name in enumerate(name for name in columns if name)
@@ -87,8 +87,8 @@ def read_certified(path: Path, zone: tzinfo | None) -> list[CertifiedPeriod]:
     starts, ends = texts[columns.start], texts[columns.end]
     first = month_first([*starts.unique().to_list(), *ends.unique().to_list()])
     if first is None:
-        complaints.note(*_find_ambiguous_date(columns, frame["line"].to_list(), starts, ends))
-        raise InputError(complaints.problems())
+        problem_log.note(*_find_ambiguous_date(columns, frame["line"].to_list(), starts, ends))
+        raise InputError(problem_log.problems())
     empty = [""] * frame.height
     periods = []
     for line, device, start, start_s, end, end_s, status, legal in zip(
@@ -111,11 +111,11 @@ def read_certified(path: Path, zone: tzinfo | None) -> list[CertifiedPeriod]:
             or ("" if start_s < end_s else f"ends at {end}, not after its start, {start}; mend it")
         )
         if problem:
-            complaints.note(line, problem)
+            problem_log.note(line, problem)
         official = legal.lower() not in _CLAIMS
         periods.append(CertifiedPeriod(device.lower(), start_s, end_s, official))
-    if complaints.count:
-        raise InputError(complaints.problems())
+    if problem_log.count:
+        raise InputError(problem_log.problems())
     return periods
 
 
@@ -132,13 +132,13 @@ def _find_ambiguous_date(
     return line, f"{column} {shown(text)} can have the day or the month first; write year-month-day"
 
 
-def _match_columns(table: MeterTable, form: _Columns) -> _Columns | None:
+def _match_columns(table: Table, form: _Columns) -> _Columns | None:
     """Return the table's column names for a format; None if device or period are missing."""
     names = []
     for name in form:
         spellings = (name, name.replace("_", " "))
         names.append(
-            next((spelling for spelling in spellings if table.place_of(spelling) >= 0), "")
+            next((spelling for spelling in spellings if table.column_index(spelling) >= 0), "")
         )
     return _Columns(*names) if all(names[:3]) else None
 

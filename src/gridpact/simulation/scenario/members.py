@@ -40,7 +40,7 @@ from gridpact.simulation.scenario.preferences import read_preference, read_wish
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
 
-    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.table import Table
     from gridpact.simulation.scenario.connections import Connections
     from gridpact.simulation.scenario.home_tables import CommonHome
     from gridpact.simulation.scenario.homes import RunDays
@@ -87,7 +87,7 @@ class Offered:
     of_grid: bool | None
     """Whether the profiles are SimBench's, so that `load` and `pv` name grid units rather than
     columns. None if the source is unknown and names cannot be checked."""
-    tables: Sequence[MeterTable] | None
+    tables: Sequence[Table] | None
     """The files whose columns participants name; None if the columns are unknown."""
     has_network: bool
     """Whether members are connected to buses."""

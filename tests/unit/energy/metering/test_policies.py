@@ -271,7 +271,7 @@ def test_a_file_of_nothing_but_problems_is_not_read_to_its_end(
     monkeypatch.setattr("gridpact.energy.tables.problems.STOP_AFTER", 70)
     found = village(tmp_path).refusal(text)
     assert len(found) == 51
-    assert found[-1] == "meters.csv: and at least 20 more problems; it was not read on"
+    assert found[-1] == "meters.csv: and at least 20 more problems; reading stopped there"
 
 
 # Everything at once

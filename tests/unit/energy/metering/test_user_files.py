@@ -233,9 +233,9 @@ def test_days_before_joining_and_after_leaving_do_not_count(tmp_path: Path) -> N
 def test_too_large_a_file_is_refused_at_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("gridpact.energy.tables.reader.SIZE_MAX", 100)
+    monkeypatch.setattr("gridpact.energy.tables.limits.BYTES_MAX", 100)
     (found,) = village(tmp_path, "kwh").refusal("time,kwh\n" + "2024-06-01 00:00,1\n" * 20)
-    assert "give a file for each year or month" in found
+    assert "split it into smaller files" in found
 
 
 @pytest.mark.parametrize(
@@ -284,7 +284,7 @@ def test_watts_are_told_from_kilowatts_by_size(tmp_path: Path) -> None:
     ("name", "data", "reason"),
     [
         ("bill.pdf", b"%PDF-1.7\n%\xe2\xe3\n", "is a PDF, which holds no table"),
-        ("~$ada.xlsx", b"\x05Mira", "Excel has it while a workbook is open"),
+        ("~$ada.xlsx", b"\x05Mira", "lock file of an open Excel workbook"),
     ],
 )
 def test_what_lies_beside_meter_files_is_named(

@@ -15,7 +15,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gridpact.core.quantize import divide_half_even
-from gridpact.energy.tables.fixed_point import ONE, decimal_point, parse, parse_odd, sums, whole_wh
+from gridpact.energy.tables.fixed_point import (
+    ONE,
+    decimal_point,
+    parse,
+    parse_number,
+    sums,
+    whole_wh,
+)
 
 FACTORS = [Fraction(1), Fraction(1000), Fraction(250), Fraction(1, 60), Fraction(50, 3)]
 
@@ -86,7 +93,7 @@ def test_blanks_around_plain_numbers() -> None:
     ],
 )
 def test_odd_but_readable(text: str, point: str, value: str | None) -> None:
-    found = parse_odd(text, point)
+    found = parse_number(text, point)
     assert found == (None if value is None else int(Fraction(Decimal(value)) * ONE))
 
 

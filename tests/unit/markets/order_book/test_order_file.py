@@ -276,8 +276,8 @@ def test_header_problems(tmp_path: Path) -> None:
         "orders.csv: has no column 'participant'",
         "orders.csv: has no column 'side'",
         "orders.csv: has the column 'order_id' twice",
+        "orders.csv: has the column 'energy_wh' twice",
         "orders.csv: has no column 'price_micro_per_kwh' or 'price'",
-        "orders.csv: has energy_wh and energy_wh",
     ]
     assert "did you mean 'sides'?" in told[1]
 

@@ -14,7 +14,12 @@ from gridpact.community.banking.readers.dates import parse_booking_date, parse_d
 from gridpact.community.banking.readers.options import rejection
 from gridpact.core.errors import InputError, Problem, install
 from gridpact.core.text.translation import Message
-from gridpact.energy.tables.reader import DELIMITERS, HEAD_ROWS
+from gridpact.energy.tables.dialect import DELIMITERS
+from gridpact.energy.tables.header import HEAD_ROWS
+from gridpact.energy.tables.workbook_limits import check_workbook
+
+_CELLS_MAX = 5_000_000
+"""Lower than for other workbooks, because each cell becomes a Python object."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +96,7 @@ def read_workbook_rows(data: bytes, name: str) -> list[Row]:
     except ModuleNotFoundError as error:
         remedy = f"reading workbooks needs fastexcel; {install('xlsx')}, or save as CSV"
         raise InputError([Problem(name, remedy)]) from error
+    check_workbook(io.BytesIO(data), name, _CELLS_MAX)
     sheets = []
     try:
         book = excel.read_excel(data)

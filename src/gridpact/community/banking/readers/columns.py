@@ -13,7 +13,7 @@ from gridpact.community.banking.readers.options import rejection
 from gridpact.community.banking.readers.vocabulary import COLUMNS, normalize_word
 from gridpact.core.errors import shown
 from gridpact.core.text.translation import Message
-from gridpact.energy.tables.reader import HEAD_ROWS
+from gridpact.energy.tables.header import HEAD_ROWS
 
 _ROLES = {name: role for role, names in COLUMNS.items() for name in names}
 _UNIT = re.compile(

@@ -21,7 +21,7 @@ from gridpact.core.errors import InputError, closest, shown
 from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.carbon.io.solved_flow_elements import POWER_MAX_MW
 from gridpact.energy.tables.instants import INSTANT_RULE, instant_s
-from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.row_tables import named_cells
 
 if TYPE_CHECKING:
@@ -94,7 +94,7 @@ def read_injections(path: Path, bus_ids: Sequence[str]) -> Injections:
             numeric, negative or above a terawatt; or a file without rows.
     """
     bus_index = {bus: i for i, bus in enumerate(bus_ids)}
-    complaints = Complaints(path.name)
+    problem_log = ProblemLog(path.name)
     has_power = np.zeros((len(POWERS), len(bus_index)), dtype=np.bool_)
     empty: dict[tuple[int, int], int] = {}
     """First line with an empty optional cell, keyed by column and bus index."""
@@ -108,30 +108,30 @@ def read_injections(path: Path, bus_ids: Sequence[str]) -> Injections:
             start = instant_s(previous_text)
             if start is None:
                 message = f"start {shown(previous_text)} is no time with a zone; {INSTANT_RULE}"
-                complaints.note(line, message)
+                problem_log.note(line, message)
             elif not starts or start != starts[-1]:
-                step = _next_step(starts, start, step, line, complaints)
+                step = _next_step(starts, start, step, line, problem_log)
                 starts, seen = [start], set()
                 count += 1
         bus, powers = cells[1], [_parse_power(cell) for cell in cells[2:]]
         if bus not in bus_index:
             message = f"bus {shown(bus)} is not in the network{closest(bus, bus_index)}; correct it"
-            complaints.note(line, message)
+            problem_log.note(line, message)
         elif bus in seen:
-            complaints.note(line, f"bus {bus} is there twice at {previous_text}; give one row")
+            problem_log.note(line, f"bus {bus} is there twice at {previous_text}; give one row")
         seen.add(bus)
         for column, (name, value, cell) in enumerate(zip(POWERS, powers, cells[2:], strict=True)):
             if not cell and name in REQUIRED:
                 message = (
                     f"{name} of bus {bus} is empty; give the load in MW, 0 where there is none"
                 )
-                complaints.note(line, message)
+                problem_log.note(line, message)
             elif not cell and bus in bus_index:
                 empty.setdefault((column, bus_index[bus]), line)
             elif not abs(value) <= POWER_MAX_MW or (name != "load_mvar" and value < 0.0):
                 low = -POWER_MAX_MW if name == "load_mvar" else 0.0
                 message = f"{name} {shown(cell)} of bus {bus} is not allowed; allowed: {low:g} to"
-                complaints.note(line, f"{message} {POWER_MAX_MW:g}; correct it, or its unit")
+                problem_log.note(line, f"{message} {POWER_MAX_MW:g}; correct it, or its unit")
             elif value != 0.0 and bus in bus_index:
                 has_power[column, bus_index[bus]] = True
     for (column, index), line in empty.items():
@@ -139,17 +139,17 @@ def read_injections(path: Path, bus_ids: Sequence[str]) -> Injections:
             message = (
                 f"{POWERS[column]} of bus {bus_ids[index]} is empty, but given in other rows; give"
             )
-            complaints.note(line, f"{message} it in every row, 0 where there is none")
-    if not count and not complaints.count:
-        complaints.note_file("has no rows; add one for each start and bus")
-    if complaints.count:
-        raise InputError(complaints.problems())
+            problem_log.note(line, f"{message} it in every row, 0 where there is none")
+    if not count and not problem_log.count:
+        problem_log.note_file("has no rows; add one for each start and bus")
+    if problem_log.count:
+        raise InputError(problem_log.problems())
     generates = has_power[POWERS.index("generated_mw")]
     return Injections(path, bus_index, count, step, generates, np.logical_or.reduce(has_power))
 
 
 def _next_step(
-    previous: list[int], start: int, step: int | None, line: int, complaints: Complaints
+    previous: list[int], start: int, step: int | None, line: int, problem_log: ProblemLog
 ) -> int | None:
     """Check a start against the previous one and return the step, which the first two define."""
     if not previous:
@@ -157,10 +157,10 @@ def _next_step(
     interval_s = start - previous[0]
     if interval_s <= 0:
         message = f"start {start_text(start)} is not after {start_text(previous[0])}; sort the rows"
-        complaints.note(line, f"{message} by start")
+        problem_log.note(line, f"{message} by start")
     elif step is not None and interval_s != step:
         message = f"start {start_text(start)} is {interval_s} s after the one before, in a file of"
-        complaints.note(line, f"{message} {step} s snapshots; add the missing rows")
+        problem_log.note(line, f"{message} {step} s snapshots; add the missing rows")
     return step if step is not None or interval_s <= 0 else interval_s
 
 

@@ -15,7 +15,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.tables.instants import INSTANT_RULE, instant_s
-from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.row_tables import named_cells
 
 if TYPE_CHECKING:
@@ -72,51 +72,51 @@ def read_import_intensity(path: Path) -> ImportIntensity:
         InputError: all problems, by line: missing columns; times that lack a zone or are out of
             order, duplicated or missing; values that are not integers in 0..3,000,000.
     """
-    complaints = Complaints(path.name)
+    problem_log = ProblemLog(path.name)
     starts: list[int] = []
     values: list[int] = []
     lines: list[int] = []
     for line, row in named_cells(path, COLUMNS):
         start, value = (
-            _parse_start(row[0], line, complaints),
-            _parse_intensity(row[1], line, complaints),
+            _parse_start(row[0], line, problem_log),
+            _parse_intensity(row[1], line, problem_log),
         )
         if start is not None and value is not None:
             starts.append(start)
             values.append(value)
             lines.append(line)
-    if not complaints.count:
-        _note_gaps(starts, lines, complaints)
-    if complaints.count:
-        raise InputError(complaints.problems())
+    if not problem_log.count:
+        _note_gaps(starts, lines, problem_log)
+    if problem_log.count:
+        raise InputError(problem_log.problems())
     step = starts[1] - starts[0]
     return ImportIntensity(path.name, np.array(starts), step, np.array(values))
 
 
-def _parse_start(text: str, line: int, complaints: Complaints) -> int | None:
+def _parse_start(text: str, line: int, problem_log: ProblemLog) -> int | None:
     start = instant_s(text)
     if start is None:
-        complaints.note(line, f"start {shown(text)} is no time with a zone; {INSTANT_RULE}")
+        problem_log.note(line, f"start {shown(text)} is no time with a zone; {INSTANT_RULE}")
     return start
 
 
-def _parse_intensity(text: str, line: int, complaints: Complaints) -> int | None:
+def _parse_intensity(text: str, line: int, problem_log: ProblemLog) -> int | None:
     if text.isascii() and text.isdigit() and len(text) < 20 and int(text) <= MG_PER_KWH_MAX:
         return int(text)
     message = f"mg_per_kwh {shown(text)} is not allowed; allowed: a whole number from 0 to"
-    complaints.note(line, f"{message} {MG_PER_KWH_MAX}; 400 g/kWh is 400000")
+    problem_log.note(line, f"{message} {MG_PER_KWH_MAX}; 400 g/kWh is 400000")
     return None
 
 
-def _note_gaps(starts: list[int], lines: list[int], complaints: Complaints) -> None:
+def _note_gaps(starts: list[int], lines: list[int], problem_log: ProblemLog) -> None:
     if len(starts) < 2:
-        complaints.note_file("has fewer than two rows, so the length of a slot is not known")
+        problem_log.note_file("has fewer than two rows, so the length of a slot is not known")
         return
     step = min(later - earlier for earlier, later in pairwise(starts))
     for line, (earlier, later) in zip(lines[1:], pairwise(starts), strict=True):
         if later <= earlier:
             message = f"start {start_text(later)} is not after the row before; sort the rows"
-            complaints.note(line, f"{message}, each time once")
+            problem_log.note(line, f"{message}, each time once")
         elif 0 < step != later - earlier:
             gap = f"no rows from {start_text(earlier + step)} to {start_text(later)}"
-            complaints.note(line, f"{gap}, in a file of {step} s slots; add the missing rows")
+            problem_log.note(line, f"{gap}, in a file of {step} s slots; add the missing rows")

@@ -10,7 +10,7 @@ from pathlib import Path
 from gridpact.core.errors import InputError, shown
 from gridpact.core.model import IntervalLabel, SlotTariff
 from gridpact.core.units import QUANTITY_MAX, WH_PER_KWH
-from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import RowReader, filled_rows, number_columns
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
@@ -52,21 +52,21 @@ def read_contracts(path: Path, tariff: SlotTariff, zone: tzinfo) -> list[FileCon
     Raises:
         InputError: all problems of the file, by line.
     """
-    table = open_table(path, landmarks=NAMES)
+    table = open_table(path, known_columns=NAMES)
     columns = number_columns(table, NAMES, {"energy": ENERGY, "price": PRICE}, OPTIONAL)
-    complaints = Complaints(path.name, table.place)
-    texts = [*NAMES, *([NUMBER] if table.place_of(NUMBER) >= 0 else [])]
-    frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], complaints)
-    rows = _Rows(complaints, texts, columns, tariff, zone)
+    problem_log = ProblemLog(path.name, table.row_term)
+    texts = [*NAMES, *([NUMBER] if table.column_index(NUMBER) >= 0 else [])]
+    frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], problem_log)
+    rows = _Rows(problem_log, texts, columns, tariff, zone)
     times = rows.clock.times(frame["0"]).tolist()
     contracts = [
         rows.read(line, time_s, [text.strip() for text in fields])
         for time_s, (line, *fields) in zip(times, frame.iter_rows(), strict=True)
     ]
     if not contracts:
-        complaints.note_file("has no rows; give one for each contract and interval")
-    if complaints.count:
-        raise InputError(complaints.problems())
+        problem_log.note_file("has no rows; give one for each contract and interval")
+    if problem_log.count:
+        raise InputError(problem_log.problems())
     return sorted(
         (contract for contract in contracts if contract is not None),
         key=lambda contract: contract.start_s,
@@ -76,13 +76,13 @@ def read_contracts(path: Path, tariff: SlotTariff, zone: tzinfo) -> list[FileCon
 class _Rows(RowReader):
     def __init__(
         self,
-        complaints: Complaints,
+        problem_log: ProblemLog,
         texts: Sequence[str],
         columns: Mapping[str, tuple[str, int]],
         tariff: SlotTariff,
         zone: tzinfo,
     ) -> None:
-        super().__init__(complaints, columns)
+        super().__init__(problem_log, columns)
         self._texts, self._prices = texts, price_band(tariff)
         self._zone = zone
         self.clock = Clock(zone, IntervalLabel.START, INTERVAL_S)
@@ -94,7 +94,7 @@ class _Rows(RowReader):
         texts = dict(zip(self._texts, fields, strict=False))
         numbers = dict(zip(self.columns, fields[len(texts) :], strict=True))
         label, seller, buyer = (texts[name] for name in NAMES)
-        before = self.complaints.count
+        before = self.problem_log.count
         start_s = self._start_s(line, label, time_s) if time_s < 0 else time_s
         if not seller or not buyer or seller == buyer:
             self.note(line, f"is between {shown(seller)} and {shown(buyer)}; name two members")
@@ -105,18 +105,18 @@ class _Rows(RowReader):
         curtailed_wh = 0
         if numbers.get("curtailed"):
             curtailed_wh = self.number(line, "curtailed", numbers["curtailed"], 0, energy_wh)
-        if self.complaints.count > before:
+        if self.problem_log.count > before:
             return None
         number = texts.get(NUMBER, "")
         terms = (start_s, seller, buyer, energy_wh, price, curtailed_wh, number)
         first = self._lines.setdefault(terms, line)
         if first != line:
             message = (
-                f"says the same as {self.complaints.unit} {first}; remove one of them, or, if "
+                f"says the same as {self.problem_log.unit} {first}; remove one of them, or, if "
             )
             message += f"both are contracts, tell them apart in a column {NUMBER!r}"
             self.note(line, message)
-        where = self.complaints.place(line)
+        where = self.problem_log.place(line)
         return FileContract(
             where, label, start_s, seller, buyer, energy_wh, price, curtailed_wh, number
         )

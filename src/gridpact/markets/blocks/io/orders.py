@@ -15,7 +15,7 @@ from gridpact.core.files import write_atomically
 from gridpact.core.model import IntervalLabel, Side
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import QUANTITY_MAX, money_nano
-from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import filled_rows, number_columns
 from gridpact.energy.tables.timestamps import Clock
@@ -78,16 +78,16 @@ def read_day(path: Path) -> FileDay:
     Raises:
         InputError: all that is wrong with the file, by line.
     """
-    table = open_table(path, landmarks=NAMES)
+    table = open_table(path, known_columns=NAMES)
     columns = number_columns(table, NAMES, {"energy": ENERGY, "price": PRICE}, {})
-    complaints = Complaints(path.name, table.place)
-    texts = [*NAMES, *(name for name in OF_BLOCKS if table.place_of(name) >= 0)]
+    problem_log = ProblemLog(path.name, table.row_term)
+    texts = [*NAMES, *(name for name in OF_BLOCKS if table.column_index(name) >= 0)]
     absent = [name for name in OF_BLOCKS if name not in texts]
     for name in table.header:
         if get_close_matches(name, absent, cutoff=MISSPELT):
-            complaints.note_file(f"column {shown(name)} is not known{closest(name, absent)}")
-    frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], complaints)
-    rows = _Rows(complaints, columns)
+            problem_log.note_file(f"column {shown(name)} is not known{closest(name, absent)}")
+    frame = filled_rows(table, [*texts, *(name for name, _ in columns.values())], problem_log)
+    rows = _Rows(problem_log, columns)
     times = Clock(UTC, IntervalLabel.START, 0).times(frame["1"]).tolist()
     names = (*texts, *columns)
     orders = [
@@ -96,21 +96,21 @@ def read_day(path: Path) -> FileDay:
     ]
     valid_orders = [order for order in orders if order is not None]
     if not orders:
-        complaints.note_file("has no orders; give each a row")
-    if not complaints.count:
-        _check_links(valid_orders, complaints)
-    if complaints.count:
-        raise InputError(complaints.problems())
-    day = _day(valid_orders, rows.in_time, complaints)
-    if complaints.count:
-        raise InputError(complaints.problems())
+        problem_log.note_file("has no orders; give each a row")
+    if not problem_log.count:
+        _check_links(valid_orders, problem_log)
+    if problem_log.count:
+        raise InputError(problem_log.problems())
+    day = _day(valid_orders, rows.in_time, problem_log)
+    if problem_log.count:
+        raise InputError(problem_log.problems())
     return day
 
 
 class _Rows(OrderReader):
     def read(self, line: int, time_s: int, texts: Mapping[str, str]) -> FileOrder | None:
         """Return one order, or None if the row is invalid."""
-        before = self.complaints.count
+        before = self.problem_log.count
         side = self.side(line, texts)
         energy_wh = [
             self.number(line, "energy", text, 1, QUANTITY_MAX)
@@ -128,7 +128,7 @@ class _Rows(OrderReader):
             message = f"may begin later or have a parent only if it trades whole; write {WHOLE} yes"
             self.note(line, message)
         slot = self._slot(line, time_s, texts["slot"])
-        if self.complaints.count > before:
+        if self.problem_log.count > before:
             return None
         return FileOrder(
             line, texts["order_id"], slot, side, price, energy_wh, bool(whole), int(later), parent
@@ -144,7 +144,7 @@ class _Rows(OrderReader):
         return time_s if number is None else number
 
 
-def _check_links(orders: Sequence[FileOrder], complaints: Complaints) -> None:
+def _check_links(orders: Sequence[FileOrder], problem_log: ProblemLog) -> None:
     """Report parents that are not blocks, and cycles of linked blocks."""
     blocks = {order.order_id: order for order in orders if order.whole}
     for order in orders:
@@ -153,32 +153,34 @@ def _check_links(orders: Sequence[FileOrder], complaints: Complaints) -> None:
         if order.parent not in blocks:
             hint = closest(order.parent, list(blocks))
             message = f"parent {shown(order.parent)} is no order that trades whole{hint}"
-            complaints.note(order.line, message)
+            problem_log.note(order.line, message)
             continue
         above = [order.order_id]
         while (parent := blocks[above[-1]].parent) in blocks and parent not in above:
             above.append(parent)
         if parent == order.order_id:
             message = f"is its own parent: {' -> '.join([*above, parent])}; remove one of these"
-            complaints.note(order.line, message)
+            problem_log.note(order.line, message)
 
 
-def _day(orders: Sequence[FileOrder], in_time: bool | None, complaints: Complaints) -> FileDay:
+def _day(orders: Sequence[FileOrder], in_time: bool | None, problem_log: ProblemLog) -> FileDay:
     """Arrange orders into the consecutive slots of one day, including empty slots."""
     first = min(order.slot for order in orders)
     step = gcd(*(order.slot - first for order in orders)) if in_time else 1
     if not step:
         if any(order.slots > 1 for order in orders):
-            complaints.note_file("has one time only, so nobody knows when its slot ends; number it")
+            problem_log.note_file(
+                "has one time only, so nobody knows when its slot ends; number it"
+            )
         step = 1
     count = max((order.slot - first) // step + order.slots for order in orders)
     placements = sum(order.later_slots + 1 for order in orders if order.whole)
     if count > SLOTS_MAX:
-        complaints.note_file(f"goes over {count} slots; allowed: up to {SLOTS_MAX}")
+        problem_log.note_file(f"goes over {count} slots; allowed: up to {SLOTS_MAX}")
     if placements > PLACEMENTS_MAX:
         message = f"has blocks that can begin in {placements} ways; allowed: up to {PLACEMENTS_MAX}"
-        complaints.note_file(f"{message}; lower {LATER}")
-    if complaints.count:
+        problem_log.note_file(f"{message}; lower {LATER}")
+    if problem_log.count:
         return FileDay(Day([], []), [], [], [])
     blocks = [order for order in orders if order.whole]
     indexes = {order.order_id: index for index, order in enumerate(blocks)}

@@ -18,9 +18,10 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.energy.tables.fixed_point import ONE, above, parse, parse_odd, whole_wh
-from gridpact.energy.tables.problems import Complaints
-from gridpact.energy.tables.reader import open_table, plain
+from gridpact.energy.tables.fixed_point import ONE, above, parse, parse_number, whole_wh
+from gridpact.energy.tables.header import normalise_name
+from gridpact.energy.tables.problems import ProblemLog
+from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.row_tables import Forms, filled_rows, number_columns
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
 
@@ -75,26 +76,26 @@ def read_energies(
     Raises:
         InputError: all problems of the file.
     """
-    table = open_table(path, landmarks=(START, METER))
+    table = open_table(path, known_columns=(START, METER))
     quantities = {**required, **optional}
     known = {METER, *(name for forms in quantities.values() for name in forms)}
-    if not known.intersection(map(plain, table.header)):
+    if not known.intersection(map(normalise_name, table.header)):
         wanted = [START, METER, *(list(forms)[-1] for forms in (required or optional).values())]
         message = "is another kind of table; give a row for each interval and meter, with the "
         raise InputError([Problem(path.name, f"{message}columns {', '.join(wanted)}")])
     columns = number_columns(table, (START, METER), required, optional)
-    complaints = Complaints(path.name, table.place)
+    problem_log = ProblemLog(path.name, table.row_term)
     names = [START, METER, *(column for column, _ in columns.values())]
-    frame = filled_rows(table, names, complaints)
+    frame = filled_rows(table, names, problem_log)
     if not frame.height:
         raise InputError([Problem(path.name, "has no rows; give one for each interval and meter")])
-    reader = _Reader(complaints, zone, columns)
+    reader = _Reader(problem_log, zone, columns)
     rows = reader.read(frame)
-    if complaints.count:
-        raise InputError(complaints.problems())
+    if problem_log.count:
+        raise InputError(problem_log.problems())
     energies = reader.result(rows)
-    if complaints.count:
-        raise InputError(complaints.problems())
+    if problem_log.count:
+        raise InputError(problem_log.problems())
     return energies
 
 
@@ -115,9 +116,9 @@ class _Reader:
     """Reads rows, then puts them into tables."""
 
     def __init__(
-        self, complaints: Complaints, zone: tzinfo, columns: Mapping[str, tuple[str, int]]
+        self, problem_log: ProblemLog, zone: tzinfo, columns: Mapping[str, tuple[str, int]]
     ) -> None:
-        self._complaints, self._columns = complaints, columns
+        self._complaints, self._columns = problem_log, columns
         self._clock = Clock(zone, IntervalLabel.START, INTERVAL_S)
         self._labels: dict[int, str] = {}
 
@@ -179,8 +180,8 @@ class _Reader:
         for row in odd.tolist():
             if not texts[row].strip():
                 empty.append(row)
-            second[row] = parse_odd(texts[row], ".") or 0
-            if texts[row].strip() and parse_odd(texts[row], ".") is None:
+            second[row] = parse_number(texts[row], ".") or 0
+            if texts[row].strip() and parse_number(texts[row], ".") is None:
                 second[row] = -ONE
         numbers = numbers.scatter(list(second), list(second.values())) if second else numbers
         wrong = above(numbers, QUANTITY_MAX * ONE // factor) | ~above(numbers, -1)

@@ -14,8 +14,8 @@ from typing import NamedTuple
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.units import QUANTITY_MAX, floor_divide
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, midnight_s
-from gridpact.energy.tables.fixed_point import ONE, parse_odd
-from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.fixed_point import ONE, parse_number
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.markets.sharing.io.energies import METER
 from gridpact.markets.sharing.keys import WHOLE_PPM
@@ -41,32 +41,32 @@ def read_terms(path: Path, zone: tzinfo) -> Terms:
     Raises:
         InputError: all problems of single rows. `rules.rule_problems` checks consistency.
     """
-    table = open_table(path, landmarks=(METER,))
+    table = open_table(path, known_columns=(METER,))
     header = table.header
     problems = [
         Problem(path.name, f"{shown(name)} is not a column of terms{closest(name, COLUMNS)}")
         for name in header
-        if name not in COLUMNS
+        if name not in COLUMNS and not table.repeated
     ]
-    if header.count(METER) != 1 or len(set(header)) != len(header):
+    if METER not in header or table.repeated:
         problems.append(Problem(path.name, f"needs the column {METER!r}, and each column once"))
     if problems:
         raise InputError(problems)
-    complaints = Complaints(path.name, table.place)
-    rows = _Rows(complaints, zone)
-    frame, _ = table.rows(header, complaints)
+    problem_log = ProblemLog(path.name, table.row_term)
+    rows = _Rows(problem_log, zone)
+    frame, _ = table.rows(header, problem_log)
     for line, *fields in frame.fill_null("").iter_rows():
         rows.take(line, dict(zip(header, map(str.strip, fields), strict=True)))
-    if complaints.count:
-        raise InputError(complaints.problems())
+    if problem_log.count:
+        raise InputError(problem_log.problems())
     return rows.terms
 
 
 class _Rows:
     """Row parser that collects problems and continues."""
 
-    def __init__(self, complaints: Complaints, zone: tzinfo) -> None:
-        self._complaints, self._zone = complaints, zone
+    def __init__(self, problem_log: ProblemLog, zone: tzinfo) -> None:
+        self._complaints, self._zone = problem_log, zone
         self.terms = Terms([], [])
 
     def take(self, line: int, row: dict[str, str]) -> None:
@@ -126,7 +126,7 @@ class _Rows:
         return otherwise
 
     def _share_ppm(self, line: int, text: str) -> int:
-        value = parse_odd(text.replace(",", "."), ".")
+        value = parse_number(text.replace(",", "."), ".")
         if value is not None and 0 <= value <= WHOLE_PERCENT * ONE:
             return floor_divide(value * PPM_PER_PERCENT + ONE // 2, ONE)
         message = f"share_percent {shown(text)} is not allowed; allowed: 0 to 100, such as 12.5"

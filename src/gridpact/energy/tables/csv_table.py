@@ -1,0 +1,217 @@
+"""CSV files in any common dialect, parsed in blocks so that the file is never in memory whole."""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+from functools import cached_property
+from itertools import islice
+from typing import TYPE_CHECKING, TextIO
+
+import numpy as np
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.energy.tables import limits
+from gridpact.energy.tables.dialect import detect_delimiter, detect_encoding
+from gridpact.energy.tables.encoded import choose_types
+from gridpact.energy.tables.header import HEAD_ROWS
+from gridpact.energy.tables.problems import STOP_AFTER, unreadable_file
+from gridpact.energy.tables.table import Table
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+    from pathlib import Path
+
+    import polars as pl
+
+    from gridpact.energy.tables.problems import ProblemLog
+
+HEAD_BYTES = 1 << 18
+"""Size of the part of a file from which its encoding and delimiter are detected."""
+BLOCK_CHARACTERS = 1 << 23
+_QUOTED_LINES_MAX = 1_000
+"""Number of lines by which a block grows to close a quoted field; after that the quote is stray."""
+_SEPARATOR_LINE = re.compile(r'"?sep=', re.IGNORECASE)
+"""Start of the first line with which Excel declares the delimiter."""
+_DELIMITER_NAMES = {";": "semicolons", ",": "commas", "\t": "tabs", "|": "bars"}
+
+_MalformedRows = list[tuple[int, int]]
+"""Line number and number of fields of each row that does not fit the header."""
+
+
+class CsvTable(Table):
+    """A text file with separated fields."""
+
+    row_term = "line"
+
+    def __init__(self, path: Path, delimiter: str | None, known_columns: Iterable[str]) -> None:
+        self.path = path
+        with path.open("rb") as file:
+            self._encoding = detect_encoding(file.read(HEAD_BYTES))
+        lines = self._read_head()
+        self.delimiter = delimiter or detect_delimiter(lines)
+        rows: list[tuple[int, list[str]]] = []
+        reader = csv.reader(lines, delimiter=self.delimiter, skipinitialspace=True)
+        try:
+            for row in islice(reader, HEAD_ROWS):
+                if any(map(str.strip, row)) and (rows or not _SEPARATOR_LINE.match(row[0])):
+                    rows.append((reader.line_num, row))
+        except csv.Error as error:
+            if not rows:
+                raise self._syntax_error(reader.line_num, error) from error
+        super().__init__(path, rows, known_columns)
+        encoding = self._encoding.removesuffix("-sig")
+        self.form = f"{encoding}, {_DELIMITER_NAMES.get(self.delimiter, '')}"
+
+    def compact_rows(
+        self, columns: Sequence[str], problems: ProblemLog
+    ) -> tuple[pl.DataFrame, list[int]]:
+        """Return columns of the whole file, reporting rows with the wrong number of fields."""
+        import polars as pl
+
+        frame, malformed = self._content
+        for line, fields in malformed:
+            message = f"has {fields} fields, the header has {len(self.header)}; correct the row"
+            problems.note(line, message)
+        selected = (
+            frame[str(self.column_index(name))].alias(str(i)) for i, name in enumerate(columns)
+        )
+        return pl.DataFrame([frame["line"], *selected]), [line for line, _ in malformed]
+
+    def _read_head(self) -> list[str]:
+        lines: list[str] = []
+        size = 0
+        with self.path.open(encoding=self._encoding, errors="replace") as stream:
+            while size < (BLOCK_CHARACTERS if len(lines) < HEAD_ROWS else HEAD_BYTES):
+                if not (line := self._read_line(stream)):
+                    break
+                lines.append(line.removeprefix("\ufeff"))
+                size += len(line)
+        return lines
+
+    def _read_line(self, stream: TextIO) -> str:
+        line = stream.readline(limits.LINE_CHARACTERS_MAX + 1)
+        if len(line) > limits.LINE_CHARACTERS_MAX:
+            message = f"has a line of more than {limits.LINE_CHARACTERS_MAX} characters"
+            raise InputError([Problem(self.path.name, f"{message}; save it as CSV")])
+        return line
+
+    @cached_property
+    def _content(self) -> tuple[pl.DataFrame, _MalformedRows]:
+        try:
+            limits.check_shape(self.name, self._count_lines() - self.header_line, len(self.header))
+            try:
+                is_guess = self._encoding == "utf-8"
+                return self._parse(self._encoding, "strict" if is_guess else "replace")
+            except UnicodeDecodeError:  # The first character outside ASCII came after the head.
+                return self._parse("cp1252", "replace")
+        except OSError as error:
+            raise unreadable_file(self.path, error) from error
+
+    def _count_lines(self) -> int:
+        feeds = returns = 0
+        with self.path.open("rb") as file:
+            while block := file.read(HEAD_BYTES):
+                data = np.frombuffer(block, dtype=np.uint8)
+                feeds += int(np.count_nonzero(data == ord("\n")))
+                returns += int(np.count_nonzero(data == ord("\r")))
+        return max(feeds, returns)
+
+    def _parse(self, encoding: str, errors: str) -> tuple[pl.DataFrame, _MalformedRows]:
+        import polars as pl
+
+        parts: list[pl.DataFrame] = []
+        malformed: _MalformedRows = []
+        first_line = self.header_line + 1
+        types: dict[str, pl.DataType] = {}
+        with self.path.open(encoding=encoding, errors=errors) as stream:
+            for _ in range(self.header_line):
+                self._read_line(stream)
+            for block in self._read_blocks(stream):
+                part = self._parse_regular(block, first_line)
+                if part is None:
+                    part = self._parse_irregular(block, first_line, malformed)
+                types = types if parts else choose_types(part)
+                parts.append(part.cast(types))  # type: ignore[arg-type]
+                first_line += block.count(b"\n")
+                if len(malformed) >= STOP_AFTER:  # Reporting them will reject the file.
+                    break
+        return pl.concat(parts) if parts else self._to_frame([]), malformed
+
+    def _read_blocks(self, stream: TextIO) -> Iterator[bytes]:
+        """Yield UTF-8 blocks of complete rows, each row ending in a line feed."""
+        spaced_quote = f'{self.delimiter} "'
+        while text := stream.read(BLOCK_CHARACTERS):
+            lines = [text, self._read_line(stream)]
+            quotes = text.count('"') + lines[1].count('"')
+            while quotes % 2 and lines[-1] and len(lines) < _QUOTED_LINES_MAX:
+                lines.append(self._read_line(stream))
+                quotes += lines[-1].count('"')
+            text = "".join(lines)
+            if quotes:
+                text = text.replace(spaced_quote, f'{self.delimiter}"')
+            yield (text if text.endswith("\n") else f"{text}\n").encode("utf-8", "replace")
+
+    def _parse_regular(self, block: bytes, first_line: int) -> pl.DataFrame | None:
+        """Parse a block in bulk if each line is blank or one valid row; otherwise return None."""
+        import polars as pl
+
+        if not self.delimiter.isascii():
+            return None
+        # Polars pads a short row without an error, so the fields of each line are counted here.
+        data = np.frombuffer(block, dtype=np.uint8)
+        ends = np.flatnonzero(data == ord("\n"))
+        is_delimiter = data == ord(self.delimiter)
+        if b'"' in block:
+            is_quoted = np.logical_xor.accumulate(data == ord('"'))
+            if is_quoted[ends].any():
+                return None
+            is_delimiter &= ~is_quoted
+        fields = np.diff(np.searchsorted(np.flatnonzero(is_delimiter), ends), prepend=0) + 1
+        is_filled = np.diff(ends, prepend=-1) > 1
+        width, widest = len(self.header), int(fields.max())
+        if not width <= widest <= 2 * width or (fields[is_filled] < width).any():
+            return None
+        try:
+            frame = pl.read_csv(
+                block,
+                has_header=False,
+                separator=self.delimiter,
+                schema={str(i): pl.String for i in range(widest)},
+            )
+        except pl.exceptions.PolarsError:
+            return None
+        surplus = frame.get_columns()[width:]
+        if frame.height != len(ends) or any((column != "").any() for column in surplus):
+            return None
+        lines = pl.Series("line", np.arange(first_line, first_line + len(ends)), dtype=pl.Int64)
+        frame = pl.DataFrame([lines, *frame.get_columns()[:width]])
+        return frame if is_filled.all() else frame.filter(pl.Series(is_filled))
+
+    def _parse_irregular(
+        self, block: bytes, first_line: int, malformed: _MalformedRows
+    ) -> pl.DataFrame:
+        """Parse a block with malformed rows or with line breaks in quoted fields, row by row."""
+        reader = csv.reader(io.StringIO(block.decode()), delimiter=self.delimiter)
+        width, rows, line = len(self.header), [], first_line
+        try:
+            for row in reader:
+                if len(row) >= width and not any(row[width:]):
+                    rows.append((line, *row[:width]))
+                elif any(map(str.strip, row)):
+                    malformed.append((line, len(row)))
+                line = first_line + reader.line_num
+        except csv.Error as error:
+            raise self._syntax_error(line, error) from error
+        return self._to_frame(rows)
+
+    def _to_frame(self, rows: Sequence[tuple[int | str, ...]]) -> pl.DataFrame:
+        import polars as pl
+
+        schema = {"line": pl.Int64, **{str(i): pl.String for i in range(len(self.header))}}
+        return pl.DataFrame(rows, schema=schema, orient="row")
+
+    def _syntax_error(self, line: int, error: csv.Error) -> InputError:
+        message = f"is not readable as CSV: {error}; look for a quote that is not closed"
+        return InputError([Problem(f"{self.path.name}:{line}", message)])

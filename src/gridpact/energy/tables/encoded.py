@@ -1,0 +1,64 @@
+"""Dictionary-encoded text. Meter files repeat few texts, so each is stored and parsed only once."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    import polars as pl
+    from numpy.typing import NDArray
+
+    from gridpact.core.quantize import IntArray
+
+_DISTINCT_TEXTS_MAX = 100_000
+"""Number of distinct texts in a file's first batch above which some columns are not encoded."""
+
+
+def choose_types(batch: pl.DataFrame) -> dict[str, pl.DataType]:
+    """Choose the columns of text to encode, from the first rows of a file.
+
+    A dictionary entry takes several times the memory of a plain string. In a large file, columns
+    whose values rarely repeat, such as cumulative registers, therefore stay plain.
+    """
+    import polars as pl
+
+    columns = batch.select(pl.col(pl.String)).get_columns()
+    if pl.concat(columns).n_unique() > _DISTINCT_TEXTS_MAX:
+        columns = [column for column in columns if column.n_unique() * 2 < len(column)]
+    # A dictionary of its own is freed with the table.
+    encoded = pl.Categorical(pl.Categories.random())
+    return {column.name: encoded for column in columns}
+
+
+def split_distinct(column: pl.Series) -> tuple[pl.Series, NDArray[np.uint32]]:
+    """Return the distinct texts of a plain or encoded column, and each cell's index among them.
+
+    Texts are in the order of their first occurrence, and null counts as the empty text.
+
+    >>> import polars as pl
+    >>> texts, codes = split_distinct(pl.Series(["b", None, "b", ""]))
+    >>> texts.to_list(), codes.tolist()
+    (['b', ''], [0, 1, 0, 1])
+    """
+    import polars as pl
+
+    if not isinstance(column.dtype, pl.Categorical):
+        column = column.cast(pl.String).cast(pl.Categorical(pl.Categories.random()))
+    if column.null_count():
+        column = column.fill_null("")
+    distinct = column.unique(maintain_order=True)
+    keys = distinct.to_physical().to_numpy()
+    indexes = np.zeros(int(keys.max(initial=0)) + 1, dtype=np.uint32)
+    indexes[keys] = np.arange(len(keys))
+    return distinct.cast(pl.String), indexes[column.to_physical().to_numpy()]
+
+
+def map_distinct(column: pl.Series, convert: Callable[[str], int]) -> IntArray:
+    """Map each cell to a number, calling `convert` once per distinct text."""
+    texts, codes = split_distinct(column)
+    numbers: IntArray = np.array([convert(text) for text in texts.to_list()], dtype=np.int64)
+    return numbers[codes]

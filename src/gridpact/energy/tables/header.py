@@ -1,0 +1,123 @@
+"""Detection of a table's header among the first rows of a file."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from typing import TYPE_CHECKING
+from unicodedata import normalize
+
+from gridpact.energy.tables.timestamps import looks_like_a_time, looks_like_serial_dates
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+HEAD_ROWS = 100
+"""Number of rows inspected to detect a file's format."""
+UNIT_WORDS = {"kwh", "wh", "kw", "w", "date", "time", "datetime", "datum", "zeit", "utc", "-"}
+_DECIMAL = re.compile(r"[+-]?\d+[.,]\d+")
+_NUMBER = re.compile(r"[+-]?\d[\d.,]*")
+
+
+def find_header(rows: Sequence[list[str]], known_columns: Iterable[str]) -> int:
+    """Return the index of the header, or -1 if the first row already holds data.
+
+    The header is the first row with the most known columns. Failing that, it is the row before the
+    rows with timestamps. Rows above the header may have dates too, such as the exported period.
+    """
+    known = {normalise_name(name) for name in known_columns} - {""}
+    if known:
+        matches = [len(known.intersection(map(normalise_name, row))) for row in rows]
+        if max(matches):
+            return matches.index(max(matches))
+    starts = _find_data_starts(rows)
+    if not starts:
+        return _skip_titles(rows)
+    header = starts[0] - 1
+    for start in starts[1:]:
+        # Readings fill as many cells as their header, so sparser rows above it are a preamble.
+        # An invalid row among the readings can thus never pass for the header.
+        above = rows[max(header, 0) : start - 1]
+        names = rows[start - 1]
+        if _is_text(names) and max(map(_count_filled, above)) < _count_filled(names):
+            header = start - 1
+    if header > 0 and (is_units_row(rows[header]) or _is_invalid_reading(rows, header)):
+        return header - 1
+    return header
+
+
+def _find_data_starts(rows: Sequence[list[str]]) -> list[int]:
+    """Return the first index of each run of rows with timestamps that includes a typical one."""
+    time_columns = [
+        next((column for column, cell in enumerate(row) if looks_like_a_time(cell)), None)
+        for row in rows
+    ]
+    if _has_serial_dates(rows):
+        time_columns = [0 if row[0].strip()[:5].isdecimal() else None for row in rows]
+    shapes = list(zip(time_columns, map(len, rows), strict=True))
+    # Counted from the end, because on a tie the later rows are the readings.
+    counts = Counter(shape for shape in reversed(shapes) if shape[0] is not None)
+    if not counts:
+        return []
+    typical = counts.most_common(1)[0][0]
+    starts: list[int] = []
+    start = 0
+    for index, shape in enumerate(shapes):
+        if shape[0] is None:
+            start = index + 1
+        elif shape == typical and start not in starts:
+            starts.append(start)
+    return starts
+
+
+def _has_serial_dates(rows: Sequence[list[str]]) -> bool:
+    return looks_like_serial_dates(row[0] for row in rows if _NUMBER.fullmatch(row[0].strip()))
+
+
+def _skip_titles(rows: Sequence[list[str]]) -> int:
+    """Return the first row that is not a title of one cell, in a table without timestamps."""
+    filled = [_count_filled(row) for row in rows]
+    first = next((index for index, count in enumerate(filled) if count > 1), 0)
+    is_table = 2 * sum(count > 1 for count in filled) > len(rows)
+    return first if is_table and _is_text(rows[first]) and rows[first + 1 :] else 0
+
+
+def _is_invalid_reading(rows: Sequence[list[str]], index: int) -> bool:
+    """Return whether a row is a first reading with an invalid time, directly below the header."""
+    row, above = rows[index], rows[index - 1]
+    has_values = any(_DECIMAL.fullmatch(cell.strip()) for cell in row)
+    return has_values and _is_text(above) and _count_filled(above) >= _count_filled(row)
+
+
+def _count_filled(row: Sequence[str]) -> int:
+    return sum(bool(cell.strip()) for cell in row)
+
+
+def _is_text(row: Sequence[str]) -> bool:
+    return not any(_NUMBER.fullmatch(cell.strip()) or looks_like_a_time(cell) for cell in row)
+
+
+def is_units_row(row: Sequence[str]) -> bool:
+    """Return whether a row lists the units of the columns."""
+    cells = [cell.strip().lower().strip("[]()") for cell in row if cell.strip()]
+    return bool(cells) and all(cell in UNIT_WORDS for cell in cells)
+
+
+def normalise_name(name: str) -> str:
+    """Normalise a column name: NFC, no byte order mark, lower case, underscores for spaces."""
+    return "_".join(normalize("NFC", name).replace("\ufeff", "").casefold().split())
+
+
+def number_repeats(names: Sequence[str]) -> list[str]:
+    """Give each repeated column name a suffix that no other column has.
+
+    >>> number_repeats(["kWh", "kWh", "kWh (2)"])
+    ['kWh', 'kWh (3)', 'kWh (2)']
+    """
+    taken, counts, distinct = set(names), Counter[str](), []
+    for name in names:
+        counts[name] += 1
+        while counts[name] > 1 and f"{name} ({counts[name]})" in taken:
+            counts[name] += 1
+        distinct.append(name if counts[name] == 1 else f"{name} ({counts[name]})")
+    return distinct

@@ -1,0 +1,33 @@
+"""Size limits of table files. Each is checked before the memory that it protects is allocated."""
+
+from __future__ import annotations
+
+from gridpact.core.errors import InputError, Problem
+
+BYTES_MAX = 1_000_000_000
+UNPACKED_BYTES_MAX = 2_000_000_000
+"""Size of a workbook or Parquet file after decompression."""
+ROWS_MAX = 50_000_000
+COLUMNS_MAX = 20_000
+CELLS_MAX = 250_000_000
+"""Rows times columns of a CSV or Parquet file."""
+WORKBOOK_CELLS_MAX = 25_000_000
+"""Rows times columns from A1 to the last filled cell, added over all sheets.
+
+The workbook library allocates that whole rectangle, at 32 bytes a cell, however empty it is.
+"""
+LINE_CHARACTERS_MAX = 4_000_000
+
+
+def check_limit(name: str, count: int, limit: int, unit: str) -> None:
+    """Reject the file `name` if it has more than `limit` of a unit such as rows."""
+    if count > limit:
+        message = f"has {count} {unit}, and the limit is {limit}"
+        raise InputError([Problem(name, f"{message}; split it into smaller files")])
+
+
+def check_shape(name: str, rows: int, columns: int) -> None:
+    """Reject a table with too many rows, columns or cells."""
+    check_limit(name, columns, COLUMNS_MAX, "columns")
+    check_limit(name, rows, ROWS_MAX, "rows")
+    check_limit(name, rows * columns, CELLS_MAX, "cells")

@@ -1,0 +1,150 @@
+"""The table that every file format is read into: a header and columns of text."""
+
+from __future__ import annotations
+
+import hashlib
+from abc import ABC, abstractmethod
+from collections import Counter
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.energy.tables import limits
+from gridpact.energy.tables.header import find_header, is_units_row, normalise_name, number_repeats
+from gridpact.energy.tables.portal_report import portal_header
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+    from pathlib import Path
+
+    import polars as pl
+
+    from gridpact.energy.tables.problems import ProblemLog
+
+BATCH_CELLS = 2_000_000
+
+
+class Table(ABC):
+    """A table of text with a header. Its file is parsed at most once, when rows are first read.
+
+    Args:
+        rows: the first rows that are not blank, each with its number.
+        known_columns: names that the header is expected to have.
+
+    Raises:
+        InputError: there is no header, or it has too many columns.
+    """
+
+    row_term = "row"
+    """Term for a row in messages."""
+    form = ""
+    """Human-readable description of the file format."""
+
+    def __init__(
+        self, path: Path, rows: Sequence[tuple[int, list[str]]], known_columns: Iterable[str]
+    ) -> None:
+        self.path = path
+        self.name = path.name
+        """The file's name in messages, with the sheet if a workbook has several tables."""
+        if not rows:
+            message = "has no header; the first line names the columns"
+            raise InputError([Problem(f"{path.name}:1", message)])
+        report = portal_header(rows)
+        index = report[0] if report else find_header([row for _, row in rows], known_columns)
+        self.header_line, names = rows[index] if index >= 0 else (rows[0][0] - 1, rows[0][1])
+        self.points = report[2] if report else []
+        """Metering point of each column, if the file is an Austrian data exchange report."""
+        if report:
+            names = report[1]
+        elif index < 0:
+            names = [f"column {i}" for i, _ in enumerate(names, start=1)]
+        above = [cell for _, row in rows[: max(index, 0)] for cell in row]
+        if not report and index >= 0 and rows[index + 1 :] and is_units_row(rows[index + 1][1]):
+            index += 1
+            self.header_line, units = rows[index]
+            above += units
+        self.preamble = [cell.strip() for cell in above]
+        """Cells of the rows above the header, and of a units row below it."""
+        self.sample = [row for _, row in rows[index + 1 :]]
+        """The first rows after the header."""
+        names = _complete_names(names)
+        limits.check_limit(path.name, len(names), limits.COLUMNS_MAX, "columns")
+        self.repeated = {name: count for name, count in Counter(names).items() if count > 1}
+        """Names that several columns have in the file, with their number."""
+        self.header = number_repeats(names)
+        self._indexes = {name: i for i, name in enumerate(self.header)}
+        self._normalised_indexes: dict[str, int] = {}
+        for i, name in enumerate(map(normalise_name, self.header)):
+            self._normalised_indexes[name] = -1 if name in self._normalised_indexes else i
+        self.told, self.place_of, self.place = self.preamble, self.column_index, self.row_term
+
+    @abstractmethod
+    def compact_rows(
+        self, columns: Sequence[str], problems: ProblemLog
+    ) -> tuple[pl.DataFrame, list[int]]:
+        """Return columns of the whole file as they are cached, each as Categorical or String.
+
+        Returns:
+            A frame with `line` and the columns, named by their index in `columns`, and the line
+            numbers of malformed rows, which were recorded in `problems`.
+        """
+
+    def rows(self, columns: Sequence[str], problems: ProblemLog) -> tuple[pl.DataFrame, list[int]]:
+        """Return the result of `compact_rows` with every column as String."""
+        frame, malformed = self.compact_rows(columns, problems)
+        return _decode(frame), malformed
+
+    def batches(
+        self, columns: Sequence[str], problems: ProblemLog
+    ) -> Iterator[tuple[pl.DataFrame, list[int]]]:
+        """Yield the result of `rows` in at least one part; the first has the malformed lines."""
+        frame, malformed = self.compact_rows(columns, problems)
+        height = max(1, BATCH_CELLS // frame.width)
+        for start in range(0, max(1, frame.height), height):
+            yield _decode(frame.slice(start, height)), [] if start else malformed
+
+    def sha256(self) -> str:
+        """Return the hash of the file's bytes, as 64 hexadecimal digits."""
+        return self._digest
+
+    @cached_property
+    def _digest(self) -> str:
+        with self.path.open("rb") as stream:
+            return hashlib.file_digest(stream, "sha256").hexdigest()
+
+    def column_index(self, column: str) -> int:
+        """Return a column's index, ignoring case if that is unambiguous; -1 if not found."""
+        if column in self._indexes:
+            return self._indexes[column]
+        return self._normalised_indexes.get(normalise_name(column), -1)
+
+
+def _complete_names(names: Sequence[str]) -> list[str]:
+    """Name unnamed columns by their position, and drop those at the end."""
+    width = max((i for i, name in enumerate(names, start=1) if name.strip()), default=1)
+    return [name.strip() or f"column {i}" for i, name in enumerate(names[:width], start=1)]
+
+
+def _decode(frame: pl.DataFrame) -> pl.DataFrame:
+    import polars as pl
+
+    return frame.with_columns(pl.exclude("line").cast(pl.String))
+
+
+def missing_columns(table: Table, columns: Iterable[str]) -> dict[str, str]:
+    """Return an error message for each requested column that is missing or ambiguous."""
+    # If even the first column is repeated, tables stand side by side, and a name means the first.
+    repeated = {} if table.header[0] in table.repeated else table.repeated
+    messages = {}
+    for column in columns:
+        if column in repeated:
+            messages[column] = (
+                f"{shown(column)} is the name of {repeated[column]} columns of {table.name}; "
+                "rename all but one"
+            )
+        elif table.column_index(column) < 0:
+            messages[column] = (
+                f"{shown(column)} is not a column of {table.name}"
+                f"{closest(column, table.header)}; its columns: {shown(', '.join(table.header))}"
+            )
+    return messages

@@ -1,0 +1,165 @@
+"""Workbooks: the choice of sheets, and the limits of every file format."""
+
+import struct
+import zipfile
+from pathlib import Path
+
+import polars as pl
+import pytest
+import xlsxwriter
+
+from gridpact.core.errors import InputError
+from gridpact.energy.tables import limits
+from gridpact.energy.tables.problems import ProblemLog
+from gridpact.energy.tables.reader import open_table, open_tables
+
+XLS = Path(__file__).with_name("readings.xls")
+"""One sheet with the rows of `JUNE`."""
+JUNE = [["time", "kwh"], ["2024-06-30 22:00", "1"], ["2024-06-30 23:00", "2"]]
+JULY = [["time", "kwh"], ["2024-07-01 00:00", "3"]]
+COVER = [["Export", "of readings"], ["Name", "Ada"], ["Created", "2024-07-02"], ["Town", "Graz"]]
+
+
+def write_xlsx(path, **sheets):
+    with xlsxwriter.Workbook(path) as book:
+        for title, rows in sheets.items():
+            sheet = book.add_worksheet(title)
+            for number, row in enumerate(rows):
+                sheet.write_row(number, 0, row)
+    return path
+
+
+def replace_in_part(path, part, old, new):
+    with zipfile.ZipFile(path) as archive:
+        parts = {name: archive.read(name) for name in archive.namelist()}
+    assert old in parts[part]
+    parts[part] = parts[part].replace(old, new)
+    with zipfile.ZipFile(path, "w") as archive:
+        for name, content in parts.items():
+            archive.writestr(name, content)
+
+
+def write_ods(path, last_rows):
+    cell = '<table:table-cell office:value-type="string"><text:p>{}</text:p></table:table-cell>'
+    rows = "".join(
+        f"<table:table-row>{''.join(map(cell.format, r))}</table:table-row>" for r in JUNE
+    )
+    with zipfile.ZipFile(path, "w") as archive:
+        archive.writestr("mimetype", "application/vnd.oasis.opendocument.spreadsheet")
+        archive.writestr("META-INF/manifest.xml", "<manifest:manifest/>")
+        table = f'<table:table table:name="June">{rows}{last_rows}</table:table>'
+        archive.writestr("content.xml", f"<office:spreadsheet>{table}</office:spreadsheet>")
+    return path
+
+
+def read_values(table):
+    return table.rows(["kwh"], ProblemLog(""))[0]["0"].to_list()
+
+
+@pytest.mark.parametrize("known_columns", [(), ("time",)])
+def test_every_sheet_with_readings_is_returned(tmp_path, known_columns):
+    path = write_xlsx(tmp_path / "m.xlsx", Cover=COVER, June=JUNE, July=JULY, Empty=[])
+    tables = {table.name: read_values(table) for table in open_tables(path, None, known_columns)}
+    assert tables == {"m.xlsx [June]": ["1", "2"], "m.xlsx [July]": ["3"]}
+    with pytest.raises(InputError, match=r"several sheets: \[June\], \[July\]"):
+        open_table(path, None, known_columns)
+
+
+def test_cover_sheet_is_skipped_whatever_the_file_is_called(tmp_path):
+    table = open_table(write_xlsx(tmp_path / "m.xls", Cover=COVER, June=JUNE))
+    assert (table.name, read_values(table)) == ("m.xls", ["1", "2"])
+
+
+@pytest.mark.parametrize(
+    ("row", "cell"),
+    [
+        (b'<row r="1048576"><c r="XFD1048576"><v>1</v></c></row>', "XFD1048576"),
+        (b"<row><c t='n' r='xfd1048576'><v>1</v></c></row>", "XFD1048576"),
+        (b'<row r="1000000">' + b"<c/>" * 26 + b"<c><v>1</v></c></row>", "AA1000000"),
+    ],
+)
+def test_distant_cell_is_named_although_the_declared_dimension_is_small(tmp_path, row, cell):
+    path = write_xlsx(tmp_path / "m.xlsx", June=JUNE)
+    replace_in_part(path, "xl/worksheets/sheet1.xml", b"</sheetData>", row + b"</sheetData>")
+    with pytest.raises(InputError, match=f"^m.xlsx: A sheet extends to cell {cell}. Delete"):
+        open_table(path)
+
+
+def test_distant_format_and_large_declared_dimension_are_harmless(tmp_path):
+    path, part = write_xlsx(tmp_path / "m.xlsx", June=JUNE), "xl/worksheets/sheet1.xml"
+    row = b'<row r="1048576"><c r="XFD1048576" s="0"/></row>'
+    replace_in_part(path, part, b"</sheetData>", row + b"</sheetData>")
+    replace_in_part(path, part, b'"A1:B3"', b'"A1:XFD1048576"')
+    assert read_values(open_table(path)) == ["1", "2"]
+
+
+def test_impossible_count_of_strings_is_rejected(tmp_path):
+    path = write_xlsx(tmp_path / "m.xlsx", June=JUNE)
+    replace_in_part(path, "xl/sharedStrings.xml", b'uniqueCount="', b'uniqueCount="99999999999')
+    with pytest.raises(InputError, match="declares more strings"):
+        open_table(path)
+
+
+def test_repeated_ods_cells_count_only_if_they_are_filled(tmp_path):
+    rows = (
+        '<table:table-row table:number-rows-repeated="1000000">'
+        '<table:table-cell table:number-columns-repeated="1024" {}/></table:table-row>'
+    )
+    assert read_values(open_table(write_ods(tmp_path / "m.ods", rows.format("")))) == ["1", "2"]
+    filled = rows.format('office:value-type="float" office:value="1"')
+    with pytest.raises(InputError, match="extends to cell AMJ1000003"):
+        open_table(write_ods(tmp_path / "m.ods", filled))
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        (struct.pack("<4H", 0xFD, 10, 2, 1), struct.pack("<4H", 0xFD, 10, 65535, 16383)),
+        (
+            struct.pack("<2H2I2H", 0x200, 14, 0, 3, 0, 2),
+            struct.pack("<2H2I2H", 0x200, 14, 0, 65536, 0, 16384),
+        ),
+    ],
+    ids=["cell", "dimension"],
+)
+def test_distant_xls_cell_is_named(tmp_path, old, new):
+    assert read_values(open_table(XLS)) == ["1", "2"]
+    path = tmp_path / "m.xls"
+    path.write_bytes(XLS.read_bytes().replace(old, new))
+    with pytest.raises(InputError, match="extends to cell XFD65536"):
+        open_table(path)
+
+
+@pytest.mark.parametrize(
+    ("suffix", "limit", "value", "message"),
+    [
+        ("csv", "BYTES_MAX", 10, "has 47 bytes, and the limit is 10"),
+        ("csv", "ROWS_MAX", 1, "has 2 rows"),
+        ("csv", "COLUMNS_MAX", 1, "has 2 columns"),
+        ("csv", "CELLS_MAX", 3, "has 4 cells"),
+        ("csv", "LINE_CHARACTERS_MAX", 12, "a line of more than 12 characters"),
+        ("parquet", "ROWS_MAX", 1, "has 2 rows"),
+        ("parquet", "COLUMNS_MAX", 1, "has 2 columns"),
+        ("parquet", "CELLS_MAX", 3, "has 4 cells"),
+        ("parquet", "UNPACKED_BYTES_MAX", 10, "bytes after unpacking"),
+        ("xlsx", "UNPACKED_BYTES_MAX", 10, "bytes after unpacking"),
+        ("xlsx", "WORKBOOK_CELLS_MAX", 10, "has 14 cells"),
+    ],
+)
+def test_file_above_a_limit_is_rejected(tmp_path, monkeypatch, suffix, limit, value, message):
+    path = tmp_path / f"m.{suffix}"
+    if suffix == "xlsx":
+        write_xlsx(path, Cover=COVER, June=JUNE)
+    else:
+        getattr(pl.DataFrame(JUNE[1:], schema=JUNE[0], orient="row"), f"write_{suffix}")(path)
+    assert read_values(open_table(path)) == ["1", "2"]
+    monkeypatch.setattr(limits, limit, value)
+    with pytest.raises(InputError, match=message):
+        read_values(open_table(path))
+
+
+def test_archive_that_is_not_a_workbook_is_named(tmp_path):
+    with zipfile.ZipFile(tmp_path / "m.zip", "w") as archive:
+        archive.writestr("june.csv", "time,kwh")
+    with pytest.raises(InputError, match="is not an XLSX, XLS or ODS workbook; unpack it"):
+        open_table(tmp_path / "m.zip")
