@@ -6,6 +6,7 @@ are matched by patterns, which ignore case and in which `*` stands for any text.
 
 from __future__ import annotations
 
+import re
 from enum import StrEnum
 from typing import Literal
 
@@ -43,6 +44,8 @@ class Signature(_Section, frozen=True):
     """Patterns that must each match a column of the header."""
     above: tuple[str, ...] = ()
     """Patterns that must each match a cell above the header."""
+    files: tuple[str, ...] = ()
+    """Patterns of which one must match the file's name, if there are any."""
 
 
 class TimeFormat(_Section, frozen=True):
@@ -50,9 +53,9 @@ class TimeFormat(_Section, frozen=True):
 
     columns: tuple[str, ...]
     """One column with timestamps, or one with dates and one with the time or interval number."""
-    kind: Literal["timestamp", "unix", "numbered", "across"] = "timestamp"
+    kind: Literal["timestamp", "unix", "numbered", "across", "sampled"] = "timestamp"
     """`numbered` counts a day's intervals from 1; `across` has one row per day and one column per
-    interval."""
+    interval; `sampled` has register readings at irregular times, each valid until the next."""
     label: Literal["start", "end"] = "start"
     """The end of the interval that a timestamp names."""
     zone: str = ""
@@ -60,6 +63,10 @@ class TimeFormat(_Section, frozen=True):
     dates: Literal["day_first", "month_first"] | None = None
     fixed_day: bool = False
     """Whether every day has 24 hours of rows, even when the clocks change."""
+    minutes: int | None = None
+    """Length of an interval, if it should not be inferred from the rows."""
+    duration: str = ""
+    """The column with each row's interval length, in minutes or as in `PT15M`."""
 
 
 class MeterSource(_Section, frozen=True):
@@ -94,9 +101,25 @@ class ColumnRule(_Section, frozen=True):
     where: dict[str, str] = {}
     """Restricts the rule to rows whose cell in each named column matches the pattern."""
     meter: str = ""
-    """The meter of this column, in files with one column per meter."""
+    """The meter of this column, in files with one column per meter. `*` stands for the text that
+    the first `*` of `name` matches."""
     quality: str = ""
-    """The column with this column's quality codes, if it is not the profile's."""
+    """The column with this column's quality codes, if it is not the profile's. Of several
+    matching columns, the nearest one to the right applies."""
+    negate: bool = False
+    """Whether the file has the opposite sign, such as export as negative numbers."""
+    assumed: bool = False
+    """Whether the role is an assumption, because nothing in the file gives the direction."""
+    reason: str = ""
+    """Why the column is unused, for the description of a file."""
+
+    def name_meter(self, column: str) -> str:
+        """Return the meter of a column that matches this rule, or "" if the rule names none."""
+        if self.meter != "*":
+            return self.meter
+        parts = (r"\s+".join(map(re.escape, part.split(" "))) for part in self.name.split("*"))
+        match = re.fullmatch("(.*?)".join(parts), column, re.IGNORECASE | re.DOTALL)
+        return match[1].strip() if match and match.groups() else column
 
 
 class FormatProfile(_Section, frozen=True):
@@ -109,6 +132,8 @@ class FormatProfile(_Section, frozen=True):
     meter: MeterSource = MeterSource()
     quality: QualityCodes = QualityCodes()
     decimal: Literal[".", ","] | None = None
+    blanks: tuple[str, ...] = ()
+    """Texts that mean that a cell has no value, besides the usual ones such as `n/a`."""
     country: str = ""
     """ISO 3166 code of the sender's country."""
     source: str = ""

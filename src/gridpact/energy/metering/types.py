@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.profile import FormatProfile, Role
 
+Basis = Literal["bundled", "confirmed", "chosen", "detected"]
+
 
 class Flag(IntEnum):
     """Quality of the energy in one slot. A slot gets the highest flag of its readings."""
@@ -49,6 +51,9 @@ class ReadOptions:
     """Profiles that the user added or confirmed earlier. They precede the bundled ones."""
     meter_of: Callable[[str], str] | None = None
     """Returns the known meter that a column's name refers to, or "" if there is none."""
+    slot_length_s: int | None = None
+    """Length of the result's slots. The default is the shortest multiple of a quarter-hour that
+    holds whole intervals of every file."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -77,7 +82,7 @@ class FileFormat:
 
     path: Path
     profile: FormatProfile
-    basis: Literal["bundled", "confirmed", "chosen", "detected"]
+    basis: Basis
     """Whether the profile is a bundled one, one of `ReadOptions.confirmed`, the result of the
     user's settings, or the only plausible interpretation of an unknown format."""
     description: str
@@ -93,6 +98,7 @@ class MeterData:
     """Index of each day's first slot."""
     starts_s: IntArray
     """Shape (T,): start of each slot, in Unix seconds."""
+    slot_length_s: int
     series: Sequence[MeterSeries]
     formats: Sequence[FileFormat]
     notes: Sequence[str]

@@ -1,0 +1,316 @@
+"""Validation of a channel's cells, and their conversion to the energy of each interval."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass
+from fractions import Fraction
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.model import IntervalLabel
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.energy.metering.file_format import tells_power, unit_by_size
+from gridpact.energy.metering.numbers import NumberReader
+from gridpact.energy.metering.plausibility import HIGHEST_W, RISING_W, register_in
+from gridpact.energy.metering.types import Flag
+from gridpact.energy.tables.calendar import SECONDS_PER_DAY
+from gridpact.energy.tables.fixed_point import decimal_point
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.layout import Channel
+    from gridpact.energy.metering.numbers import Numbers
+    from gridpact.energy.metering.rows import TextColumn
+    from gridpact.energy.metering.timeline import Timeline, Track
+
+UNIT_NAMES = {"wh": "Wh", "kwh": "kWh", "mwh": "MWh", "w": "W", "kw": "kW"}
+_PREFIXES = {"w": 1, "k": 10**3, "m": 10**6}
+_UNKNOWN_CODE = 255
+ALWAYS = (0, 2**62)
+"""The period of a series whose readings are all required."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Intervals:
+    """The N intervals of one channel, in ascending order."""
+
+    starts_s: IntArray
+    repeats_s: IntArray | None
+    """As in `Track`."""
+    amounts: NDArray[Any]
+    """Exact integers, which are 0 where an interval is not valid."""
+    wh_per_amount: Fraction
+    valid: NDArray[np.bool_]
+    flags: NDArray[np.uint8] | None
+
+
+class ChannelReader:
+    """Reader of a file's channels, which reports faulty cells or skips them by the policy.
+
+    Raises:
+        InputError: the decimal mark is ambiguous.
+    """
+
+    def __init__(self, timeline: Timeline) -> None:
+        layout = self._layout = timeline.layout
+        self._policy, self._problems = timeline.policy, timeline.problems
+        self._interval_s = timeline.interval_s
+        columns = {ch.column: layout.rows.columns[ch.column] for ch in layout.channels}
+        decimal = layout.decimal or decimal_point(columns.values())
+        if decimal is None:
+            message = '1,234 can be 1.234 or 1234; set profiles.decimal = "," or "."'
+            raise InputError([Problem(self._problems.file, message)])
+        self._decimal = decimal
+        self._numbers = NumberReader(columns, decimal, layout.blanks)
+        self._codes: dict[str, tuple[TextColumn, NDArray[np.uint8]]] = {}
+        self._inferred_unit = ""
+        self.skipped: Counter[str] = Counter()
+        """Numbers of `empty` and `absurd` cells that the policy tolerates."""
+        self.notes: list[str] = []
+
+    def read(
+        self, channel: Channel, track: Track, period: tuple[int, int], *, signed: bool
+    ) -> Intervals:
+        """Return the intervals of a channel.
+
+        Args:
+            period: the time in which empty cells are gaps, in Unix seconds.
+            signed: whether values may be negative.
+        """
+        unit = channel.unit or self._inferred_unit or self._infer_unit(channel, track)
+        numbers = self._numbers.read(channel.column, track.rows, unit)
+        hours = 1 if unit.endswith("h") else Fraction(self._interval_s, 3600)
+        factor = Fraction(_PREFIXES[unit[0]] * hours, numbers.scale)
+        amounts, valid = -numbers.scaled if channel.negate else numbers.scaled, numbers.valid
+        if not valid.all():
+            self._check_texts(channel, track, numbers, period)
+        if track.skipped is not None and len(track.skipped):
+            self._check_skipped_hour(channel, track.skipped, unit)
+        flags = self._read_flags(channel, track.rows, valid) if channel.quality else None
+        if flags is not None:
+            valid = valid & (flags < Flag.MISSING)
+        starts_s = track.starts_s
+        if channel.total:
+            amounts, valid = self._differences(channel, track, amounts, valid, factor)
+            if flags is not None:
+                flags = np.maximum(flags, np.roll(flags, 1))
+            if self._layout.time.label is IntervalLabel.START:
+                starts_s = starts_s - self._interval_s  # a register counts up to its timestamp
+        elif (
+            not signed
+            and unit.endswith("h")
+            and (fault := self._as_register(amounts, valid, factor))
+        ):
+            row = int(track.rows[fault[0]])
+            self._report(channel, row, fault[1].format(time=self._layout.labels[row]))
+        else:
+            valid = self._check_range(channel, track.rows, amounts, valid, unit, factor, signed)
+        if not valid.all():
+            amounts = np.where(valid, amounts, 0)
+        return Intervals(starts_s, track.repeats_s, amounts, factor, valid, flags)
+
+    def _infer_unit(self, channel: Channel, track: Track) -> str:
+        """Return the unit in which a channel has a household's energy, and use it for the file.
+
+        Raises:
+            InputError: there is no such unit.
+        """
+        numbers = self._numbers.read(channel.column, track.rows, "")
+        values = numbers.scaled[numbers.valid].astype(np.float64) / numbers.scale
+        if channel.total:
+            values = np.diff(values)[np.diff(values) >= 0]
+        is_power = tells_power(channel.column) and not channel.total
+        mean = float(values.mean()) if len(values) else 0.0
+        per_day = mean * SECONDS_PER_DAY / (3600 if is_power else self._interval_s)
+        large, small = ("kW", "W") if is_power else ("kWh", "Wh")
+        unit = unit_by_size(per_day)
+        if unit is None:
+            message = (
+                f"what is the unit of its numbers? As {large} column {channel.column} has "
+                f"{per_day:.4g} kWh a day, as {small} {per_day / 1000:.4g} kWh; "
+                f'set profiles.unit = "{large.lower()}" or "{small.lower()}"'
+            )
+            raise InputError([Problem(self._problems.file, message)])
+        name = large if unit.name == "KWH" else small
+        self.notes.append(f"{self._problems.file}: its numbers are taken as {name}")
+        self._inferred_unit = name.lower()
+        return self._inferred_unit
+
+    def _check_texts(
+        self, channel: Channel, track: Track, numbers: Numbers, period: tuple[int, int]
+    ) -> None:
+        """Report or count the cells without a number."""
+        empty = numbers.blank
+        if self._policy.substitute_absurd and not self._policy.substitute_gaps:
+            # Placeholders such as n/a then count as absurd, so that they are substituted.
+            empty = self._layout.rows.text(channel.column).test(lambda text: not text)[track.rows]
+        mark = "comma" if self._decimal == "," else "point"
+        for row in self._rejected(track.rows[~numbers.valid & ~empty]):
+            fault = f"{shown(self._text(channel, row))} is not a number"
+            self._report(channel, row, f"{fault}; write digits with a decimal {mark}")
+        gaps = track.rows[empty & (track.starts_s >= period[0]) & (track.starts_s < period[1])]
+        if self._policy.substitute_gaps:
+            self.skipped["empty"] += len(gaps)
+            return
+        for row in gaps.tolist():
+            fault = "has no value; fill it in, 0 is not assumed"
+            self._report(channel, row, f'{fault}; or set profiles.gaps = "substitute"')
+
+    def _check_skipped_hour(self, channel: Channel, rows: IntArray, unit: str) -> None:
+        """Report energy in the hour that the clocks skip."""
+        numbers = self._numbers.read(channel.column, rows, unit)
+        has_energy = (numbers.scaled != 0) & (not channel.total)
+        for row in rows[has_energy | ~(numbers.valid | numbers.blank)].tolist():
+            self._problems.note(
+                int(self._layout.rows.lines[row]),
+                f"{self._layout.labels[row]} does not exist in the time zone "
+                f"{self._layout.time.zone}, but has the value {shown(self._text(channel, row))}; "
+                "allowed: 0 in the hour that clocks jump over; set profiles.time_zone to the "
+                "clock that the file follows",
+            )
+
+    def _read_flags(
+        self, channel: Channel, rows: IntArray, valid: NDArray[np.bool_]
+    ) -> NDArray[np.uint8]:
+        """Return the flag of each row, and report the unknown codes of rows with a value."""
+        if channel.quality not in self._codes:
+            column = self._layout.rows.text(channel.quality)
+            known = map(self._layout.flag_of, column.texts)
+            by_code = [_UNKNOWN_CODE if flag is None else flag for flag in known]
+            # Only the last column is cached, as a wide file has one for each meter.
+            self._codes = {channel.quality: (column, np.array(by_code, dtype=np.uint8))}
+        column, flag_by_code = self._codes[channel.quality]
+        flags = flag_by_code[column.codes[rows]]
+        unknown = flags == _UNKNOWN_CODE
+        for row in rows[unknown & valid].tolist():
+            fault = f"column {channel.quality}: {shown(column[row])} is not a known quality code"
+            line = int(self._layout.rows.lines[row])
+            self._problems.note(line, f"{fault}; {self._layout.quality_hint}")
+        flags[unknown] = Flag.MEASURED
+        return flags
+
+    def _limit(self, factor: Fraction) -> tuple[int, str]:
+        """Return the highest plausible amount of an interval, and its description."""
+        highest_w = HIGHEST_W if self._policy.highest_w is None else self._policy.highest_w
+        wh = Fraction(highest_w * self._interval_s, 3600)
+        if 0 < wh < QUANTITY_MAX:
+            return int(wh / factor), f"{highest_w} W on average, which is profiles.highest_w"
+        return int(QUANTITY_MAX / factor), f"{QUANTITY_MAX} Wh in one interval"
+
+    def _check_range(
+        self,
+        channel: Channel,
+        rows: IntArray,
+        amounts: NDArray[Any],
+        valid: NDArray[np.bool_],
+        unit: str,
+        factor: Fraction,
+        signed: bool,
+    ) -> NDArray[np.bool_]:
+        """Report or count implausible values, and return a mask of the remaining ones."""
+        limit, allowed = self._limit(factor)
+        high = valid & (amounts > limit)
+        wrong = high | (valid & (amounts < (-limit if signed else 0)))
+        if not wrong.any():
+            return valid
+        name, count, nonzero = UNIT_NAMES[unit], int(high.sum()), np.count_nonzero(amounts)
+        if self._policy.highest_w is None and unit[0] == "k" and count >= max(3, nonzero / 20):
+            first = int(high.argmax())
+            kw = float(int(amounts[first]) * factor) * 3.6 / self._interval_s
+            value = kw * self._interval_s / 3600 if unit == "kwh" else kw
+            self._report(
+                channel,
+                int(rows[first]),
+                f"{value:g} {name} is {kw:g} kW on average, and {count} of {nonzero} values are "
+                f"above {HIGHEST_W // 1000} kW; they look like {name[1:]}: set profiles.unit = "
+                f'"{unit[1:]}", or profiles.highest_w if the meter is that large',
+            )
+            return valid & ~wrong
+        for row in self._rejected(rows[wrong]):
+            text = self._text(channel, row)
+            fault = f"is absurd; allowed: 0 to {allowed}; correct the value or profiles.unit"
+            if channel.negate and not signed and not text.startswith("-"):
+                fault = "is positive, but the profile expects negative values in this column"
+            elif not channel.negate and not signed and text.startswith("-"):
+                fault = (
+                    "is negative; load and generation are gross and never below 0; correct the "
+                    "value, or name the two halves of a column with a sign: COLUMN/import and "
+                    "COLUMN/export"
+                )
+            self._report(channel, row, f"{text} {name} {fault}")
+        return valid & ~wrong
+
+    def _as_register(
+        self, amounts: NDArray[Any], valid: NDArray[np.bool_], factor: Fraction
+    ) -> tuple[int, str] | None:
+        """Test whether values that should be interval energies are those of a register.
+
+        Returns:
+            The index of the row to report and the message, with `{time}` for the row's time.
+        """
+        wh = amounts[valid].astype(np.float64) * float(factor)
+        reset = register_in(wh)
+        if reset is None:
+            return None
+        counted_wh = float(np.diff(wh).clip(0).sum())
+        if counted_wh * 3600 / ((len(wh) - 1) * self._interval_s) < RISING_W:
+            return None
+        remedy = f'set profiles.values = "total", which counts {counted_wh / 1000:g} kWh in all'
+        if reset:
+            fault = "this is a register that was reset at {time} (meter replaced?)"
+            return int(np.flatnonzero(valid)[reset]), f"{fault}: {remedy}"
+        return 0, (
+            f"never falls, from {wh[0] / 1000:g} to {wh[-1] / 1000:g} kWh: this is a register, "
+            f"not the energy of each interval; {remedy}; if the reading at the end of the last "
+            'day is missing, set profiles.gaps = "substitute" too'
+        )
+
+    def _differences(
+        self,
+        channel: Channel,
+        track: Track,
+        readings: NDArray[Any],
+        valid: NDArray[np.bool_],
+        factor: Fraction,
+    ) -> tuple[NDArray[Any], NDArray[np.bool_]]:
+        """Return the advance of a register in each interval, and where it is known."""
+        follows = np.diff(track.starts_s, prepend=0) == self._interval_s
+        valid = valid & np.roll(valid, 1) & follows
+        steps = readings - np.roll(readings, 1)
+        limit, _ = self._limit(factor)
+        # A replaced register starts at 0, so its whole reading belongs to this interval.
+        restarts = valid & (steps < 0) & (readings <= limit)
+        steps[restarts] = readings[restarts]
+        self.notes += [
+            f"{self._problems.file}: the register {channel.column} begins anew at "
+            f"{self._layout.labels[row]} (meter replaced?); what the old one counted after its "
+            "last reading is missing"
+            for row in track.rows[restarts].tolist()
+        ]
+        wrong = valid & ((steps < 0) | (steps > limit))
+        for row in self._rejected(track.rows[wrong]):
+            self._report(
+                channel,
+                row,
+                "the register falls or leaps here; was the meter replaced? give the readings "
+                "before and after as separate files",
+            )
+        return steps, valid & ~wrong
+
+    def _rejected(self, absurd_rows: IntArray) -> list[int]:
+        """Return the rows to report, or count them and return none if the policy skips them."""
+        if self._policy.substitute_absurd:
+            self.skipped["absurd"] += len(absurd_rows)
+            return []
+        return list(absurd_rows.tolist())
+
+    def _text(self, channel: Channel, row: int) -> str:
+        return str(self._layout.rows.columns[channel.column][row] or "").strip()
+
+    def _report(self, channel: Channel, row: int, message: str) -> None:
+        self._problems.note(int(self._layout.rows.lines[row]), f"{channel.name}: {message}")

@@ -1,0 +1,98 @@
+"""Local timestamps in the hours that daylight-saving changes skip or repeat."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.energy.tables.calendar import SECONDS_PER_DAY
+from gridpact.energy.tables.timestamps import NOT_A_TIME, constant_offset_s, wall_instants
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.layout import TimeRules
+    from gridpact.energy.tables.timestamps import Clock
+
+
+def resolve_marks(
+    times: IntArray, clock: Clock, interval_s: int
+) -> tuple[IntArray, IntArray, list[int]]:
+    """Replace the clock's marks by instants, choosing the one that follows the previous row.
+
+    Args:
+        times: shape (N,), the result of `Clock.times` for one meter's rows, oldest first.
+
+    Returns:
+        The order in which to take the rows, their instants in that order, and the indices in that
+        order of the rows whose local time does not exist.
+    """
+    is_mark = (times < 0) & (times != NOT_A_TIME)
+    candidates = {mark: clock.candidates(mark, interval_s) for mark in set(times[is_mark].tolist())}
+    order = _separate_pairs(times, candidates)
+    times = times[order]
+    nonexistent: list[int] = []
+    skipped, last = None, -1
+    last_plain = np.maximum.accumulate(np.where(times >= 0, np.arange(len(times)), -1))
+    for index in np.flatnonzero(is_mark).tolist():
+        instants, is_skipped = candidates[int(times[index])]
+        if not instants:
+            nonexistent.append(index)
+            continue
+        before = max(int(last_plain[index]), last)
+        previous = int(times[before]) if before >= 0 else -1
+        later = [instant for instant in instants if instant > previous]
+        expected = previous + interval_s
+        times[index] = expected if expected in instants else (later or instants)[0]
+        if skipped is not None and not is_skipped and times[skipped] == times[index]:
+            # The skipped time did not end the interval before the change, so the file does not
+            # follow the zone's clocks at all.
+            nonexistent.append(skipped)
+        skipped, last = index if is_skipped else None, index
+    times[nonexistent] = NOT_A_TIME
+    return order, times, nonexistent
+
+
+def _separate_pairs(times: IntArray, candidates: Mapping[int, tuple[list[int], bool]]) -> IntArray:
+    """Return an order in which the first pass of a repeated hour precedes the second.
+
+    Senders that sort by local time write 02:00, 02:00, 02:15, 02:15 and so on.
+    """
+    order = np.arange(len(times))
+    pairs = [
+        index
+        for index in np.flatnonzero((times[:-1] == times[1:]) & (times[1:] < 0)).tolist()
+        if times[index] != NOT_A_TIME
+        and len(candidates[int(times[index])][0]) == 2
+        and np.count_nonzero(times == times[index]) == 2
+    ]
+    for run in np.split(np.array(pairs, dtype=np.int64), np.flatnonzero(np.diff(pairs) != 2) + 1):
+        if len(run):
+            order[run[0] : run[-1] + 2] = np.concatenate([run, run + 1])
+    return order
+
+
+def place_fixed_days(
+    wall_starts_s: IntArray, interval_s: int, rules: TimeRules
+) -> tuple[IntArray, IntArray]:
+    """Convert the wall-clock intervals of a file whose days always have 24 hours to instants.
+
+    Returns:
+        The start of each interval, or -1 if the clocks skip it; and the start of its second
+        occurrence if the clocks repeat it, or else -1.
+    """
+    shift_s = interval_s if rules.fixed_day == "end" else 0
+    wall_s = wall_starts_s + shift_s
+    days, day_of = np.unique(wall_s // SECONDS_PER_DAY, return_inverse=True)
+    offsets = [constant_offset_s(day, rules.zone, 0) for day in days.tolist()]
+    starts_s = wall_starts_s - np.array([offset or 0 for offset in offsets], dtype=np.int64)[day_of]
+    repeats_s = np.full(len(wall_s), -1, dtype=np.int64)
+    changes = np.array([offset is None for offset in offsets], dtype=np.bool_)[day_of]
+    for index in np.flatnonzero(changes).tolist():
+        instants = wall_instants(int(wall_s[index]), rules.zone)
+        starts_s[index] = instants[0] - shift_s if instants else -1
+        if len(instants) > 1:
+            repeats_s[index] = instants[1] - shift_s
+    return starts_s, repeats_s

@@ -1,0 +1,104 @@
+"""The layout of a meter file: which cells hold the readings of which series.
+
+A format profile and a scenario's column names are both translated into a `Layout`, and everything
+after that step is shared.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Literal
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+    from datetime import tzinfo
+
+    from gridpact.core.model import IntervalLabel
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.rows import Rows, TextColumn
+    from gridpact.energy.metering.types import Flag
+
+
+@dataclass(frozen=True, slots=True)
+class TimeRules:
+    """The meaning of a file's timestamps."""
+
+    zone: tzinfo
+    label: IntervalLabel
+    month_first: bool | None = None
+    """Whether 3/4/2024 is the fourth of March; None if the dates have to show it."""
+    interval_s: int | None = None
+    """Length of an interval; None if it is the most common step between rows."""
+    fixed_day: Literal["start", "end"] | None = None
+    """Set if every day has 24 hours of rows: the end of an interval by which it is placed on the
+    wall clock."""
+    sampled: bool = False
+    """Whether rows are register readings at irregular times."""
+    any_order: bool = False
+    """Whether rows may be unsorted, such as the newest day first with its hours ascending."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class RowGroup:
+    """Rows that form one sequence of intervals: a wide file, or one register of a long file."""
+
+    name: str
+    """The meter, for messages; empty if the columns name the meters."""
+    rows: IntArray
+
+
+@dataclass(frozen=True, slots=True)
+class Channel:
+    """The cells of one column in one group of rows."""
+
+    group: RowGroup
+    column: str
+    unit: str
+    """`wh`, `kwh`, `mwh`, `w` or `kw`; empty if the size of the values has to show it."""
+    total: bool = False
+    """Whether the cells are readings of a cumulative register."""
+    negate: bool = False
+    quality: str = ""
+    """The column with the quality codes."""
+
+    @property
+    def name(self) -> str:
+        """Name of the channel in messages."""
+        if not self.group.name:
+            return f"column {self.column}"
+        return f"{self.column} of {self.group.name}" if self.column else self.group.name
+
+
+@dataclass(frozen=True, slots=True)
+class Term:
+    """A summand of a series."""
+
+    channel: Channel
+    sign: int = 0
+    """1 takes the positive values, -1 the negative ones, and 0 rejects negative values."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Layout:
+    """The rows of a file, and the series that they hold."""
+
+    rows: Rows
+    labels: TextColumn
+    """Timestamp of each row."""
+    time: TimeRules
+    series: Mapping[str, Sequence[Term]]
+    decimal: str | None = None
+    blanks: Sequence[str] = ()
+    """Further placeholders that mean that a cell has no value."""
+    flag_of: Callable[[str], Flag | None] = field(default=lambda _: None)
+    """Returns the flag of a quality code, or None if the code is unknown."""
+    quality_hint: str = ""
+    """The remedy for an unknown quality code."""
+    tariffs_alternate: bool = False
+    """Whether the terms of a series may be tariff registers of which only one has a value at a
+    time."""
+
+    @property
+    def channels(self) -> list[Channel]:
+        """The channels of all series, each once."""
+        return list(dict.fromkeys(term.channel for terms in self.series.values() for term in terms))

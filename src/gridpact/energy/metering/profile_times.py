@@ -1,0 +1,149 @@
+"""Timestamps for the kinds of time columns that a format profile can describe."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+import numpy as np
+import polars as pl
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import IntervalLabel
+from gridpact.energy.metering.layout import TimeRules
+from gridpact.energy.metering.profile import Role
+from gridpact.energy.metering.rows import TextColumn, join_date_and_clock
+from gridpact.energy.metering.timeline import has_month_first
+from gridpact.energy.tables.calendar import SECONDS_PER_DAY, day_bounds, parse_zone, wall_text
+from gridpact.energy.tables.timestamps import Clock
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+    from datetime import tzinfo
+
+    from gridpact.energy.metering.profile import FormatProfile
+    from gridpact.energy.metering.rows import Rows
+
+ACROSS_VALUE = "value"
+"""Name of the column that holds the cells of a file with one column per interval."""
+SAMPLING_S = 900
+"""Interval at which irregular register readings are sampled, unless the profile states one."""
+_CLOCK = re.compile(r"\d\d?:\d\d")
+_DURATION = re.compile(r"(?:PT)?(\d{1,4}) ?(M|MIN|H)?", re.ASCII | re.IGNORECASE)
+_NUMBERED_S = (3600, 1800, 900, 600, 300, 60)
+
+
+def parse_duration_s(text: str) -> int | None:
+    """Parse an interval length, or return None.
+
+    >>> [parse_duration_s(text) for text in ("15", "PT30M", "PT1H", "soon")]
+    [900, 1800, 3600, None]
+    """
+    match = _DURATION.fullmatch(text)
+    return int(match[1]) * (3600 if match[2] in {"H", "h"} else 60) or None if match else None
+
+
+def read_times(
+    profile: FormatProfile,
+    rows: Rows,
+    time_columns: Sequence[str],
+    value_columns: Sequence[str],
+    zone: tzinfo,
+    file: str,
+) -> tuple[Rows, TextColumn, Callable[[int | None], TimeRules]]:
+    """Return one row per interval, its timestamps, and their rules for a stated interval length.
+
+    Raises:
+        InputError: the order of day and month is ambiguous, or intervals cannot be counted.
+    """
+    time = profile.time
+    used = [rule for rule in profile.columns if rule.role is not Role.UNUSED]
+    is_end = time.label == "end" or all(rule.values == "total" for rule in used)
+    rules = TimeRules(
+        parse_zone(time.zone) if time.zone else zone,
+        IntervalLabel.END if is_end else IntervalLabel.START,
+        None if time.dates is None else time.dates == "month_first",
+        time.minutes * 60 if time.minutes else None,
+        "start" if time.fixed_day else None,
+        any_order=True,
+    )
+    if time.kind == "across":
+        rows, labels, rules = _read_across(rows, time_columns[0], value_columns, rules, file)
+    elif time.kind == "numbered":
+        dates, numbers = rows.text(time_columns[0]), rows.text(time_columns[-1])
+        labels, rules = _read_numbered(dates, numbers, rules, file)
+    else:
+        labels = rows.labels(time_columns)
+    if time.kind == "sampled":
+        texts = [re.sub(r"(?<=:\d\d)\.\d+", "", text) for text in labels.texts]
+        labels = TextColumn(texts, labels.codes)
+        rules = replace(rules, sampled=True, interval_s=rules.interval_s or SAMPLING_S)
+    return rows, labels, lambda length_s: replace(rules, interval_s=length_s or rules.interval_s)
+
+
+def _read_across(
+    rows: Rows, date_column: str, columns: Sequence[str], rules: TimeRules, file: str
+) -> tuple[Rows, TextColumn, TimeRules]:
+    """Turn a table with one row per day and one column per interval into one row per interval."""
+    positions = np.tile(np.arange(len(columns), dtype=np.uint32), len(rows.lines))
+    rows = rows.unpivot(columns, ACROSS_VALUE)
+    # The columns must suffice for the longest day, so other days leave some cells empty.
+    filled = np.flatnonzero(rows.text(ACROSS_VALUE).test(bool))
+    rows, positions = rows.take(filled), positions[filled]
+    clocks = [match[0] for name in columns if (match := _CLOCK.search(name))]
+    if len(clocks) < len(columns):
+        numbers = TextColumn([str(number + 1) for number in range(len(columns))], positions)
+        return rows, *_read_numbered(rows.text(date_column), numbers, rules, file)
+    if rules.label is IntervalLabel.END and clocks[-1] in {"0:00", "00:00"}:
+        clocks[-1] = "24:00"
+    labels = rows.text(date_column).join(TextColumn(clocks, positions), join_date_and_clock)
+    return rows, labels, rules
+
+
+def _read_numbered(
+    dates: TextColumn, numbers: TextColumn, rules: TimeRules, file: str
+) -> tuple[TextColumn, TimeRules]:
+    """Return the start of each row's interval, given its date and its number within the day."""
+    number_of = {
+        text: int(match[1]) if (match := re.fullmatch(r"(\d{1,4})([.,]0+)?", text, re.ASCII)) else 0
+        for text in numbers.texts
+    }
+    count = max(number_of.values(), default=0)
+    lengths = (length_s for length_s in _NUMBERED_S if 23 <= count * length_s / 3600 <= 25)
+    interval_s = rules.interval_s or next(lengths, None)
+    if interval_s is None:
+        message = (
+            f"its intervals are numbered up to {count}, which is not a whole day; correct the "
+            "numbers, or state their length as time.minutes in the profile"
+        )
+        raise InputError([Problem(file, message)])
+    month_first = has_month_first(dates, rules.month_first, file)
+    clock = Clock(UTC, IntervalLabel.START, 0, month_first=month_first)
+    midnights = clock.times(pl.Series(dates.texts, dtype=pl.String)).tolist()
+    midnight_of = dict(zip(dates.texts, midnights, strict=True))
+    highest = np.zeros(len(dates.texts), dtype=np.int64)
+    np.maximum.at(
+        highest, dates.codes, np.array([number_of[n] for n in numbers.texts])[numbers.codes]
+    )
+    highest_of = dict(zip(dates.texts, highest.tolist(), strict=True))
+
+    def format_start(date: str, number: str) -> str:
+        wall_s, offset_s = midnight_of[date], (number_of[number] - 1) * interval_s
+        if wall_s >= 0 and offset_s >= 0:
+            day = datetime.fromtimestamp(wall_s, UTC).date()
+            ((start_s, end_s),) = day_bounds(day, 1, rules.zone)
+            # On a short day, some senders omit the skipped hour's numbers instead of the last ones.
+            by_clock = end_s - start_s < highest_of[date] * interval_s <= SECONDS_PER_DAY
+            if rules.fixed_day or by_clock:
+                if offset_s < SECONDS_PER_DAY:
+                    return wall_text(wall_s + offset_s)
+            elif start_s + offset_s < end_s:
+                return datetime.fromtimestamp(start_s + offset_s, rules.zone).isoformat(
+                    " ", "minutes"
+                )
+        return f"interval {number} of {date}"  # the timeline reports that this is not a time
+
+    rules = replace(rules, label=IntervalLabel.START, interval_s=interval_s)
+    return dates.join(numbers, format_start), rules

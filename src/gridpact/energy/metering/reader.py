@@ -1,0 +1,194 @@
+"""The meter file reader: files and options in, series with quality flags out."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, replace
+from datetime import datetime
+from itertools import accumulate
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.energy.metering.catalogue import recognise
+from gridpact.energy.metering.gaps import check_span, fill_gaps
+from gridpact.energy.metering.merging import Part, SeriesMerger
+from gridpact.energy.metering.meter_file import MeterFile
+from gridpact.energy.metering.profile_layout import ProfileLayouts
+from gridpact.energy.metering.settings import (
+    DELIMITERS,
+    advise_options,
+    apply_settings,
+    read_policy,
+)
+from gridpact.energy.metering.types import (
+    AmbiguousFormatError,
+    FileFormat,
+    MeterData,
+)
+from gridpact.energy.tables.calendar import (
+    SECONDS_PER_DAY,
+    days_between,
+    edges_s,
+    parse_zone,
+    slots_of_days,
+)
+from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.reader import open_table
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from gridpact.core.model import DataPolicy
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.profile import FormatProfile
+    from gridpact.energy.metering.types import Basis, ReadOptions
+    from gridpact.energy.tables.reader import MeterTable
+
+
+@dataclass(frozen=True, slots=True)
+class _PlacedTable:
+    """A table whose rows have been assigned to series and placed in time."""
+
+    format: FileFormat
+    problems: Complaints
+    layouts: ProfileLayouts
+    files: Sequence[MeterFile]
+
+
+def read_meter_files(files: Sequence[Path], options: ReadOptions) -> MeterData:
+    """Read meter files in any known or detectable format, and merge their series.
+
+    Raises:
+        AmbiguousFormatError: a file has several plausible interpretations.
+        InputError: a file or a setting is faulty; the problems of all files are listed.
+    """
+    try:
+        return fill_gaps(read_with_gaps(files, options), options)
+    except AmbiguousFormatError:
+        raise
+    except InputError as error:
+        problems = [Problem(p.where, advise_options(p.message)) for p in error.problems]
+        raise InputError(problems) from None
+
+
+def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
+    """Read files as `read_meter_files` does, but flag every gap as missing."""
+    policy = read_policy(options.settings)
+    delimiter = DELIMITERS.get(options.settings.get("delimiter", ""))
+    placed: list[_PlacedTable] = []
+    problems: list[Problem] = []
+    for path in dict.fromkeys(files):
+        try:
+            table = open_table(path, delimiter)
+            placed.append(_place(table, *_choose_profile(table, options), options, policy))
+        except AmbiguousFormatError:
+            if not problems:
+                raise
+        except InputError as error:
+            problems += error.problems
+    if problems or not placed:
+        problems += [problem for table in placed for problem in table.problems.problems()]
+        raise InputError(problems or [Problem("files", "no meter file was given")])
+    return _assemble(placed, options, policy)
+
+
+def apply_profile(table: MeterTable, profile: FormatProfile, options: ReadOptions) -> MeterData:
+    """Read one table with a profile, and flag every gap as missing.
+
+    Raises:
+        InputError: the profile does not fit the table, or rows are faulty.
+    """
+    policy = read_policy(options.settings)
+    return _assemble([_place(table, profile, "chosen", options, policy)], options, policy)
+
+
+def _choose_profile(table: MeterTable, options: ReadOptions) -> tuple[FormatProfile, Basis]:
+    known = recognise(table, options)
+    if known is None:
+        raise InputError([Problem(table.path.name, "has an unknown format")])
+    profile = apply_settings(known[0], options.settings)
+    return profile, known[1] if profile == known[0] else "chosen"
+
+
+def _place(
+    table: MeterTable,
+    profile: FormatProfile,
+    basis: Basis,
+    options: ReadOptions,
+    policy: DataPolicy,
+) -> _PlacedTable:
+    problems = Complaints(table.path.name, table.place)
+    layouts = ProfileLayouts(table, profile, parse_zone(options.time_zone), problems)
+    # Gaps are judged once the files are merged, because another file or register may fill them.
+    policy = replace(policy, substitute_gaps=True)
+    files = [MeterFile(lay, policy, options.slot_length_s, problems) for lay in layouts.layouts]
+    files = [file for file in files if file.start_s < file.end_s]
+    if not files:
+        fault = Problem(problems.file, "has no complete interval; export a longer period")
+        raise InputError(problems.problems() or [fault])
+    file_format = FileFormat(table.path, profile, basis, _describe(table, profile, layouts, files))
+    return _PlacedTable(file_format, problems, layouts, files)
+
+
+def _describe(
+    table: MeterTable, profile: FormatProfile, layouts: ProfileLayouts, files: Sequence[MeterFile]
+) -> str:
+    minutes = " and ".join(f"{file.interval_s / 60:g}" for file in files)
+    meters = len({info.meter for info in layouts.series.values()})
+    roles = ", ".join(dict.fromkeys(info.role for info in layouts.series.values()))
+    text = (
+        f"{table.path.name}: {profile.sender}; {meters} {'meter' if meters == 1 else 'meters'} "
+        f"({roles}) in intervals of {minutes} minutes"
+    )
+    unused = [f"{name} ({why})" if why else name for name, why in layouts.unused.items()]
+    if len(unused) > 10:
+        unused[9:] = [f"and {len(unused) - 9} more"]
+    return f"{text}; not used: {', '.join(unused)}" if unused else text
+
+
+def _assemble(tables: list[_PlacedTable], options: ReadOptions, policy: DataPolicy) -> MeterData:
+    """Sum tables in the slots of all days that they span, and merge their series.
+
+    The list is emptied on the way, so that each table's memory is released once it is summed.
+    """
+    zone, formats = parse_zone(options.time_zone), [table.format for table in tables]
+    files = [file for table in tables for file in table.files]
+    intervals_s = {file.interval_s for file in files}
+    slot_s = options.slot_length_s or min(math.lcm(900, *intervals_s), SECONDS_PER_DAY)
+    check_span(files, slot_s, zone)
+    first = datetime.fromtimestamp(min(file.start_s for file in files), zone).date()
+    last = datetime.fromtimestamp(max(file.end_s for file in files) - 1, zone).date()
+    del files
+    days = days_between(first, last)
+    slots = slots_of_days(first, len(days), zone, slot_s)
+    edges = edges_s(slots)
+    parts: list[Part] = []
+    notes: list[str] = []
+    problems: list[Problem] = []
+    while tables:
+        try:
+            parts += _sum_table(tables.pop(0), edges, notes)
+        except InputError as error:
+            problems += error.problems
+    if problems:
+        raise InputError(problems)
+    merger = SeriesMerger(edges, policy.repeats, zone)
+    series = merger.merge(parts)
+    first_slots = list(accumulate(map(len, slots[:-1]), initial=0))
+    return MeterData(days, first_slots, edges[:-1], slot_s, series, formats, notes + merger.notes)
+
+
+def _sum_table(table: _PlacedTable, edges: IntArray, notes: list[str]) -> list[Part]:
+    name, parts = table.problems.file, []
+    for file in table.files:
+        for key, energy in file.sum_slots(edges).items():
+            parts.append(Part(table.format.path, name, table.layouts.series[key], energy))
+        notes += file.notes
+    if table.problems.count:
+        raise InputError(table.problems.problems())
+    notes += [
+        f"{table.problems.place(line)}: skipped as a footer, because it has no time"
+        for line in table.layouts.footer
+    ]
+    return parts

@@ -1,0 +1,154 @@
+"""The data rows of a table, dictionary-encoded so that each distinct text is read once."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import numpy as np
+import polars as pl
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from numpy.typing import NDArray
+
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.tables.problems import Complaints
+    from gridpact.energy.tables.reader import MeterTable
+
+    Codes = NDArray[np.uint32]
+
+FOOTER_ROWS = 5
+"""Maximum number of rows with totals at the end of a file."""
+_CLOCK = re.compile(r"\d\d?[:.]\d\d.*$")
+
+
+def split_distinct(column: pl.Series) -> tuple[pl.Series, Codes]:
+    """Return the distinct texts of a column, and each cell's index among them."""
+    coded = column.cast(pl.String).fill_null("").cast(pl.Categorical)
+    known = coded.unique()
+    physical = known.to_physical().to_numpy()
+    index = np.zeros(int(physical.max(initial=0)) + 1, dtype=np.uint32)
+    index[physical] = np.arange(len(known))
+    return known.cast(pl.String), index[coded.to_physical().to_numpy()]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class TextColumn:
+    """A column of N cells as indices into its distinct texts."""
+
+    texts: Sequence[str]
+    codes: Codes
+
+    @classmethod
+    def encode(cls, column: pl.Series) -> TextColumn:
+        """Encode a column, and strip the spaces around its texts."""
+        texts, codes = split_distinct(column)
+        return cls(texts.str.strip_chars().to_list(), codes)
+
+    def __getitem__(self, row: int) -> str:
+        """Return the text of one cell."""
+        return self.texts[self.codes[row]]
+
+    def test(self, predicate: Callable[[str], object]) -> NDArray[np.bool_]:
+        """Return a mask of the cells whose text satisfies the predicate."""
+        return np.array([bool(predicate(text)) for text in self.texts], dtype=np.bool_)[self.codes]
+
+    def join(self, other: TextColumn, combine: Callable[[str, str], str]) -> TextColumn:
+        """Combine two columns cell by cell, calling `combine` once per distinct pair."""
+        width = max(len(other.texts), 1)
+        pairs, codes = factorize(self.codes.astype(np.int64) * width + other.codes)
+        texts = [
+            combine(self.texts[pair // width], other.texts[pair % width]) for pair in pairs.tolist()
+        ]
+        return TextColumn(texts, codes)
+
+
+def factorize(keys: IntArray) -> tuple[IntArray, Codes]:
+    """Return the distinct non-negative keys in ascending order, and each key's index among them."""
+    size = int(keys.max(initial=0)) + 1
+    if size > 4 * len(keys):
+        distinct, codes = np.unique(keys, return_inverse=True)
+        return distinct, codes.astype(np.uint32)
+    # A lookup table needs a fraction of the time and memory of sorting millions of rows.
+    used = np.zeros(size, dtype=np.bool_)
+    used[keys] = True
+    return np.flatnonzero(used), (np.cumsum(used) - 1).astype(np.uint32)[keys]
+
+
+def split_rows(codes: Codes, count: int) -> list[IntArray]:
+    """Return the rows that have each code from 0 to `count - 1`, in the order of the file."""
+    order = np.argsort(codes.astype(np.min_scalar_type(count)), kind="stable")
+    return np.split(order, np.cumsum(np.bincount(codes, minlength=count))[:-1])
+
+
+def join_date_and_clock(date: str, clock: str) -> str:
+    """Join two cells into a timestamp. Workbooks write a full timestamp into each of them.
+
+    >>> join_date_and_clock("2024-06-01 00:00:00", "1899-12-31 14:15:00")
+    '2024-06-01 14:15:00'
+    """
+    match = _CLOCK.search(clock)
+    day = re.sub(r"[ T]+\d\d?:\d\d.*", "", date)
+    return f"{day} {match[0] if match else clock or '?'}"
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Rows:
+    """N data rows of a table."""
+
+    lines: IntArray
+    """Shape (N,): the line of each row, for messages."""
+    columns: Mapping[str, pl.Series]
+    unread: Sequence[int] = ()
+    """Lines that could not be split into cells, and have been reported."""
+    footer: Sequence[int] = ()
+    """Lines at the end that were skipped because they have words in place of a time."""
+
+    def text(self, column: str) -> TextColumn:
+        """Return a column's cells as text."""
+        return TextColumn.encode(self.columns[column])
+
+    def labels(self, time_columns: Sequence[str]) -> TextColumn:
+        """Return each row's timestamp, from one column or from a date and a time column."""
+        first = self.text(time_columns[0])
+        if len(time_columns) == 1:
+            return first
+        return first.join(self.text(time_columns[1]), join_date_and_clock)
+
+    def take(self, rows: IntArray) -> Rows:
+        """Return the rows with these indices."""
+        columns = {name: column.gather(rows) for name, column in self.columns.items()}
+        return Rows(self.lines[rows], columns, self.unread, self.footer)
+
+    def unpivot(self, columns: Sequence[str], name: str) -> Rows:
+        """Turn each row into one row per column in `columns`, with that cell in column `name`."""
+        count, width = len(self.lines), len(columns)
+        kept = {key: column for key, column in self.columns.items() if key not in columns}
+        repeated = Rows(self.lines, kept).take(np.repeat(np.arange(count), width))
+        order = np.arange(count * width).reshape(width, count).T.ravel()
+        values = pl.concat([self.columns[column] for column in columns]).gather(order)
+        unread = [line for line in self.unread for _ in columns]
+        return Rows(repeated.lines, {**repeated.columns, name: values}, unread, self.footer)
+
+
+def load_rows(
+    table: MeterTable, columns: Sequence[str], time_column: str, problems: Complaints
+) -> Rows:
+    """Read columns of a table, without blank rows and without a footer such as `Total`."""
+    names = list(dict.fromkeys([time_column, *columns]))
+    frame, unread = table.rows(names, problems)
+    blank = np.flatnonzero(TextColumn.encode(frame["0"]).test(lambda text: not text))
+    if len(blank):
+        filled = pl.exclude("line").cast(pl.String).str.strip_chars().fill_null("") != ""
+        keep = np.ones(frame.height, dtype=np.bool_)
+        keep[blank] = frame[blank].select(pl.any_horizontal(filled)).to_series().to_numpy()
+        frame = frame.filter(keep)
+    last = frame["0"].tail(FOOTER_ROWS).cast(pl.String).fill_null("")
+    has_digit = last.str.contains("[0-9]").to_list()
+    end = frame.height - (has_digit[::-1].index(True) if True in has_digit else 0)
+    lines, *cells = frame.head(end).get_columns()
+    footer = frame["line"][end:].to_list()
+    return Rows(lines.to_numpy(), dict(zip(names, cells, strict=True)), unread, footer)

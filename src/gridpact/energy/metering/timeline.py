@@ -1,0 +1,260 @@
+"""Placement of a file's rows in time: clock changes, order, gaps and repeated timestamps."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+import numpy as np
+import polars as pl
+
+from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.model import IntervalLabel, Repeats
+from gridpact.energy.metering.clock_changes import place_fixed_days, resolve_marks
+from gridpact.energy.tables.calendar import local_text
+from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, month_first
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
+    from gridpact.core.model import DataPolicy
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.layout import Layout, RowGroup
+    from gridpact.energy.metering.rows import TextColumn
+    from gridpact.energy.tables.problems import Complaints
+
+NEW_INTERVAL_ROWS = 8
+"""Number of equal steps in a row that indicate another interval length rather than gaps."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Track:
+    """The N rows of a group that count, in the order of time."""
+
+    rows: IntArray
+    starts_s: IntArray
+    """Shape (N,): start of each row's interval, in Unix seconds."""
+    repeats_s: IntArray | None = None
+    """Shape (N,), for files whose days always have 24 hours: the start of the second interval of a
+    row in the hour that the clocks repeat, and -1 for other rows."""
+    skipped: IntArray | None = None
+    """Rows of such a file in the hour that the clocks skip."""
+
+
+def has_month_first(labels: TextColumn, stated: bool | None, file: str) -> bool:
+    """Return whether the file's dates have the month first.
+
+    Raises:
+        InputError: the order is not stated, and the dates allow both.
+    """
+    order = month_first(labels.texts) if stated is None else stated
+    if order is None:
+        label = next(text for text in (labels[0], *labels.texts) if month_first([text]) is None)
+        first, second = label.replace("-", "/").replace(" ", "/").split("/")[:2]
+        message = (
+            f"{shown(label)} can be day {first} of month {second} or day {second} of month {first}"
+            ', and no other row decides it; set profiles.dates = "day_first" or "month_first"'
+        )
+        raise InputError([Problem(file, message)])
+    return order
+
+
+class Timeline:
+    """The intervals of a file's rows. Faulty rows are recorded in `problems`.
+
+    Args:
+        slot_s: the slot length, which is assumed as the interval if no two rows show one.
+    """
+
+    def __init__(
+        self, layout: Layout, policy: DataPolicy, slot_s: int, problems: Complaints
+    ) -> None:
+        self.layout, self.policy, self.problems = layout, policy, problems
+        self.gaps = 0
+        """Number of missing intervals that the policy tolerates."""
+        self.repeats = 0
+        """Number of rows that were dropped for another row with the same time."""
+        rules, labels = layout.time, layout.labels
+        self._clock = Clock(
+            UTC if rules.fixed_day else rules.zone,
+            rules.label,
+            max(3600, slot_s),
+            month_first=has_month_first(labels, rules.month_first, problems.file),
+        )
+        self._times = self._clock.times(pl.Series(labels.texts, dtype=pl.String))
+        groups = dict.fromkeys(channel.group for channel in layout.channels)
+        self._rows = {group: self._oldest_first(group.rows) for group in groups}
+        self.interval_s = rules.interval_s or self._find_interval_s() or slot_s
+
+    def place_rows(self) -> dict[RowGroup, Track]:
+        """Return the track of each group."""
+        return {group: self._place(rows) for group, rows in self._rows.items()}
+
+    def _times_of(self, rows: IntArray) -> IntArray:
+        return self._times[self.layout.labels.codes[rows]]
+
+    def _oldest_first(self, rows: IntArray) -> IntArray:
+        times = self._times_of(rows)
+        steps = np.diff(times)[(times[1:] >= 0) & (times[:-1] >= 0)]
+        return rows[::-1] if (steps < 0).sum() > (steps > 0).sum() else rows
+
+    def _count_unread(self, rows: IntArray) -> IntArray:
+        """Return the number of unreadable lines between each row and the next."""
+        lines, unread = self.layout.rows.lines, self.layout.rows.unread
+        if not unread:
+            return np.zeros(max(len(rows) - 1, 0), dtype=np.int64)
+        return np.abs(np.diff(np.searchsorted(unread, lines[rows])))
+
+    def _find_interval_s(self) -> int | None:
+        """Return the most common step between the rows of a group, the shorter one on a tie."""
+        counts: Counter[int] = Counter()
+        for rows in self._rows.values():
+            times = self._times_of(rows)
+            steps = np.diff(times)
+            usable = (steps > 0) & (times[:-1] >= 0) & (self._count_unread(rows) == 0)
+            lengths, numbers = np.unique(steps[usable], return_counts=True)
+            counts.update(dict(zip(lengths.tolist(), numbers.tolist(), strict=True)))
+        return max(sorted(counts), key=counts.__getitem__, default=None)
+
+    def _place(self, rows: IntArray) -> Track:
+        rules, times = self.layout.time, self._times_of(rows)
+        valid = times >= 0
+        if not valid.all():
+            rows, times = self._resolve(rows, times)
+            valid = times >= 0
+        # A row that has been reported must not be reported again as a gap.
+        positions = np.arange(len(rows))
+        positions[1:] += np.cumsum(self._count_unread(rows))
+        if not valid.all():
+            rows, times, positions = rows[valid], times[valid], positions[valid]
+        if rules.any_order and (np.diff(times) < 0).any():
+            order = np.argsort(times, kind="stable")
+            rows, times = rows[order], times[order]
+        if rules.sampled and len(rows):
+            # The state at each boundary is the last one that was recorded up to that instant.
+            first_s = -(-times[0] // self.interval_s) * self.interval_s
+            boundaries = np.arange(first_s, times[-1] + 1, self.interval_s)
+            rows, times = rows[np.searchsorted(times, boundaries, side="right") - 1], boundaries
+        elif (np.diff(times) != self.interval_s).any():
+            kept = self._check_steps(rows, times, np.diff(positions) * self.interval_s)
+            rows, times = rows[kept], times[kept]
+        starts_s = times - self.interval_s if rules.label is IntervalLabel.END else times
+        if not rules.fixed_day:
+            return Track(rows, starts_s)
+        starts_s, repeats_s = place_fixed_days(starts_s, self.interval_s, rules)
+        exists = starts_s >= 0
+        return Track(rows[exists], starts_s[exists], repeats_s[exists], rows[~exists])
+
+    def _resolve(self, rows: IntArray, times: IntArray) -> tuple[IntArray, IntArray]:
+        """Resolve the timestamps near clock changes, and report those that denote no instant."""
+        for row in rows[times == NOT_A_TIME].tolist():
+            self._report(
+                row,
+                f"{shown(self.layout.labels[row])} is not a time; write 2016-06-09 14:15, "
+                "optionally with seconds and with Z or an offset such as +01:00",
+            )
+        order, times, nonexistent = resolve_marks(times, self._clock, self.interval_s)
+        rows = rows[order]
+        for row in rows[nonexistent].tolist():
+            self._report(
+                row,
+                f"{self.layout.labels[row]} does not exist in the time zone "
+                f"{self.layout.time.zone}: clocks jump over it; write times with an offset, or "
+                "set profiles.time_zone to the fixed offset that the file uses",
+            )
+        return rows, times
+
+    def _check_steps(
+        self, rows: IntArray, times: IntArray, allowed_s: IntArray
+    ) -> NDArray[np.bool_]:
+        """Check each row against the latest one before it, and return a mask of those that count.
+
+        Args:
+            allowed_s: shape (N - 1,), the longest step to each later row that is not a gap.
+        """
+        steps = times[1:] - np.maximum.accumulate(times)[:-1]
+        regular = (steps > 0) & (steps % self.interval_s == 0)
+        unreported = ~self._report_other_intervals(rows[1:], steps)
+        gaps = regular & (steps > allowed_s) & unreported
+        faulty = ~regular & unreported
+        if self.policy.substitute_gaps:
+            self.gaps += int((steps - allowed_s)[gaps].sum()) // self.interval_s
+        else:
+            faulty |= gaps
+        kept = np.insert(steps > 0, 0, values=True)
+        latest = np.maximum.accumulate(np.where(kept, np.arange(len(rows)), 0))
+        replacements: dict[int, int] = {}
+        for index in (np.flatnonzero(faulty) + 1).tolist():
+            previous, step_s = int(latest[index - 1]), int(steps[index - 1])
+            if step_s == 0 and self.policy.repeats is not Repeats.REFUSE:
+                self.repeats += 1
+                if self.policy.repeats is Repeats.LAST:
+                    kept[replacements.get(previous, previous)], kept[index] = False, True
+                    replacements[previous] = index
+                continue
+            row, time_s = int(rows[index]), int(times[index])
+            if gaps[index - 1]:
+                fault = self._describe_gap(row, time_s, step_s - int(allowed_s[index - 1]))
+            else:
+                fault = self._describe_step(row, int(rows[previous]), time_s, step_s)
+            self._report(row, fault)
+        return kept
+
+    def _report_other_intervals(self, rows: IntArray, steps: IntArray) -> NDArray[np.bool_]:
+        """Report each run of rows with another interval length, and return a mask of its rows."""
+        run = np.cumsum(np.diff(steps, prepend=0) != 0)
+        other: NDArray[np.bool_] = (
+            (np.bincount(run)[run] >= NEW_INTERVAL_ROWS) & (steps != self.interval_s) & (steps > 0)
+        )
+        for index in np.flatnonzero(other & np.insert(~other[:-1], 0, values=True)).tolist():
+            self._report(
+                int(rows[index]),
+                f"from here on rows are {steps[index]} s apart, elsewhere {self.interval_s} s; "
+                "allowed: one interval per file; save the two parts as separate files, and give "
+                "both",
+            )
+        return other
+
+    def _describe_step(self, row: int, previous: int, time_s: int, step_s: int) -> str:
+        label = self.layout.labels[row]
+        before = f"{self.problems.unit} {self.layout.rows.lines[previous]}"
+        if step_s == 0:
+            return (
+                f"{label} is the time of {before} again; remove one of them, or set "
+                'profiles.duplicates = "first" or "last"'
+            )
+        before += f" ({self.layout.labels[previous]})"
+        if step_s < 0:
+            return (
+                f"{label} is before {before}; times must increase: sort the rows, and write "
+                "offsets if clocks were set back"
+            )
+        remedy = "correct the time"
+        if self._offset_s(time_s - step_s) != self._offset_s(time_s):
+            remedy = "clocks change in between: give the file in shorter intervals"
+        fault = f"{label} is {step_s} s after {before}"
+        return f"{fault}; allowed: steps of {self.interval_s} s; {remedy}"
+
+    def _describe_gap(self, row: int, time_s: int, length_s: int) -> str:
+        rules = self.layout.time
+        start_s = time_s - length_s - self.interval_s * (rules.label is IntervalLabel.END)
+        hint = ""
+        if not rules.fixed_day and self._offset_s(start_s - 1) > self._offset_s(start_s + length_s):
+            hint = (
+                "; clocks are set back here: if the file does not follow them, set "
+                "profiles.time_zone to its fixed offset"
+            )
+        start = local_text(start_s, UTC if rules.fixed_day else rules.zone)
+        return (
+            f"{length_s // self.interval_s} intervals are missing before {self.layout.labels[row]}"
+            f', from {start} on{hint}; add them, or set profiles.gaps = "substitute"'
+        )
+
+    def _report(self, row: int, message: str) -> None:
+        self.problems.note(int(self.layout.rows.lines[row]), message)
+
+    def _offset_s(self, instant_s: int) -> float:
+        offset = datetime.fromtimestamp(instant_s, self.layout.time.zone).utcoffset()
+        return offset.total_seconds() if offset else 0.0
