@@ -206,7 +206,7 @@ class CsvTable(Table):
             raise self._syntax_error(line, error) from error
         return self._to_frame(rows)
 
-    def _to_frame(self, rows: Sequence[tuple[int | str, ...]]) -> pl.DataFrame:
+    def _to_frame(self, rows: Sequence[tuple[object, ...]]) -> pl.DataFrame:
         import polars as pl
 
         schema = {"line": pl.Int64, **{str(i): pl.String for i in range(len(self.header))}}

@@ -14,14 +14,12 @@ from gridpact.energy.tables.header import find_header, is_units_row, normalise_n
 from gridpact.energy.tables.portal_report import portal_header
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterable, Sequence
     from pathlib import Path
 
     import polars as pl
 
     from gridpact.energy.tables.problems import ProblemLog
-
-BATCH_CELLS = 2_000_000
 
 
 class Table(ABC):
@@ -91,17 +89,10 @@ class Table(ABC):
 
     def rows(self, columns: Sequence[str], problems: ProblemLog) -> tuple[pl.DataFrame, list[int]]:
         """Return the result of `compact_rows` with every column as String."""
-        frame, malformed = self.compact_rows(columns, problems)
-        return _decode(frame), malformed
+        import polars as pl
 
-    def batches(
-        self, columns: Sequence[str], problems: ProblemLog
-    ) -> Iterator[tuple[pl.DataFrame, list[int]]]:
-        """Yield the result of `rows` in at least one part; the first has the malformed lines."""
         frame, malformed = self.compact_rows(columns, problems)
-        height = max(1, BATCH_CELLS // frame.width)
-        for start in range(0, max(1, frame.height), height):
-            yield _decode(frame.slice(start, height)), [] if start else malformed
+        return frame.with_columns(pl.exclude("line").cast(pl.String)), malformed
 
     def sha256(self) -> str:
         """Return the hash of the file's bytes, as 64 hexadecimal digits."""
@@ -123,12 +114,6 @@ def _complete_names(names: Sequence[str]) -> list[str]:
     """Name unnamed columns by their position, and drop those at the end."""
     width = max((i for i, name in enumerate(names, start=1) if name.strip()), default=1)
     return [name.strip() or f"column {i}" for i, name in enumerate(names[:width], start=1)]
-
-
-def _decode(frame: pl.DataFrame) -> pl.DataFrame:
-    import polars as pl
-
-    return frame.with_columns(pl.exclude("line").cast(pl.String))
 
 
 def missing_columns(table: Table, columns: Iterable[str]) -> dict[str, str]:

@@ -12,6 +12,7 @@ from pathlib import Path
 from gridpact.core.files import write_atomically
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.text.markup import tag
+from gridpact.energy.tables.limits import UNPACKED_BYTES_MAX, check_limit
 from gridpact.simulation.reports.member.page import FOLDER, page_name
 
 COLUMN = "participant"
@@ -64,6 +65,8 @@ def file_names(path: Path, participant: str) -> bool:
         from zipfile import ZipFile
 
         with ZipFile(path) as book:
+            size = sum(part.file_size for part in book.infolist())
+            check_limit(path.name, size, UNPACKED_BYTES_MAX, "bytes after unpacking")
             return any(names(book.read(name).decode(), participant) for name in book.namelist())
     text = path.read_bytes().decode(errors="replace")
     if path.suffix == ".csv":
