@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
+from enum import IntEnum
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.core.errors import InputError, Problem, install
 from gridpact.energy.tables import limits
@@ -18,35 +20,52 @@ if TYPE_CHECKING:
 
     from gridpact.energy.tables.table import Table
 
+_TIME_OF_DAY = re.compile(r"\d\d?:\d\d")
+_HOURS_PER_DAY = 24
+
+
+class _Times(IntEnum):
+    """The timestamps in a sheet's first rows."""
+
+    NONE = 0
+    FEW = 1
+    """Single dates, as on a cover sheet."""
+    DAYS = 2
+    INTERVALS = 3
+    """Several times of day, or a row for each day with a column for each interval."""
+
+
+class _Rank(NamedTuple):
+    """Evidence that a sheet holds the wanted table, with the strongest kind first."""
+
+    is_report: bool = False
+    known_columns: int = 0
+    times: _Times = _Times.NONE
+
 
 def read_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
     """Return the sheets that hold the wanted table, by title; there is at least one.
 
     These are the data exchange's reports, else the sheets with the most known columns, else those
-    with a series of timestamps. Cover sheets and notes are thereby skipped.
+    with the finest timestamps. Cover sheets, notes and daily totals are thereby skipped.
     """
     sheets = _load_sheets(path, known_columns)
     if not sheets:
         raise InputError([Problem(path.name, "has no sheet with rows; add the intervals")])
-    ranks = {
-        title: (
-            bool(table.points),
-            sum(table.column_index(name) >= 0 for name in known_columns if name),
-            _count_timestamps(table) > 1,
-        )
-        for title, table in sheets.items()
-    }
-    best = max(ranks.values())
-    chosen = [title for title in sheets if ranks[title] == best]
-    if not any(best):
-        chosen = [max(chosen, key=lambda title: _count_timestamps(sheets[title]))]
-    # A sheet that continues the table is never skipped, however few rows it has.
-    headers = [sheets[title].header for title in chosen]
-    return {
-        title: table
-        for title, table in sheets.items()
-        if title in chosen or (table.header in headers and table.sample)
-    }
+    ranks = {title: _rank_sheet(table, known_columns) for title, table in sheets.items()}
+    first = max(sheets, key=ranks.__getitem__)
+    best = ranks[first]
+
+    def is_wanted(title: str) -> bool:
+        table, rank = sheets[title], ranks[title]
+        if title == first or (table.header == sheets[first].header and table.sample):
+            return True
+        if rank.times == best.times == _Times.INTERVALS and rank.is_report == best.is_report:
+            # Another month may lack some meters, or the header; it must not be lost.
+            return rank.known_columns > 0 or not best.known_columns or not table.header_line
+        return rank == best and best > _Rank(times=_Times.FEW)
+
+    return {title: table for title, table in sheets.items() if is_wanted(title)}
 
 
 def _load_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
@@ -71,10 +90,16 @@ def _load_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
     return sheets
 
 
-def _count_timestamps(table: Table) -> int:
-    """Count the sample's rows with a timestamp, or return 1 if a cover sheet could explain them."""
-    rows = table.sample
-    if looks_like_serial_dates(row[0] for row in rows if row[0]):
-        return len(rows)
-    count = sum(any(map(looks_like_a_time, row)) for row in rows)
-    return count if 2 * count > len(rows) else min(count, 1)
+def _rank_sheet(table: Table, known_columns: Sequence[str]) -> _Rank:
+    rows = [row for row in table.sample if any(map(looks_like_a_time, row))]
+    times_of_day = {tuple(_TIME_OF_DAY.findall(" ".join(row))) for row in rows}
+    if looks_like_serial_dates(row[0] for row in table.sample if row[0]):
+        times = _Times.INTERVALS
+    elif len(rows) < 2 or 2 * len(rows) <= len(table.sample):
+        times = _Times.FEW if rows else _Times.NONE
+    elif len(times_of_day) > 1 or len(table.header) > _HOURS_PER_DAY:
+        times = _Times.INTERVALS
+    else:
+        times = _Times.DAYS
+    known = sum(table.column_index(name) >= 0 for name in known_columns if name)
+    return _Rank(bool(table.points), known, times)

@@ -65,6 +65,20 @@ def test_every_sheet_with_readings_is_returned(tmp_path, known_columns):
         open_table(path, None, known_columns)
 
 
+def test_sheets_with_other_meters_or_without_a_header_are_returned(tmp_path):
+    other = [["time", "ben"], *JUNE[1:]]
+    path = write_xlsx(tmp_path / "m.xlsx", Ada=JUNE, Ben=other, More=JUNE[1:])
+    assert len(open_tables(path, None, ["time", "kwh"])) == 3
+
+
+def test_daily_totals_beside_the_readings_are_skipped(tmp_path):
+    days = [["day", "kwh"], ["2024-06-29", "9"], ["2024-06-30", "3"]]
+    assert read_values(open_table(write_xlsx(tmp_path / "m.xlsx", Days=days, All=JUNE))) == [
+        "1",
+        "2",
+    ]
+
+
 def test_cover_sheet_is_skipped_whatever_the_file_is_called(tmp_path):
     table = open_table(write_xlsx(tmp_path / "m.xls", Cover=COVER, June=JUNE))
     assert (table.name, read_values(table)) == ("m.xls", ["1", "2"])
