@@ -9,6 +9,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Repeats
+from gridpact.energy.metering.detection.grouping import Curve, group_files
 from gridpact.energy.metering.slots import SlotEnergy
 from gridpact.energy.metering.types import Flag, MeterSeries
 from gridpact.energy.tables.calendar import local_text
@@ -86,6 +87,12 @@ class Part:
     info: SeriesInfo
     energy: SlotEnergy
 
+    @property
+    def source(self) -> Path:
+        """The file, with the sheet in its name if nothing else names the meter."""
+        sheet = "" if self.info.meter else self.file.removeprefix(self.path.name)
+        return self.path.with_name(f"{self.path.stem}{sheet.replace('/', ' ')}{self.path.suffix}")
+
 
 class SeriesMerger:
     """Merger of the parts that have the same meter and role.
@@ -107,14 +114,26 @@ class SeriesMerger:
             InputError: files contradict each other, and the policy does not say which counts.
         """
         by_series: dict[tuple[str, Role], dict[Path, list[Part]]] = {}
+        curves: dict[Path, list[Curve]] = {}
         for part in parts:
-            key = part.info.meter or part.path.stem, part.info.role
+            curves.setdefault(part.source, []).append(self._make_curve(part))
+        meters, self.notes = group_files(curves)
+        del curves
+        for part in (part for part in parts if part.source in meters):
+            key = meters[part.source][part.info.meter], part.info.role
             by_series.setdefault(key, {}).setdefault(part.path, []).append(part)
         parts.clear()
         series = [self._build_series(key[0], by_series.pop(key)) for key in list(by_series)]
         if self._problems:
             raise InputError(self._problems)
         return series
+
+    def _make_curve(self, part: Part) -> Curve:
+        slots = part.energy.slots
+        is_covered = part.energy.covered_s == self._lengths_s[slots]
+        kept = slice(None) if is_covered.all() else is_covered  # a slice avoids a copy
+        starts_s = self._edges_s[slots][kept]
+        return Curve(part.info.meter, part.info.role, starts_s, part.energy.wh[kept])
 
     def _build_series(self, meter: str, by_file: Mapping[Path, Sequence[Part]]) -> MeterSeries:
         # The sheets of a workbook come first, because one may have the codes of another's values.

@@ -10,12 +10,14 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.catalogue import recognise
+from gridpact.energy.metering.detection.proposal import propose
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.merging import Part, SeriesMerger
 from gridpact.energy.metering.meter_file import MeterFile
 from gridpact.energy.metering.profile_layout import ProfileLayouts
 from gridpact.energy.metering.settings import (
     DELIMITERS,
+    POLICY_KEYS,
     advise_options,
     apply_settings,
     read_policy,
@@ -106,7 +108,8 @@ def apply_profile(table: MeterTable, profile: FormatProfile, options: ReadOption
 def _choose_profile(table: MeterTable, options: ReadOptions) -> tuple[FormatProfile, Basis]:
     known = recognise(table, options)
     if known is None:
-        raise InputError([Problem(table.path.name, "has an unknown format")])
+        keys = options.settings.keys() - POLICY_KEYS
+        return propose(table, options), "chosen" if keys else "detected"
     profile = apply_settings(known[0], options.settings)
     return profile, known[1] if profile == known[0] else "chosen"
 

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 DELIMITERS = {",": ",", ";": ";", "|": "|", "tab": "\t"}
 REPEATS = {"refuse": Repeats.REFUSE, "first": Repeats.FIRST, "last": Repeats.LAST}
+POLICY_KEYS = ("split", "gaps", "duplicates", "absurd", "highest_w")
+"""Settings for faulty data. All others describe the format."""
 _QUALITIES = ("measured", "substitute", "provisional", "missing")
 _CHOICES = {
     "source": ("csv", "parquet"),

@@ -1,0 +1,176 @@
+"""Channels, the candidate series of a table, with the numerical evidence about each."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import TYPE_CHECKING, Literal
+
+import numpy as np
+
+from gridpact.energy.tables import fixed_point
+from gridpact.energy.tables.encoded import split_distinct
+from gridpact.energy.metering.detection import vocabulary as words
+from gridpact.energy.metering.detection.layout import combine_codes
+from gridpact.energy.metering.plausibility import register_in
+from gridpact.energy.metering.profile import Role
+from gridpact.energy.tables.calendar import SECONDS_PER_DAY
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from datetime import tzinfo
+
+    from gridpact.core.quantize import FloatArray, IntArray
+    from gridpact.energy.metering.detection.layout import Layout
+    from gridpact.energy.metering.detection.time_axis import TimeAxis
+
+SAMPLE_SIZE = 4_000
+"""Number of readings at which channels are compared. It bounds the memory of wide files."""
+NIGHT_HOURS = (22, 23, 0, 1, 2, 3)
+NIGHT_SHARE_MAX = 0.002
+"""Share of its energy that a PV plant's meter can count at night."""
+Trend = Literal["varying", "constant", "register", "mostly_rising"]
+
+
+@dataclass(slots=True, eq=False)
+class Channel:
+    """A value column, restricted to the rows with certain selector cells."""
+
+    column: str
+    where: dict[str, str]
+    name: str
+    """The name in messages and in the setting `columns.NAME`."""
+    text: str
+    """The column's name and the selector cells, in which words are looked up."""
+    sample: FloatArray
+    """Values of the same meters and times in every channel; NaN where there is none."""
+    trend: Trend
+    positive: float
+    """Sum of the positive values, in the file's unit."""
+    negative: float
+    """Sum of the magnitudes of the negative values."""
+    rise: float
+    """Sum of the increases, which is the energy if the channel is a register."""
+    readings: int
+    is_solar: bool
+    """Whether the positive values, or the increases of a register, occur only by day."""
+    is_solar_below_zero: bool
+    # The remaining fields are the decisions, which `roles` and `units` make.
+    owner: str = ""
+    role: Role | None = None
+    is_chosen: bool = False
+    """Whether the user set the role."""
+    is_assumed: bool = False
+    is_register: bool = False
+    is_negated: bool = False
+    unit: words.Unit | None = None
+    reason: str = ""
+    """Why the channel is not used."""
+
+    @property
+    def amount(self) -> float:
+        """Sum of all intervals, in the file's unit."""
+        return self.rise if self.is_register else self.positive + self.negative
+
+    def discard(self, reason: str) -> None:
+        """Mark the channel as unused."""
+        self.role, self.reason = Role.UNUSED, reason
+
+
+def local_hours(instants_s: IntArray, zone: tzinfo) -> IntArray:
+    """Return the hour of the local day at each instant."""
+    hours, index = np.unique(instants_s // 3600, return_inverse=True)
+    local = [datetime.fromtimestamp(hour * 3600, zone).hour for hour in hours.tolist()]
+    return np.array(local, dtype=np.int64)[index]
+
+
+def is_solar(hours: IntArray, energies: FloatArray | IntArray) -> bool:
+    """Test whether a curve that covers the night has nearly all of its energy by day."""
+    by_hour = np.bincount(hours, weights=energies, minlength=24)
+    covers_night = np.bincount(hours, minlength=24)[list(NIGHT_HOURS)].all()
+    night, noon, total = by_hour[list(NIGHT_HOURS)].sum(), by_hour[9:17].sum(), by_hour.sum()
+    return bool(covers_night and total > 0 and night <= NIGHT_SHARE_MAX * total < noon - total / 2)
+
+
+def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]:
+    """Measure every combination of a value column and selector cells that has numbers."""
+    times = len(axis.instants_s)
+    meters = combine_codes(axis, [layout.meter] if layout.meter else [], np.zeros_like(axis.rows))
+    # Sorting by this key orders the rows by meter, and each meter's rows by time.
+    keys = np.where(axis.rows >= 0, meters * times + axis.rows, -1)
+    sampled = np.unique(keys[:: len(keys) // SAMPLE_SIZE + 1])
+    hours = local_hours(axis.instants_s, zone)
+    varying = [name for name in layout.selectors if len(axis.data.text(name).texts) > 1]
+    channels = []
+    selections = list(_select_rows(axis, layout, keys))
+    for column in layout.values:
+        numbers = _parse_floats(axis, column, layout.decimal or ".")
+        for where, selected in selections:
+            rows = selected[~np.isnan(numbers[selected])]
+            if not len(rows):
+                continue
+            values, row_keys = numbers[rows], keys[rows]
+            places = np.searchsorted(row_keys, sampled).clip(max=len(rows) - 1)
+            steps = np.diff(values, prepend=values[0])
+            steps[np.diff(meters[rows], prepend=-1) != 0] = 0
+            text = " ".join([column, *where.values()])
+            trend = _find_trend(values, steps, text, several_meters=np.ptp(meters[rows]) > 0)
+            energies = steps if trend == "register" else values
+            parts = [column] if len(layout.values) > 1 or not varying else []
+            channels.append(
+                Channel(
+                    column=column,
+                    where=where,
+                    name=" ".join([*parts, *(where[name] for name in varying)]).strip() or column,
+                    text=text,
+                    sample=np.where(row_keys[places] == sampled, values[places], np.nan),
+                    trend=trend,
+                    positive=float(values.clip(min=0).sum()),
+                    negative=float(-values.clip(max=0).sum()),
+                    rise=float(steps.clip(min=0).sum()),
+                    readings=len(rows),
+                    is_solar=is_solar(hours[axis.rows[rows]], energies.clip(min=0)),
+                    is_solar_below_zero=is_solar(hours[axis.rows[rows]], -values.clip(max=0)),
+                )
+            )
+    return channels
+
+
+def _parse_floats(axis: TimeAxis, column: str, decimal: str) -> FloatArray:
+    """Parse a column approximately; cells without a number become NaN."""
+    texts, codes = split_distinct(axis.data.columns[column])
+    numbers, _ = fixed_point.parse(texts.str.strip_chars_end("kKwWhH "), decimal)
+    floats: FloatArray = numbers.cast(float).to_numpy() / float(fixed_point.ONE)
+    return floats.round(9)[codes]
+
+
+def _select_rows(
+    axis: TimeAxis, layout: Layout, keys: IntArray
+) -> Iterator[tuple[dict[str, str], IntArray]]:
+    """Yield each combination of selector cells, with its rows in the order of their keys."""
+    groups = combine_codes(axis, layout.selectors, np.zeros_like(keys))
+    order = np.lexsort((keys, groups))
+    order = order[keys[order] >= 0]
+    columns = {name: axis.data.text(name) for name in layout.selectors}
+    for rows in np.split(order, np.flatnonzero(np.diff(groups[order])) + 1):
+        cells = {name: c.texts[int(c.codes[rows[0]])].strip() for name, c in columns.items()}
+        yield cells, rows
+
+
+def _find_trend(values: FloatArray, steps: FloatArray, text: str, *, several_meters: bool) -> Trend:
+    rises, falls = int((steps > 0).sum()), int((steps < 0).sum())
+    if not rises and not falls:
+        return "constant"
+    is_far_above = values.max() > 10 * steps.max() and len(values) >= 24
+    if not falls and (is_far_above or (text in words.REGISTER and values.min() > 0)):
+        return "register"
+    # Interval values fall about as often as they rise. A counter falls only when it is reset,
+    # which some do every night. A ramp of equal steps is no evidence either way.
+    is_counter = rises >= 20 and falls * 8 <= rises and np.ptp(steps[steps > 0].round(6)) > 0
+    was_reset = not several_meters and register_in(values) is not None
+    return "mostly_rising" if is_counter or was_reset else "varying"
+
+
+def daily_amount(channel: Channel, interval_s: int) -> float:
+    """Return the mean sum of one meter's day, in the file's unit."""
+    return channel.amount / channel.readings * SECONDS_PER_DAY / interval_s

@@ -1,0 +1,233 @@
+"""Classification of a table's columns into values, and keys that identify or qualify a row."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal, get_args
+
+import numpy as np
+
+from gridpact.core.errors import shown
+from gridpact.energy.metering.detection import vocabulary as words
+from gridpact.energy.metering.detection.questions import UndecidedError, reject
+from gridpact.energy.metering.detection.time_axis import sample_cells
+from gridpact.energy.metering.profile import QualityCodes
+from gridpact.energy.tables.calendar import SECONDS_PER_DAY
+from gridpact.energy.tables.fixed_point import decimal_point
+from gridpact.energy.tables.table import missing_columns
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.detection.time_axis import TimeAxis
+    from gridpact.energy.tables.table import Table
+
+SAMPLE_TEXTS = 200
+"""Number of distinct cells that decide the kind of a column."""
+REPEATED_SHARE = 0.2
+"""Share of rows with a repeated key above which a further key must exist. The rest is left to the
+reader, which resolves the repeated hour in autumn and reports true duplicates."""
+COLUMN_KEYS = ("meter_column", "quality_column", "value_column", "import_column", "export_column")
+_NUMBER = re.compile(r"[+-]?[.,]?\d[\d.,' \u00a0\u202f\u2019]*([eE][+-]?\d+)?( ?k?Wh?)?", re.ASCII)
+_FALSE = frozenset({"false", "falsch", "no", "nein"})
+_TRUE = frozenset({"true", "wahr", "yes", "ja", "1", "x"})
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Layout:
+    """The purpose of each column apart from the times."""
+
+    values: Sequence[str]
+    """Columns with numbers that may be energy."""
+    selectors: Sequence[str]
+    """Columns whose cells state a row's direction, register or unit."""
+    meter: str
+    """The column that names each row's meter, or ""."""
+    has_one_meter: bool
+    """Whether a metering point is stated, and is the same in all rows."""
+    qualities: Sequence[str]
+    unused: Mapping[str, str]
+    """The reason why each other column is not used."""
+    decimal: Literal[".", ","] | None
+    """The decimal mark, or None if no number has one."""
+
+
+def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> Layout:
+    """Classify the columns. Empty ones are omitted, so that a later value in them is noticed.
+
+    Raises:
+        InputError: no column holds energy, or rows of the same time cannot be told apart.
+        UndecidedError: the decimal mark is unknown.
+    """
+    for message in missing_columns(table, filter(None, map(settings.get, COLUMN_KEYS))).values():
+        raise reject(table, message)
+    chosen = {table.header[table.column_index(settings[k])]: k for k in COLUMN_KEYS if k in settings}
+    unused = _find_second_table(table, axis)
+    cells = {
+        name: texts
+        for name in table.header
+        if name not in axis.all_columns and name not in unused and (texts := _texts(axis, name))
+    }
+    kinds = {name: _classify(name, cells[name], chosen.get(name), settings) for name in cells}
+    values, selectors, qualities = (
+        [name for name in cells if kinds[name] == kind] for kind in ("value", "selector", "quality")
+    )
+    others = [name for name in cells if kinds[name] in {"id", "text"}]
+    meter = next((name for name in chosen if chosen[name] == "meter_column"), "")
+    # Small whole numbers can be either meters or energy; only repeated times show which.
+    integers = [name for name in values[:-1] if all(map(str.isdecimal, cells[name]))]
+    meter = meter or _find_meter_column(table, axis, selectors, [*others, *integers], cells)
+    values = [name for name in values if name != meter]
+    if not values:
+        raise reject(table, f"no column holds energy; its columns: {', '.join(table.header)}")
+    unused |= {name: "an identifier" for name in others if name != meter and kinds[name] == "id"}
+    return Layout(
+        values=values,
+        selectors=selectors,
+        meter=meter,
+        has_one_meter=bool(meter) and len(cells.get(meter, ())) == 1,
+        qualities=qualities,
+        unused=unused,
+        decimal=_choose_decimal_mark([cells[name] for name in values], settings),
+    )
+
+
+def _texts(axis: TimeAxis, column: str) -> list[str]:
+    """Return some distinct cells of the whole column, without placeholders for missing values."""
+    texts = map(str.strip, axis.data.text(column).texts[:SAMPLE_TEXTS])
+    return list(dict.fromkeys(text for text in texts if text.casefold() not in words.NO_VALUE))
+
+
+def _classify(name: str, texts: list[str], key: str | None, settings: Mapping[str, str]) -> str:
+    """Return the kind of a column: `value`, `selector`, `quality`, `id` or `text`."""
+    if key:
+        return {"meter_column": "id", "quality_column": "quality"}.get(key, "value")
+    is_numeric = sum(_NUMBER.fullmatch(text) is not None for text in texts) * 2 >= len(texts)
+    is_whole = all(map(str.isdecimal, texts))
+    if f"columns.{name}" in settings:
+        return "value" if is_numeric else "text"
+    if is_numeric and not re.fullmatch(r"\d\.\d+\.\d", texts[0]):  # That would be an OBIS code.
+        if words.units_in(name) or words.role_in(name) or not is_whole:
+            return "value"
+        if name in words.STATUS:
+            return "quality"
+        is_named = name in words.IDENTIFIER or name in words.METERING_POINT
+        return "id" if is_named or min(map(len, texts)) > 9 else "value"
+    if name in words.STATUS or all(len(text) > 1 and words.quality_of(text) for text in texts):
+        return "quality"
+    if name in words.METERING_POINT or name in words.IDENTIFIER:
+        return "text"
+    directions = (words.role_in(text) or text in words.TWO_SIDED for text in texts)
+    units = (words.units_in(text) and not words.owner_in(text) for text in texts)
+    is_tariff = len(texts) > 1 and all(text in words.TARIFF for text in texts)
+    is_other = any(text in words.OTHER_QUANTITY for text in texts)
+    return "selector" if any(directions) or any(units) or is_tariff or is_other else "text"
+
+
+def _find_second_table(table: Table, axis: TimeAxis) -> dict[str, str]:
+    """Find the columns of a shorter table to the right, such as one with daily sums."""
+    height = len(sample_cells(table, axis.columns[0]))
+    for name in axis.all_columns:
+        cells = sample_cells(table, name)
+        if len(cells) <= 1 + height * axis.interval_s // SECONDS_PER_DAY < height or (
+            axis.interval_s < SECONDS_PER_DAY
+            and name.startswith(f"{axis.columns[0]} (")
+            and len({cell[10:] for cell in cells}) == 1
+        ):
+            start = table.column_index(name)
+            if any(other not in axis.all_columns for other in table.header[:start]):
+                return dict.fromkeys(table.header[start:], "a second table with daily sums")
+    return {}
+
+
+def _find_meter_column(
+    table: Table,
+    axis: TimeAxis,
+    selectors: Sequence[str],
+    candidates: Sequence[str],
+    cells: Mapping[str, Sequence[str]],
+) -> str:
+    """Find the column that tells rows of the same time apart, or else one with metering points."""
+    keys = combine_codes(axis, selectors, axis.rows)
+    # Prefer the metering point to the meter's serial number, which changes with the device.
+    ranked = sorted(
+        candidates, key=lambda name: (name not in words.METERING_POINT, name not in words.IDENTIFIER)
+    )
+    if _share_repeated(keys[axis.rows >= 0]) <= REPEATED_SHARE:
+        for name in ranked:
+            if name in words.METERING_POINT or (name in words.IDENTIFIER and len(cells[name]) > 1):
+                # A row number also has a name like an identifier.
+                if len(axis.data.text(name).texts) * 20 <= len(keys):
+                    return name
+        return ""
+    for name in ranked:
+        is_key = len(axis.data.text(name).texts) * 2 <= len(keys)
+        if is_key and _share_repeated(combine_codes(axis, [name], keys)) <= REPEATED_SHARE:
+            return name
+    raise reject(
+        table,
+        "has several rows for most times, and no column tells whose they are; add one with the "
+        "meter",
+    )
+
+
+def combine_codes(axis: TimeAxis, columns: Sequence[str], keys: IntArray) -> IntArray:
+    """Return a number for each row that is equal where `keys` and all the columns are equal."""
+    for name in columns:
+        column = axis.data.text(name)
+        keys = keys * len(column.texts) + column.codes
+    return keys
+
+
+def _share_repeated(keys: IntArray) -> float:
+    return float((np.diff(np.sort(keys)) == 0).sum()) / max(len(keys), 1)
+
+
+def _choose_decimal_mark(
+    columns: Sequence[Sequence[str]], settings: Mapping[str, str]
+) -> Literal[".", ","] | None:
+    import polars as pl
+
+    texts = [text for column in columns for text in column]
+    if "decimal" not in settings and not any("." in text or "," in text for text in texts):
+        return None
+    mark = settings.get("decimal") or decimal_point(map(pl.Series, columns))
+    if mark is None:
+        example = next(text for text in texts if "," in text)
+        raise UndecidedError(
+            f"the comma in {shown(example)} can mark decimals or thousands",
+            {"a decimal comma": {"decimal": ","}, "thousands": {"decimal": "."}},
+        )
+    return "," if mark == "," else "."
+
+
+def find_quality_codes(axis: TimeAxis, layout: Layout, settings: Mapping[str, str]) -> QualityCodes:
+    """Assign a meaning to every code in the quality columns.
+
+    Raises:
+        UndecidedError: a code is unknown.
+    """
+    meanings: dict[str, str | None] = {}
+    for name in layout.qualities:
+        for code in map(str.strip, axis.data.text(name).texts):
+            meaning = settings.get(f"quality.{code}") or words.quality_of(code)
+            if meaning is None and code.casefold() in words.NO_VALUE:
+                meaning = "measured"
+            if meaning is None and name in words.ESTIMATED and code.casefold() in _FALSE | _TRUE:
+                meaning = "substitute" if code.casefold() in _TRUE else "measured"
+            if meaning not in get_args(words.Quality):
+                raise UndecidedError(
+                    f"the code {shown(code)} in column {name!r} is unknown",
+                    {
+                        f"it marks {quality} values": {f"quality.{code}": quality}
+                        for quality in get_args(words.Quality)
+                    },
+                )
+            meanings[code] = meaning
+    codes = {
+        quality: tuple(sorted(code for code in meanings if meanings[code] == quality))
+        for quality in get_args(words.Quality)
+    }
+    return QualityCodes(layout.qualities[0] if len(layout.qualities) == 1 else "", **codes)

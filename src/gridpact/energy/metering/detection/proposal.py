@@ -1,0 +1,166 @@
+"""Proposal of a format profile for a table that no known profile fits."""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.energy.metering.detection import redundancy, roles
+from gridpact.energy.metering.detection import vocabulary as words
+from gridpact.energy.metering.detection.channels import read_channels
+from gridpact.energy.metering.detection.layout import find_layout, find_quality_codes
+from gridpact.energy.metering.detection.questions import UndecidedError, reject
+from gridpact.energy.metering.detection.time_axis import choose_time_format, read_time_axis
+from gridpact.energy.metering.detection.units import find_units, wh_per_unit
+from gridpact.energy.metering.profile import (
+    ColumnRule,
+    FormatProfile,
+    MeterSource,
+    Role,
+    Signature,
+)
+from gridpact.energy.metering.types import AmbiguousFormatError, Interpretation
+from gridpact.energy.tables.calendar import parse_zone
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from gridpact.energy.metering.detection.channels import Channel
+    from gridpact.energy.metering.detection.layout import Layout
+    from gridpact.energy.metering.types import ReadOptions
+    from gridpact.energy.tables.table import Table
+
+SENDER = "detected format"
+FOLLOW_UPS_MAX = 8
+"""Number of further questions that are answered provisionally to compute an answer's totals."""
+
+
+class _Proposal(NamedTuple):
+    profile: FormatProfile
+    import_wh: int
+    export_wh: int
+
+
+def propose(table: Table, options: ReadOptions) -> FormatProfile:
+    """Return the only plausible profile of a table that agrees with the user's settings.
+
+    Raises:
+        AmbiguousFormatError: several interpretations are plausible.
+        InputError: none is.
+    """
+    try:
+        return _analyse(table, options).profile
+    except UndecidedError as question:
+        interpretations = [
+            Interpretation(description, *totals_wh, settings)
+            for description, settings in question.answers.items()
+            if (totals_wh := _estimate_totals(table, options, settings)) is not None
+        ]
+        lines = [f"{question}; choose an interpretation:"]
+        lines += [f"{n}. {_describe(choice)}" for n, choice in enumerate(interpretations, start=1)]
+        if not interpretations:
+            raise reject(table, f"{question}, and no interpretation is plausible") from None
+        raise AmbiguousFormatError(
+            Problem(table.name, "\n  ".join(lines)), interpretations
+        ) from None
+
+
+def _describe(interpretation: Interpretation) -> str:
+    flags = " ".join(
+        f"--set {shlex.quote(f'{key}={value}')}" for key, value in interpretation.settings.items()
+    )
+    return (
+        f"{interpretation.description} (import {interpretation.import_wh / 1000:,.1f} kWh, "
+        f"export {interpretation.export_wh / 1000:,.1f} kWh): {flags}"
+    )
+
+
+def _estimate_totals(
+    table: Table, options: ReadOptions, answer: Mapping[str, str]
+) -> tuple[int, int] | None:
+    """Return import and export in Wh under an answer, or None if it makes the file unreadable."""
+    for _ in range(FOLLOW_UPS_MAX):
+        options = replace(options, settings={**options.settings, **answer})
+        try:
+            proposal = _analyse(table, options)
+        except UndecidedError as question:
+            answer = next(iter(question.answers.values()))
+        except InputError:
+            return None
+        else:
+            return proposal.import_wh, proposal.export_wh
+    return 0, 0
+
+
+def _analyse(table: Table, options: ReadOptions) -> _Proposal:
+    settings = options.settings
+    axis = read_time_axis(table, settings, options.time_zone)
+    layout = find_layout(table, axis, settings)
+    channels = read_channels(axis, layout, parse_zone(options.time_zone))
+    roles.read_names(table, channels, layout, options)
+    redundancy.discard_parts(channels)
+    redundancy.discard_power_beside_energy(channels)
+    redundancy.resolve_registers(channels, axis.interval_s, settings)
+    needs_file_name = roles.find_directions(table, channels, options)
+    redundancy.discard_sums(channels, options)
+    roles.check_owners(table, channels, options)
+    redundancy.check_addends(channels)
+    used = roles.in_use(channels)
+    if not used:
+        raise reject(table, f"no column holds energy; its columns: {', '.join(table.header)}")
+    find_units(table, channels, axis.interval_s, settings)
+    registers = all(channel.is_register for channel in used)
+    # The profile must not fit a later file whose title or name states another direction or unit.
+    titles = [cell for cell in table.preamble if words.role_in(cell) or words.units_in(cell)]
+    profile = FormatProfile(
+        sender=SENDER,
+        time=choose_time_format(table, axis, settings, options.time_zone, registers=registers),
+        columns=(
+            *(_write_rule(table, layout, channel) for channel in channels),
+            *(ColumnRule(name, Role.UNUSED, reason=why) for name, why in layout.unused.items()),
+        ),
+        recognise=Signature(
+            columns=tuple(dict.fromkeys([*axis.columns, *(channel.column for channel in used)])),
+            above=tuple(dict.fromkeys(titles)),
+            files=(table.path.name,) if needs_file_name else (),
+        ),
+        meter=MeterSource(column=layout.meter),
+        quality=find_quality_codes(axis, layout, settings),
+        decimal=layout.decimal,
+    )
+    return _Proposal(profile, *_sum_energy(used, axis.interval_s))
+
+
+def _write_rule(table: Table, layout: Layout, channel: Channel) -> ColumnRule:
+    if channel.role is None or channel.role is Role.UNUSED:
+        return ColumnRule(channel.column, Role.UNUSED, where=channel.where, reason=channel.reason)
+    index = table.column_index(channel.column)
+    # Of several quality columns, each describes the value column before it.
+    following = [name for name in table.header[index + 1 : index + 2] if name in layout.qualities]
+    return ColumnRule(
+        channel.column,
+        channel.role,
+        channel.unit,
+        "total" if channel.is_register else "interval",
+        where=channel.where,
+        meter=channel.owner,
+        quality=following[0] if following and len(layout.qualities) > 1 else "",
+        negate=channel.is_negated,
+        assumed=channel.is_assumed,
+    )
+
+
+def _sum_energy(channels: Sequence[Channel], interval_s: int) -> tuple[int, int]:
+    import_wh = export_wh = 0.0
+    for channel in channels:
+        factor = wh_per_unit(channel.unit or "wh", interval_s)
+        if channel.role is Role.NET:
+            import_wh += (channel.negative if channel.is_negated else channel.positive) * factor
+            export_wh += (channel.positive if channel.is_negated else channel.negative) * factor
+        elif channel.role in roles.OUTGOING:
+            export_wh += channel.amount * factor
+        else:
+            import_wh += channel.amount * factor
+    return round(import_wh), round(export_wh)

@@ -1,0 +1,29 @@
+"""Questions that detection raises when a file lacks the evidence for a decision."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from gridpact.energy.tables.table import Table
+
+
+class UndecidedError(Exception):
+    """A decision needs the user. `propose` adds the totals and raises `AmbiguousFormatError`.
+
+    Args:
+        answers: the settings that select each answer, by its description.
+    """
+
+    def __init__(self, question: str, answers: Mapping[str, Mapping[str, str]]) -> None:
+        super().__init__(question)
+        self.answers = answers
+
+
+def reject(table: Table, message: str) -> InputError:
+    """Return the error for a file that has no plausible interpretation."""
+    return InputError([Problem(table.name, message)])

@@ -1,0 +1,226 @@
+"""Detection of channels that repeat energy which other channels of the same table hold."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from itertools import permutations
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.errors import shown
+from gridpact.energy.metering.detection import vocabulary as words
+from gridpact.energy.metering.detection.questions import UndecidedError
+from gridpact.energy.metering.detection.roles import (
+    OUTGOING,
+    ask_role,
+    by_owner,
+    choose,
+    in_use,
+    list_names,
+)
+from gridpact.energy.metering.profile import Role
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from gridpact.core.quantize import FloatArray
+    from gridpact.energy.metering.detection.channels import Channel
+    from gridpact.energy.metering.types import ReadOptions
+
+ROUNDING = 0.001
+"""Difference between a sum and its parts for each part, because files round to three decimals."""
+REGISTER_TOLERANCE = 0.1
+"""Relative difference between a register's rise and the energy beside it. The rise lacks the first
+interval, and registers are often rounded more coarsely."""
+PAIRWISE_MAX = 8
+"""Largest number of channels among which unnamed parts are searched; more are a community's."""
+
+
+def discard_parts(channels: Sequence[Channel]) -> None:
+    """Discard community shares and self-consumption, which are computed from another channel.
+
+    Raises:
+        UndecidedError: the whole is missing, or is smaller than its part.
+    """
+    parts = [
+        channel
+        for channel in in_use(channels)
+        if not channel.is_chosen and (channel.text in words.SHARE or channel.text in words.DERIVED)
+    ]
+    wholes = [channel for channel in in_use(channels) if channel not in parts]
+    groups = by_owner(wholes)
+    for part in parts:
+        candidates = groups.get(part.owner.casefold(), wholes)
+        if part.text in words.SHARE:
+            candidates = [c for c in candidates if not (part.sample > c.sample + ROUNDING).any()]
+        if not candidates:
+            question = "is named like a part, but no column holds the whole"
+            raise ask_role(question, [part], Role.UNUSED, part.role or Role.IMPORT)
+        part.discard("a part of other energy in the file")
+
+
+def resolve_registers(
+    channels: Sequence[Channel], interval_s: int, settings: Mapping[str, str]
+) -> None:
+    """Mark cumulative registers, and discard those that stand beside their interval energy.
+
+    Raises:
+        UndecidedError: a counter is reset, or a register disagrees with the energy beside it.
+    """
+    used = in_use(channels)
+    counters = [channel for channel in used if channel.trend == "mostly_rising"]
+    if counters and "values" not in settings:
+        if any(channel.trend == "varying" for channel in used):
+            if unsettled := [channel for channel in counters if not channel.is_chosen]:
+                question = "rises like a counter and is reset in between"
+                raise ask_role(question, unsettled, Role.UNUSED, counters[0].role or Role.IMPORT)
+        else:
+            raise UndecidedError(
+                f"{list_names(counters)} rises like a register and is reset in between",
+                {
+                    "a register of a meter that was replaced": {"values": "total"},
+                    "the energy of each interval": {"values": "interval"},
+                },
+            )
+    only_registers = {c.trend for c in used} - {"constant"} == {"register"}
+    for channel in used:
+        # A register stands still if, for example, nothing is fed in at the night tariff.
+        is_idle = channel.trend == "constant" and (only_registers or channel.text in words.REGISTER)
+        is_register = channel.trend == "register" or (is_idle and _is_idle_register(channel, used))
+        channel.is_register = settings["values"] == "total" if "values" in settings else is_register
+    for group in by_owner(used).values():
+        for register in (c for c in group if c.is_register and not c.is_chosen):
+            _discard_register_beside_energy(register, group, interval_s)
+
+
+def _is_idle_register(channel: Channel, used: Sequence[Channel]) -> bool:
+    """Tell a register that stands still from a constant load, by comparing it with their steps."""
+    steps = [c.rise / c.readings for c in used if c.trend == "register"]
+    level = channel.positive / channel.readings
+    return channel.text in words.REGISTER or not level or level > 10 * max(steps, default=0)
+
+
+def _discard_register_beside_energy(
+    register: Channel, group: Sequence[Channel], interval_s: int
+) -> None:
+    energies = [
+        channel
+        for channel in in_use(group)
+        if not channel.is_register
+        and (None in (register.role, channel.role) or _is_same_way(register, channel))
+    ]
+    if not energies:
+        return
+    amounts = [sum(channel.amount for channel in energies), *(c.amount for c in energies)]
+    # The two may differ in unit: Wh or kWh, and energy or mean power.
+    factors = [scale * hours for scale in (1, 1000, 0.001) for hours in (1, interval_s / 3600)]
+    agrees = any(
+        abs(amount * factor - register.rise) <= REGISTER_TOLERANCE * register.rise
+        for amount in amounts
+        for factor in factors
+    )
+    is_sparse = register.readings * 2 < max(channel.readings for channel in energies)
+    if not (agrees or is_sparse or not register.rise):
+        raise UndecidedError(
+            f"the register {shown(register.name)} does not agree with {list_names(energies)}",
+            {
+                "use the interval values": choose([register], Role.UNUSED),
+                "use the register": choose(energies, Role.UNUSED),
+            },
+        )
+    register.discard("a register beside its interval energy")
+
+
+def _is_same_way(first: Channel, second: Channel) -> bool:
+    return (first.role in OUTGOING) == (second.role in OUTGOING)
+
+
+def discard_power_beside_energy(channels: Sequence[Channel]) -> None:
+    """Discard power where the same owner's energy in that direction is given too."""
+    for group in by_owner(channels).values():
+        energies = [c for c in group if words.units_in(c.text) & {"wh", "kwh", "mwh"}]
+        for channel in group:
+            is_power = words.units_in(channel.text) or channel.text in words.POWER
+            is_covered = any(not channel.role or _is_same_way(channel, c) for c in energies)
+            if is_power and is_covered and channel not in energies and not channel.is_chosen:
+                channel.discard("power beside energy")
+
+
+def discard_sums(channels: Sequence[Channel], options: ReadOptions) -> None:
+    """Discard channels that are the sum of others, of one owner or of all.
+
+    Raises:
+        UndecidedError: a channel is named like a sum but is none, or seems to be part of another.
+    """
+    for group in (*by_owner(channels).values(), channels):
+        for is_outgoing in (False, True):
+            same_way = [c for c in in_use(group) if (c.role in OUTGOING) == is_outgoing]
+            whole = sum((np.nan_to_num(c.sample) for c in same_way), np.zeros(1))
+            # If two columns are equal, the one that is named like a sum must go.
+            for channel in sorted(same_way, key=lambda c: c.text not in words.TOTAL):
+                # One household can by chance use as much as two others.
+                is_meter = group is channels and options.meter_of and options.meter_of(channel.name)
+                others = sum(c.amount > 0 for c in same_way) - 1
+                needed = 1 if channel.text in words.TOTAL or group is not channels else 2
+                if others >= needed and not channel.is_chosen and not is_meter:
+                    if _is_sum(channel, whole, others):
+                        channel.discard("the sum of other columns")
+                        break
+    used = in_use(channels)
+    if len(by_owner(used)) > 1:
+        totals = [c for c in used if c.text in words.TOTAL and not c.owner and not c.is_chosen]
+        if totals:
+            question = "is named like a sum, but is not the sum of the other columns"
+            raise ask_role(question, totals, Role.UNUSED, totals[0].role or Role.IMPORT)
+    for part, other in permutations(used if len(used) <= PAIRWISE_MAX else (), 2):
+        is_meter = options.meter_of and options.meter_of(part.name)
+        if _is_same_way(part, other) and not part.is_chosen and not is_meter:
+            if part.owner != other.owner and _is_part(part.sample, other.sample):
+                question = f"often equals {shown(other.name)} and never exceeds it, like a part"
+                raise ask_role(question, [part], Role.UNUSED, part.role or Role.IMPORT)
+
+
+def _is_sum(channel: Channel, whole: FloatArray, others: int) -> bool:
+    values = np.nan_to_num(channel.sample)
+    return bool(values.any() and np.allclose(whole - values, values, 0, ROUNDING * others))
+
+
+def _is_part(part: FloatArray, whole: FloatArray) -> bool:
+    """Test whether a curve is capped by another, as a community's share is by the consumption."""
+    equal = (part == whole) & (part > 0)
+    is_capped = len(np.unique(part[equal])) > 3 and equal.sum() * 5 > (part > 0).sum()
+    return bool(is_capped and (part < whole).any() and not (part > whole).any())
+
+
+def check_addends(channels: Sequence[Channel]) -> None:
+    """Check that channels which the reader will add up are tariffs or phases of one meter.
+
+    Raises:
+        UndecidedError: nothing shows that they are.
+    """
+    for group in by_owner(channels).values():
+        roles = {channel.role for channel in group}
+        addends = defaultdict(list)
+        for channel in group:
+            # Without generation, consumption and import are the same energy.
+            is_import = channel.role is Role.LOAD and Role.GENERATION not in roles
+            addends[Role.IMPORT if is_import or channel.role is Role.NET else channel.role].append(
+                channel
+            )
+        for same in addends.values():
+            active = [channel for channel in same if channel.amount]
+            if len(active) < 2 or all(channel.is_chosen for channel in active):
+                continue
+            is_present = np.array([~np.isnan(channel.sample) for channel in active])
+            are_tariffs = all(channel.text in words.TARIFF for channel in active)
+            if not are_tariffs and is_present.sum(axis=0).max() > 1:
+                answers = {
+                    f"only {shown(kept.name)}": choose([kept], None)
+                    | choose([channel for channel in active if channel is not kept], Role.UNUSED)
+                    for kept in active[:PAIRWISE_MAX]
+                }
+                raise UndecidedError(
+                    f"{list_names(active)} have the same meter and direction",
+                    answers | {"their sum": choose(active, active[0].role)},
+                )

@@ -1,0 +1,251 @@
+"""Assignment of an owner and a role to each channel, so that all energy counts exactly once."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import shown
+from gridpact.energy.metering.catalogue import matches
+from gridpact.energy.metering.detection import vocabulary as words
+from gridpact.energy.metering.detection.questions import UndecidedError, reject
+from gridpact.energy.metering.profile import Role
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from gridpact.energy.metering.detection.channels import Channel
+    from gridpact.energy.metering.detection.layout import Layout
+    from gridpact.energy.metering.types import ReadOptions
+    from gridpact.energy.tables.table import Table
+
+OUTGOING = frozenset({Role.EXPORT, Role.GENERATION, Role.SURPLUS})
+NAMES_SHOWN = 3
+_ANSWERS = {
+    Role.IMPORT: "energy drawn from the grid",
+    Role.EXPORT: "energy fed into the grid",
+    Role.NET: "import where positive and export where negative",
+    Role.UNUSED: "not to be counted",
+}
+
+
+def in_use(channels: Iterable[Channel]) -> list[Channel]:
+    """Return the channels that have not been discarded."""
+    return [channel for channel in channels if channel.role is not Role.UNUSED]
+
+
+def by_owner(channels: Iterable[Channel]) -> dict[str, list[Channel]]:
+    """Group the channels in use by their owner."""
+    groups = defaultdict(list)
+    for channel in in_use(channels):
+        groups[channel.owner.casefold()].append(channel)
+    return groups
+
+
+def list_names(channels: Sequence[Channel]) -> str:
+    """Name the first channels for a message."""
+    names = ", ".join(shown(channel.name) for channel in channels[:NAMES_SHOWN])
+    return f"{names} and {len(channels) - NAMES_SHOWN} more" if channels[NAMES_SHOWN:] else names
+
+
+def choose(channels: Iterable[Channel], role: Role | None) -> dict[str, str]:
+    """Return the settings that give channels a role, or that confirm their own if it is None."""
+    return {f"columns.{c.name}": role or c.role or Role.IMPORT for c in channels}
+
+
+def ask_role(question: str, channels: Sequence[Channel], *roles: Role) -> UndecidedError:
+    """Return the question which of some roles the channels have."""
+    return UndecidedError(
+        f"{list_names(channels)} {question}", {_ANSWERS[r]: choose(channels, r) for r in roles}
+    )
+
+
+def read_names(
+    table: Table, channels: Sequence[Channel], layout: Layout, options: ReadOptions
+) -> None:
+    """Set the owners and roles that the user's settings and the channels' own names state."""
+    settings = _column_settings(table, options.settings)
+    for channel in channels:
+        channel.owner = "" if layout.meter else words.owner_in(channel.name)
+        channel.role = words.role_in(" ".join(channel.where.values())) or words.role_in(channel.text)
+        names = (channel.name, channel.column, *channel.where.values())
+        chosen = settings.get(channel.name) or next(
+            (role for key, role in settings.items() if any(matches(key, name) for name in names)),
+            None,
+        )
+        if chosen:
+            channel.role, channel.is_chosen = chosen, True
+        elif any(text in words.OTHER_QUANTITY for text in names):
+            channel.discard("not active energy")
+        elif _is_identifier(channel) and len(channels) > 1:
+            channel.discard("the same number in every row")
+    for channel in in_use(channels):
+        # A word of a direction can also be part of a name, such as Plantner.
+        if options.meter_of and not channel.owner and not layout.meter:
+            channel.owner = channel.name if options.meter_of(channel.name) else ""
+
+
+def _column_settings(table: Table, settings: Mapping[str, str]) -> dict[str, Role]:
+    roles = {settings[f"{r}_column"]: r for r in (Role.IMPORT, Role.EXPORT) if f"{r}_column" in settings}
+    for key, value in settings.items():
+        if key.startswith("columns."):
+            if value not in set(Role):
+                raise reject(table, f"{key}={value} is not allowed; allowed: {', '.join(Role)}")
+            roles[key.removeprefix("columns.")] = Role(value)
+    return roles
+
+
+def _is_identifier(channel: Channel) -> bool:
+    mean = channel.positive / channel.readings
+    is_energy = words.role_in(channel.column) or words.units_in(channel.column)
+    is_energy = is_energy or channel.column in words.ENERGY or channel.column in words.TARIFF
+    return channel.trend == "constant" and mean >= 10_000 and mean.is_integer() and not is_energy
+
+
+def find_directions(table: Table, channels: Sequence[Channel], options: ReadOptions) -> bool:
+    """Give a role to the remaining channels, and check each role against the daily curve.
+
+    Returns:
+        Whether a role comes from the file's name.
+
+    Raises:
+        UndecidedError: the evidence is missing or contradictory.
+    """
+    groups = by_owner(channels)
+    # A member table states each metering point's direction, so the caller needs no question.
+    can_defer = options.meter_of is not None
+    from_name = False
+    for group in groups.values():
+        for channel in group:
+            if channel.negative and not channel.is_chosen:
+                _resolve_sign(channel)
+            elif channel.role is None and channel.text in words.TWO_SIDED:
+                channel.role = _resolve_two_sided(channel, group)
+        if all(channel.role is None for channel in group):
+            role = _role_around(" ".join(table.preamble), group, can_defer=can_defer)
+            if role is None and len(groups) == 1:
+                role = _role_around(table.path.stem, group, can_defer=can_defer)
+                from_name = role is not None
+            for channel in group:
+                channel.role = role
+    doubtful = [
+        channel
+        for channel in in_use(channels)
+        if channel.is_solar and not channel.is_chosen and channel.role in {None, Role.LOAD}
+    ]
+    if doubtful and not can_defer:
+        raise ask_role("has energy only by day, like a PV plant", doubtful, Role.EXPORT, Role.IMPORT)
+    for group in groups.values():
+        _settle_gross_and_net(group)
+    return from_name
+
+
+def _resolve_sign(channel: Channel) -> None:
+    """Decide whether negative values are export, or faults that the reader will report."""
+    # A single repeated negative number, such as -1, is more likely a marker of missing values.
+    is_curve = len(set(channel.sample[channel.sample < 0].tolist())) > 1
+    is_named_net = channel.text in words.NET and channel.positive > 0
+    if channel.role in OUTGOING and not channel.positive:
+        channel.is_negated = True
+    elif channel.is_solar and not channel.is_solar_below_zero:
+        # Only export can be limited to the daytime, so here it is the positive part.
+        if is_named_net or (is_curve and channel.role is None):
+            channel.role, channel.is_negated = Role.NET, True
+    elif is_named_net or (channel.is_solar_below_zero and channel.role not in OUTGOING and is_curve):
+        channel.role = Role.NET
+    elif channel.role is None and is_curve:
+        raise ask_role("has negative values", [channel], Role.NET, Role.UNUSED)
+
+
+def _resolve_two_sided(channel: Channel, group: Sequence[Channel]) -> Role:
+    """Resolve a word such as `Lieferung` by the curve, or as the opposite of another channel."""
+    stated = {other.role in OUTGOING for other in group if other.role and other is not channel}
+    if channel.is_solar or stated == {False}:
+        return Role.EXPORT
+    if stated == {True} or any(other.is_solar for other in group):
+        return Role.IMPORT
+    raise ask_role("can mean either direction", [channel], Role.IMPORT, Role.EXPORT)
+
+
+def _role_around(text: str, group: Sequence[Channel], *, can_defer: bool) -> Role | None:
+    """Return the role that a title or a file name gives to channels that state none."""
+    is_solar = all(channel.is_solar for channel in group)
+    if is_solar and (text in words.DATA_EXPORT or text in words.TWO_SIDED):
+        return Role.EXPORT
+    text = words.DATA_EXPORT.remove(text)
+    role = words.role_in(text)
+    if role not in OUTGOING or is_solar:
+        return role
+    if text in words.IMPORT or text in words.CONSUMPTION:
+        return None  # A title such as "consumption and feed-in" does not say which this is.
+    if text in words.EXPORT:
+        return role
+    if text in words.PRODUCTION and not can_defer:
+        question = "has energy at night, but the file speaks of production"
+        raise ask_role(question, group, Role.EXPORT, Role.IMPORT)
+    return None
+
+
+def _settle_gross_and_net(group: Sequence[Channel]) -> None:
+    """Tell one owner's energy at the connection from gross energy behind the meter."""
+    exports = [c for c in group if c.role is Role.EXPORT and c.text in words.EXPORT]
+    for channel in group:
+        is_production = channel.text in words.PRODUCTION and channel.text not in words.EXPORT
+        if exports and is_production and not channel.is_chosen:
+            channel.role = Role.GENERATION
+    roles = {channel.role for channel in group}
+    for channel in group:
+        if channel.role is None:
+            is_gross = Role.GENERATION in roles and Role.EXPORT not in roles
+            channel.role, channel.is_assumed = Role.LOAD if is_gross else Role.IMPORT, True
+        elif channel.role is Role.LOAD and Role.EXPORT in roles and not channel.is_chosen:
+            if Role.IMPORT in roles:
+                channel.discard("gross consumption beside import and export")
+            elif Role.GENERATION in roles:
+                question = "can be gross consumption or the import"
+                raise UndecidedError(
+                    f"{shown(channel.name)} {question}",
+                    {
+                        "the import": choose([channel], Role.IMPORT),
+                        "gross consumption": choose([channel], Role.LOAD)
+                        | choose(exports, Role.UNUSED),
+                    },
+                )
+            else:
+                channel.role = Role.IMPORT
+
+
+def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions) -> None:
+    """Ask about columns whose unknown words may describe a quantity rather than name a member.
+
+    Raises:
+        UndecidedError: there is such a column.
+    """
+    groups = by_owner(channels)
+    used = in_use(channels)
+    if len(groups) == 1:
+        return
+    points = set(re.findall(r"\b[A-Z]{2}\d{11}\w{20}\b", " ".join(table.preamble)))
+    is_one_meter = "" in groups or (len(points) == 1 and not table.points)
+    has_units = any(words.units_in(channel.text) for channel in used)
+    unknown = [
+        channel
+        for channel in used
+        if channel.owner
+        and not channel.is_chosen
+        and not (options.meter_of and options.meter_of(channel.name))
+        and (is_one_meter or (has_units and not _is_described(channel)))
+    ]
+    if unknown:
+        raise UndecidedError(
+            f"the meaning of {list_names(unknown)} is unknown",
+            {
+                "not to be counted": choose(unknown, Role.UNUSED),
+                "the energy of another meter": choose(unknown, None),
+            },
+        )
+
+
+def _is_described(channel: Channel) -> bool:
+    return bool(words.units_in(channel.text) or words.role_in(channel.text))

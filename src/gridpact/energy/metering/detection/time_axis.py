@@ -1,0 +1,337 @@
+"""Detection of a table's time columns, interval, time zone, and start or end labels."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Literal
+
+import numpy as np
+
+from gridpact.core.errors import shown
+from gridpact.core.model import IntervalLabel
+from gridpact.energy.metering.rows import load_rows
+from gridpact.energy.tables.problems import ProblemLog
+from gridpact.energy.metering.detection.questions import UndecidedError, reject
+from gridpact.energy.metering.detection.vocabulary import Words
+from gridpact.energy.metering.profile import TimeFormat
+from gridpact.energy.metering.series_names import SUM
+from gridpact.energy.tables import timestamps
+from gridpact.energy.tables.calendar import SECONDS_PER_DAY, parse_zone
+from gridpact.energy.tables.table import missing_columns
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+    from datetime import tzinfo
+
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.rows import Rows
+    from gridpact.energy.tables.table import Table
+
+Label = Literal["start", "end"]
+_START = Words(r"\b(?:from|start\w*|begin\w*|von|ab|van|fra|från|d[eé]but|desde|inicio|inizio)\b")
+_END = Words(r"\b(?:to|until|end(?:e|ing|datum|zeit|time|uhrzeit)?|bis|tot|till?|fine?|hasta)\b")
+_UTC = Words(r"\b(?:utc|gmt)\b(?! ?[+-])")
+_MIDNIGHT = re.compile(r"\b00:00(:00)?$")
+_OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC)|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
+_INTERVALS_PER_DAY = {24: 3600, 25: 3600, 48: 1800, 50: 1800, 96: 900, 100: 900}
+"""Length of the interval by the highest number of a day. One day a year has 25 hours."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class TimeAxis:
+    """A table's N rows with their times."""
+
+    data: Rows
+    columns: tuple[str, ...]
+    """The columns of the profile's `TimeFormat`."""
+    all_columns: tuple[str, ...]
+    """Also the other columns with dates or times, such as the end of each interval."""
+    kind: Literal["timestamp", "unix", "numbered"]
+    dates: Literal["day_first", "month_first"] | None
+    zone: str
+    """Time zone of the file, or "" if it is the user's."""
+    interval_s: int
+    labels: Sequence[str]
+    """The distinct timestamps as text."""
+    instants_s: IntArray
+    """Shape (T,): the distinct times in ascending order, in Unix seconds."""
+    rows: IntArray
+    """Shape (N,): each row's index into `instants_s`, or -1 if it has no valid time."""
+
+
+def sample_cells(table: Table, column: str) -> list[str]:
+    """Return the cells of a column's first rows, without the empty ones."""
+    index = table.column_index(column)
+    return [row[index].strip() for row in table.sample if index < len(row) and row[index].strip()]
+
+
+def _columns_where(table: Table, test: Callable[[str], bool]) -> list[str]:
+    """Return the columns in which most of the first cells pass a test."""
+    samples = {name: sample_cells(table, name) for name in table.header}
+    return [name for name, cells in samples.items() if sum(map(test, cells)) * 2 > len(cells)]
+
+
+def find_time_columns(table: Table) -> tuple[str, ...]:
+    """Find the column with timestamps, or the columns with the date and the time of day.
+
+    Raises:
+        InputError: there is none.
+    """
+    # A customer number such as 20240613 can look like a date, so dates with separators win.
+    dates = _columns_where(table, _is_date) or _columns_where(table, timestamps.looks_like_a_time)
+    clocks = _columns_where(table, _is_clock)
+    # A date of download or the like is the same in every row, so it comes last.
+    varying = sorted(dates, key=lambda name: len(set(sample_cells(table, name))) == 1)
+    timed = [name for name in varying if any(":" in cell for cell in sample_cells(table, name))]
+    if timed and not (clocks and all(map(_MIDNIGHT.search, sample_cells(table, timed[0])))):
+        return (timed[0],)
+    if dates:
+        return (dates[0], *clocks[:1])
+    for name in table.header:
+        cells = sample_cells(table, name)
+        is_unix = len(set(cells)) > 1 and all(map(timestamps.looks_like_seconds, cells))
+        if is_unix or timestamps.looks_like_serial_dates(cells):
+            return (name,)
+    if not table.sample:
+        raise reject(table, "has no rows after the header; add the intervals")
+    raise reject(
+        table,
+        f"no column holds times; its columns: {shown(', '.join(table.header))}; write times "
+        "such as 2024-06-01 00:15 or 01.06.2024 00:15",
+    )
+
+
+def _is_date(cell: str) -> bool:
+    return not cell.isdecimal() and timestamps.looks_like_a_time(cell)
+
+
+def _is_clock(cell: str) -> bool:
+    """Test for a time of day or a span of two. A number such as 0.25 is neither."""
+    return ":" in cell and timestamps.looks_like_a_clock(re.split(r" ?[-\u2013] ?\d\d?:", cell)[0])
+
+
+def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) -> TimeAxis:
+    """Find and parse the times of a table.
+
+    Raises:
+        InputError: the table has no regular intervals.
+        UndecidedError: the order of day and month is unknown.
+    """
+    import polars as pl
+
+    if sum(map(_is_clock, table.header)) >= 24:
+        message = "has a row for each day; allowed: a row for each interval, with its time"
+        raise reject(table, message)
+    columns = _chosen_columns(table, settings) or find_time_columns(table)
+    # The reader reports malformed rows when it applies the profile.
+    data = load_rows(table, table.header, columns[0], ProblemLog(table.name))
+    numbered = _find_interval_numbers(table, data, columns)
+    stamps = data.labels(columns[:1] if numbered else columns)
+    labels, codes = stamps.texts, stamps.codes.astype(np.int64)
+    dates = _choose_date_order(labels, settings)
+    zone = settings.get("time_zone", "UTC" if columns[-1] in _UTC else "")
+    clock = timestamps.Clock(
+        parse_zone(zone or user_zone), IntervalLabel.END, 3600, month_first=dates == "month_first"
+    )
+    times_s = clock.guesses(clock.times(pl.Series(labels, dtype=pl.String)))
+    if numbered:
+        name, interval_s = numbered
+        column = data.text(name)
+        numbers = np.array([int(t) if t.isdecimal() else 1 for t in column.texts])[column.codes]
+        times_s, codes = np.unique(times_s[codes] + (numbers - 1) * interval_s, return_inverse=True)
+        columns = (columns[0], name)
+    instants_s = np.unique(times_s[times_s >= 0])
+    rows = np.where(times_s >= 0, np.searchsorted(instants_s, times_s), -1)[codes]
+    is_unix = any(map(timestamps.looks_like_seconds, labels[:3]))
+    others = _columns_where(table, lambda c: _is_date(c) or _is_clock(c))
+    return TimeAxis(
+        data=data,
+        columns=columns,
+        all_columns=tuple(name for name in table.header if name in columns or name in others),
+        kind="numbered" if numbered else "unix" if is_unix else "timestamp",
+        dates=dates,
+        zone=zone,
+        interval_s=_find_interval(table, instants_s, labels, len(rows)),
+        labels=labels,
+        instants_s=instants_s,
+        rows=rows,
+    )
+
+
+def _chosen_columns(table: Table, settings: Mapping[str, str]) -> tuple[str, ...]:
+    text = settings.get("time_column", "")
+    names = [text] if table.column_index(text) >= 0 else list(filter(None, text.split(SUM)))
+    for message in missing_columns(table, names).values():
+        raise reject(table, message)
+    return tuple(table.header[table.column_index(name)] for name in names)
+
+
+def _find_interval_numbers(table: Table, data: Rows, columns: Sequence[str]) -> tuple[str, int] | None:
+    """Find a column that numbers the intervals of each day from 1, and their length in seconds."""
+    if any(":" in cell and not _MIDNIGHT.search(cell) for cell in sample_cells(table, columns[-1])):
+        return None
+    for name in table.header:
+        if all(map(str.isdecimal, sample_cells(table, name))):
+            numbers = {int(text) for text in data.text(name).texts if text.isdecimal()}
+            if len(numbers) in _INTERVALS_PER_DAY and numbers == set(range(1, len(numbers) + 1)):
+                return name, _INTERVALS_PER_DAY[len(numbers)]
+    return None
+
+
+def _choose_date_order(
+    labels: Sequence[str], settings: Mapping[str, str]
+) -> Literal["day_first", "month_first"] | None:
+    if "dates" in settings:
+        return "month_first" if settings["dates"] == "month_first" else "day_first"
+    month_first = timestamps.month_first(labels)
+    if month_first is None:
+        raise UndecidedError(
+            f"dates such as {shown(max(labels))} can have the day or the month first",
+            {"day first": {"dates": "day_first"}, "month first": {"dates": "month_first"}},
+        )
+    # A profile must keep the order, as the sender's next file may not reveal it.
+    return "month_first" if month_first else "day_first"
+
+
+def _find_interval(table: Table, instants_s: IntArray, labels: Sequence[str], height: int) -> int:
+    """Return the most common distance between two times, in seconds."""
+    has_clock = any(":" in label or label.isdecimal() for label in labels)
+    steps, counts = np.unique(np.diff(instants_s), return_counts=True)
+    interval_s = int(steps[counts.argmax()]) if len(steps) else SECONDS_PER_DAY
+    rows_per_time = height / max(len(instants_s), 1)
+    if not has_clock and interval_s >= SECONDS_PER_DAY and rows_per_time >= 23:
+        message = "has many rows for each day, and no column tells their time of day; add it"
+        raise reject(table, message)
+    if not len(steps):
+        raise reject(table, "has fewer than two readings; add the intervals")
+    if SECONDS_PER_DAY % interval_s:
+        raise reject(
+            table,
+            f"has readings at odd times, most of them {interval_s} s apart; export those of each "
+            "quarter of an hour, or each hour",
+        )
+    return interval_s
+
+
+def choose_time_format(
+    table: Table, axis: TimeAxis, settings: Mapping[str, str], user_zone: str, *, registers: bool
+) -> TimeFormat:
+    """Decide whether timestamps are starts or ends, and which clock they follow.
+
+    Args:
+        registers: whether all values are register readings, which are taken at an instant.
+
+    Raises:
+        UndecidedError: the file does not show it.
+    """
+    label: Label | None = "start"
+    if "label" in settings:
+        label = "end" if settings["label"] == "end" else "start"
+    elif axis.kind != "numbered" and not registers and axis.interval_s < SECONDS_PER_DAY:
+        label = _find_stated_label(table, axis) or _compare_with_second_column(table, axis)
+        label = label or _infer_label(axis, parse_zone(user_zone))
+    if label is None:
+        raise UndecidedError(
+            f"the times in {axis.columns[-1]!r} can be the start or the end of each interval",
+            {"start times": {"label": "start"}, "end times": {"label": "end"}},
+        )
+    zone = axis.zone or _find_standard_time(axis, user_zone)
+    return TimeFormat(axis.columns, axis.kind, label, zone, axis.dates)
+
+
+def _find_stated_label(table: Table, axis: TimeAxis) -> Label | None:
+    """Return the label that a column's name, a span or the time 24:00 states."""
+    name = " ".join(axis.columns)
+    if (name in _START) != (name in _END):
+        return "start" if name in _START else "end"
+    cells = sample_cells(table, axis.columns[-1])
+    if any(re.search(r":\d\d(?: [-\u2013] |[-\u2013]\d\d:\d\d$)", c) and "T" not in c for c in cells):
+        return "start"
+    return "end" if any(re.search(r"[ T]24:00", label) for label in axis.labels) else None
+
+
+def _compare_with_second_column(table: Table, axis: TimeAxis) -> Label | None:
+    """Find the label from a second time column that is always one interval earlier or later."""
+
+    def read_clocks_s(column: str) -> list[int]:
+        clocks = (re.search(r"(\d\d?):(\d\d)", cell) for cell in sample_cells(table, column)[:20])
+        return [int(clock[1]) * 3600 + int(clock[2]) * 60 for clock in clocks if clock]
+
+    own_s = read_clocks_s(axis.columns[-1])
+    for other in axis.all_columns:
+        pairs = zip(own_s, read_clocks_s(other), strict=False)
+        leads_s = {(theirs - ours) % SECONDS_PER_DAY for ours, theirs in pairs}
+        # Some senders end an interval at its last minute.
+        if leads_s in ({axis.interval_s}, {axis.interval_s - 60}) and leads_s != {0}:
+            return "start"
+        if leads_s == {SECONDS_PER_DAY - axis.interval_s}:
+            return "end"
+    return None
+
+
+def _infer_label(axis: TimeAxis, user_zone: tzinfo) -> Label | None:
+    """Infer the label from the first and last time, since senders export whole days.
+
+    The days may be those of the user's zone or those of the file's own clock.
+    """
+    import polars as pl
+
+    clock = timestamps.Clock(UTC, IntervalLabel.END, 0, month_first=axis.dates == "month_first")
+    wall_s = clock.times(pl.Series([_OFFSET.sub("", label) for label in axis.labels]))
+    wall_s = wall_s[wall_s >= 0]
+    local_s = [_wall_seconds(int(axis.instants_s[index]), user_zone) for index in (0, -1)]
+    step_s = axis.interval_s
+    votes: dict[Label, int] = {"start": 0, "end": 0}
+    for first_s, last_s in (local_s, (int(wall_s.min()), int(wall_s.max()))):
+        for label, shift_s in zip(tuple(votes), (0, step_s), strict=True):
+            edges_s = first_s - shift_s, last_s - shift_s + step_s
+            at_midnight = sum(edge_s % SECONDS_PER_DAY == 0 for edge_s in edges_s)
+            votes[label] = max(votes[label], at_midnight)
+    return None if votes["start"] == votes["end"] else max(votes, key=votes.__getitem__)
+
+
+def _wall_seconds(instant_s: int, zone: tzinfo) -> int:
+    return int(datetime.fromtimestamp(instant_s, zone).replace(tzinfo=UTC).timestamp())
+
+
+def _find_standard_time(axis: TimeAxis, user_zone: str) -> str:
+    """Return the offset of standard time if the file ignores a clock change, and "" otherwise."""
+    import polars as pl
+
+    if axis.kind != "timestamp" or any(map(_OFFSET.search, axis.labels[:3])):
+        return ""
+    zone = parse_zone(user_zone)
+    labels = pl.Series(axis.labels, dtype=pl.String)
+    month_first = axis.dates == "month_first"
+    near_change = timestamps.Clock(zone, IntervalLabel.START, 0, month_first=month_first)
+    wall_s = timestamps.Clock(UTC, IntervalLabel.START, 0, month_first=month_first).times(labels)
+    skipped = repeated = once = 0
+    counts = np.bincount(axis.rows[axis.rows >= 0])
+    for naive_s in wall_s[(near_change.times(labels) < 0) & (wall_s >= 0)].tolist():
+        instants_s = timestamps.wall_instants(naive_s, zone)
+        skipped += not instants_s
+        if len(instants_s) == 2:
+            rows = counts[np.searchsorted(axis.instants_s, instants_s[0])]
+            repeated += rows > np.median(counts)
+            once += rows <= np.median(counts)
+    # An end label may name the first skipped time, so one of them proves nothing.
+    is_continuous = skipped >= max(1, 3600 // axis.interval_s) and not repeated
+    if not is_continuous and (repeated or not once):
+        return ""
+    year = datetime.fromtimestamp(int(axis.instants_s[0]), zone).year
+    offset = min(
+        (datetime(year, month, 1, tzinfo=zone) for month in (1, 7)),
+        key=lambda moment: moment.replace(tzinfo=UTC) - moment,
+    ).strftime("%z")
+    standard = f"{offset[:3]}:{offset[3:]}"
+    if is_continuous:
+        return standard
+    raise UndecidedError(
+        "the hour that repeats when the clocks go back occurs only once",
+        {
+            "standard time all year": {"time_zone": standard},
+            "local time, with one hour missing": {"time_zone": user_zone},
+        },
+    )

@@ -1,0 +1,97 @@
+"""Detection of each channel's unit, from its name or from the size of a household's energy."""
+
+from __future__ import annotations
+
+from statistics import median
+from typing import TYPE_CHECKING, cast, get_args
+
+import numpy as np
+
+from gridpact.energy.metering.detection import vocabulary as words
+from gridpact.energy.metering.detection.channels import daily_amount
+from gridpact.energy.metering.detection.questions import UndecidedError, reject
+from gridpact.energy.metering.detection.roles import OUTGOING, in_use, list_names
+from gridpact.energy.metering.detection.time_axis import sample_cells
+from gridpact.energy.metering.plausibility import LEAST_WH_A_DAY
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from gridpact.energy.metering.detection.channels import Channel
+    from gridpact.energy.tables.table import Table
+
+HOUSEHOLD_WH_A_DAY = (1_000, 100_000)
+"""Range of a household's energy. It spans less than a factor of 1000, so at most one prefix fits."""
+_SYMBOLS: dict[words.Unit, str] = {"kwh": "kWh", "wh": "Wh", "mwh": "MWh", "kw": "kW", "w": "W"}
+
+
+def wh_per_unit(unit: words.Unit, interval_s: int) -> float:
+    """Return the energy of an interval in which a value is 1."""
+    hours = interval_s / 3600
+    return {"wh": 1, "kwh": 1e3, "mwh": 1e6, "w": hours, "kw": 1e3 * hours}[unit]
+
+
+def find_units(
+    table: Table, channels: Sequence[Channel], interval_s: int, settings: Mapping[str, str]
+) -> None:
+    """Set the unit of every channel in use.
+
+    Raises:
+        UndecidedError: no unit or several are plausible, or the stated one is not.
+    """
+    used = in_use(channels)
+    if "unit" in settings:
+        if settings["unit"] not in get_args(words.Unit):
+            allowed = ", ".join(get_args(words.Unit))
+            raise reject(table, f"unit={settings['unit']} is not allowed; allowed: {allowed}")
+        for channel in used:
+            channel.unit = cast("words.Unit", settings["unit"])
+        return
+    for channel in used:
+        sources = (channel.where.values(), [channel.column], sample_cells(table, channel.column)[:3])
+        units = next(filter(None, (words.units_in(*texts) for texts in sources)), None)
+        units = units or words.units_in(*table.preamble)
+        channel.unit = units.pop() if len(units) == 1 else None
+    _check_stated_units([channel for channel in used if channel.unit], interval_s)
+    unknown = [channel for channel in used if channel.unit is None]
+    for is_power in (False, True):
+        group = [c for c in unknown if (c.text in words.POWER and not c.is_register) == is_power]
+        unit = _infer_unit(group, interval_s, is_power=is_power) if group else None
+        for channel in group:
+            channel.unit = unit
+
+
+def _ask_unit(question: str, *units: words.Unit) -> UndecidedError:
+    return UndecidedError(question, {_SYMBOLS[unit]: {"unit": unit} for unit in units})
+
+
+def _check_stated_units(channels: Sequence[Channel], interval_s: int) -> None:
+    """Ask if the stated unit is off by a factor of 1000 for every channel."""
+    active = [channel for channel in channels if channel.amount]
+    units = {channel.unit for channel in active}
+    daily = [daily_amount(channel, interval_s) for channel in active]
+    is_whole = all((np.nan_to_num(channel.sample) % 1 == 0).all() for channel in active)
+    if units == {"wh"} and max(daily) < LEAST_WH_A_DAY:
+        raise _ask_unit(f"{list_names(active)} is too small for Wh", "kwh", "wh")
+    if units == {"kwh"} and is_whole and min(daily) >= HOUSEHOLD_WH_A_DAY[0]:
+        raise _ask_unit(f"{list_names(active)} is too large for a household's kWh", "wh", "kwh")
+
+
+def _infer_unit(channels: Sequence[Channel], interval_s: int, *, is_power: bool) -> words.Unit:
+    """Return the only unit in which the typical channel has a household's energy."""
+    active = [channel for channel in channels if channel.amount]
+    # Consumption varies far less between households than generation does.
+    typical = [channel for channel in active if channel.role not in OUTGOING] or active
+    candidates: list[words.Unit] = ["kw", "w"] if is_power else ["kwh", "wh"]
+    if not typical:
+        return candidates[0]
+    is_energy = any(c.is_register or c.text in words.ENERGY for c in channels)
+    if not is_power and not is_energy and interval_s != 3600:
+        candidates += ["kw", "w"]
+    daily = median(daily_amount(channel, interval_s) for channel in typical)
+    low, high = HOUSEHOLD_WH_A_DAY
+    fitting = [unit for unit in candidates if low <= daily * wh_per_unit(unit, interval_s) < high]
+    if len(fitting) != 1 or fitting[0] not in candidates[:2]:
+        question = f"the unit of {list_names(channels)} is not stated"
+        raise _ask_unit(question, *(fitting if len(fitting) > 1 else candidates))
+    return fitting[0]

@@ -1,0 +1,192 @@
+"""Words in the names of columns and files: direction, unit, tariff, quality and owner."""
+
+from __future__ import annotations
+
+import re
+from functools import lru_cache
+from typing import Literal
+from unicodedata import normalize
+
+from gridpact.energy.metering.profile import Role
+
+Unit = Literal["wh", "kwh", "mwh", "w", "kw"]
+Quality = Literal["measured", "substitute", "provisional", "missing"]
+
+
+class Words:
+    """A set of words, given as a regular expression that ignores case and underscores."""
+
+    def __init__(self, pattern: str) -> None:
+        self._pattern = re.compile(pattern, re.IGNORECASE)
+        self._whole_words = re.compile(rf"\w*(?:{pattern})\w*", re.IGNORECASE)
+
+    def __contains__(self, text: str) -> bool:
+        return self._pattern.search(_separate(text)) is not None
+
+    def remove(self, text: str) -> str:
+        """Remove every word that contains a match."""
+        return self._whole_words.sub(" ", _separate(text))
+
+
+def _separate(text: str) -> str:
+    return normalize("NFC", text).replace("_", " ")
+
+
+EXPORT = Words(
+    r"export|ein(?:ge)?speis|r(?:ü|ue)ck(?:speis|liefer)|feed.?in|\bfed\b|surplus|excedent|vertid"
+    r"|inje[ckç]t?|inyec|(?:ü|ue)berschuss|return|teruglever|immission|immess|to.?grid|inmat|oddan"
+    r"|\b2\.(?:8|9|29)\.\d+|\ba-(?!\w)|(?<!\w)-a\b"
+)
+IMPORT = Words(
+    r"import|bezug|bezogen|soutir|from.?grid|entnahme|entnommen|afname|offtake|preliev|prelev"
+    r"|\btaken\b|\blevering|uttag|pobran|pobór|\b1\.(?:8|9|29)\.\d+|\ba\+(?!\w)|(?<!\w)\+a\b"
+)
+TWO_SIDED = Words(r"lieferung|geliefert|abgabe|delivered|received")
+"""Directions that depend on who is speaking: a DSO delivers what a household imports."""
+DATA_EXPORT = Words(r"export")
+"""In a file's name or title, this usually means an export of data."""
+CONSUMPTION = Words(
+    r"verbrauch|consum|consom|\bconso\b|\bload|usage|demand|verbruik|f[oö]rbru[gk]|kulutus|zużyci"
+)
+PRODUCTION = Words(r"erzeug|produ|\bprod\b|opwek|tuotanto")
+"""DSOs, who cannot see behind the meter, use these words for the export."""
+GENERATION = Words(r"pv|solar|photovol|gener(?!al)|plant|roof")
+NET = Words(r"\bnet(?:to)?\b|saldo|\bgrid\b|balance")
+TARIFF = Words(
+    r"\b(?:[ht]t|nt|lt|h[pc]|t[1-4]|day|night|tag|dag|nacht|jour|nuit|low|high|laag|hoog|normaal"
+    r"|normal|dal|piek|(?:off.?)?peak|tari\w* ?\d|[12]\.8\.[1-9]|(?:l|phase ?)[123])\b"
+    r"|(?:hoch|nieder|einheits)tarif|(?:heures? )?(?:pleines?|creuses?)\b"
+)
+"""Tariffs and phases, whose registers add up to the meter's energy."""
+TOTAL = Words(r"total|gesamt|\bsumme?\b|\bsom\b|totaal|\bsuma\b")
+SHARE = Words(
+    r"restnetzbezug|restbezug|restverbrauch|eigendeckung|rest(?:ü|ue)berschuss|gemeinschafts(?:ü|ue)berschuss"
+)
+"""A part of a column beside it, which it can never exceed."""
+DERIVED = Words(
+    r"autoconsum|self.?consum|eigenverbrauch|direktverbrauch|\banteil\b|teilnahmefaktor"
+)
+"""Energy that is computed from the metered energy, and may exceed the column beside it."""
+REGISTER = Words(r"z(?:ä|ae)hlerst|meterstand|register|\bindex\b|cumul|kumul|reading|\bstand\b")
+ENERGY = Words(
+    r"energ|verbrauch|consum|consom|\bconso\b|usage|verbruik|f[oö]rbru[gk]|kulutus|volume|menge"
+    r"|arbeit|bezug|einspeis|erzeug|levering|afname|injectie|import|export|produ"
+)
+POWER = Words(r"leistung|power|puissance|potencia|potência|potenza|vermogen|\beffekt\b")
+OTHER_QUANTITY = Words(
+    r"\btemp(?:\b|erat)|temperatur|°|preis|price|\bprix|precio|prijs|\bpris\b|\bcost[es]?\b|kosten"
+    r"|\bcoût|betrag|\b(?:eur|euro|chf|gbp|[sdn]ek|ct|cents?|pence)\b|[€£$%]|/ ?kwh|\bvolt(?:s?\b|age)"
+    r"|spannung|\bamp(?:s?\b|ere)|[\[(](?:v|a|hz|m3|m³)[\])]|\bk?va(?:rh?|h)?\b|blind|rea[ck]ti[vf]"
+    r"|réacti|indu[ck]ti|[ck]apa[cz]it|\b[3-8]\.(?:8|9|29)\.\d|(?<!\w)[qr][+-](?!\w)|co2|\bgas\b"
+    r"|\bm3\b|m³|\bsoc\b|cos ?phi|frequen|forecast|prognose|post.?code|\bplz\b|\bmaxim|spitze"
+    r"|\b(?:max|min)\b\W*(?:k?w\b|power|leistung|demand|$)(?<=.{5})|interval|\bdauer|duration"
+    r"|^(?:hora|hour|stunde|year|jahr|month|monat|week|woche|weekday|minutes?)$"
+)
+"""Numbers that are not active electrical energy."""
+METERING_POINT = Words(
+    r"z(?:ä|ae)hlpunkt|metering.?point|me(?:ss|et)punk?t|messlokation|marktlokation|m[åä][lt]\w*punkt"
+    r"|\b(?:ean|cups|mpan|mprn|prm|pdl|pod|cpe|nmi|malo|gsrn|zp)\b"
+)
+IDENTIFIER = Words(
+    r"n(?:ummer|umber|úmero|uméro)|\b(?:id|nr|no)\b|serial|kunde|customer|account|konto|vertrag"
+    r"|^(?:anlage|meter|z(?:ä|ae)hler|name|member|mitglied|household|home|haushalt)$"
+)
+STATUS = Words(
+    r"status|\bflag|qualit|kwalit|kvalit|calidad|laatu|valid|obtenci|\bestado|^mm\b|ersatzwert"
+    r"|estimated|geschätzt"
+)
+ESTIMATED = Words(r"ersatzwert|estimated|geschätzt")
+_FILLER = Words(
+    r"energ|énerg|gemessen|measured|value|valeur|valor|waarde|\bwert|messwert|volume|menge|meter"
+    r"|z(?:ä|ae)hler|\b[km]?wh?\b|a[ck]tiv|wirk|\bgrid\b|\bnetz?\b|\bfrom\b|\bto\b|\bin\b|\blt\b"
+    r"|electricity|strom|\bmessung\b|gemeinschaft|lastprofil|lastgang|\bcolumn \d+|\b\d-\d:"
+)
+_NOT_OWNER = (
+    *(SHARE, DERIVED, EXPORT, IMPORT, TWO_SIDED, GENERATION, PRODUCTION, CONSUMPTION),
+    *(REGISTER, POWER, TOTAL, TARIFF, _FILLER),
+)
+_OBIS_PREFIX = re.compile(r"\b\d-\d:|\bP\.01\b|\bG\.0\d\b| \(\d+\)$")
+"""Parts of OBIS codes, and the number that tells columns of the same name apart."""
+_UNITS: dict[Unit, re.Pattern[str]] = {
+    unit: re.compile(pattern, re.IGNORECASE)
+    for unit, pattern in dict[Unit, str](
+        kwh=r"(?<![a-z])k ?wh(?![a-z])|(?-i:[a-z]Kwh|[a-z]KWh|[a-z]kWh)",
+        mwh=r"(?<![a-z])(?-i:M[Ww][Hh]|mwh)(?![a-z])",
+        wh=r"(?<![a-z])(?<!\bk )wh(?![a-z])",
+        kw=r"(?<![a-z])kw(?![a-z])",
+        w=r"[\[(]w[\])]|(?:^|[_0-9]|in )w$",
+    ).items()
+}
+_QUALITIES: dict[Quality, str] = {
+    "measured": "|0|l1|ok|a|r|val|valid|validated|read|real|réelle|actual|measured|gemessen|gültig"
+    "|wahrer wert|gevalideerd|uitgelezen|målt|uppmätt|mitattu|reale",
+    "substitute": "l2|e|est|estimated|substituted|substitute|ersatzwert|geschätzt|geschat|estimada"
+    "|estimado|estimée|stimato|estimeret|interpoliert|interpolated",
+    "provisional": "l3|provisional|vorläufig|vorläufiger wert|voorlopig|provisoire",
+    "missing": "missing|fehlt|fehlend|kein wert|no data|geen gegevens",
+}
+_QUALITY_OF = {code: quality for quality, codes in _QUALITIES.items() for code in codes.split("|")}
+NO_VALUE = frozenset({"", "nan", "na", "n/a", "#n/a", "#nv", "null", "none", "-", "--"})
+"""Placeholders for a missing reading, in lower case."""
+ID_LENGTH_MAX = 42
+_TRANSLITERATION = str.maketrans(
+    {"ä": "ae", "ö": "oe", "ü": "ue", "æ": "ae", "œ": "oe", "ø": "o", "ł": "l", "đ": "d"}
+)
+
+
+@lru_cache(maxsize=4096)
+def role_in(name: str) -> Role | None:
+    """Return the role that a name states, or None.
+
+    >>> [str(role_in(name)) for name in ("1-0:2.8.0 kWh", "A+ [kWh]", "pv_ada", "Production", "kWh")]
+    ['export', 'import', 'generation', 'export', 'None']
+    """
+    for words, role in (
+        (EXPORT, Role.EXPORT),
+        (IMPORT, Role.IMPORT),
+        (GENERATION, Role.GENERATION),
+        (CONSUMPTION, Role.LOAD),
+        (PRODUCTION, Role.EXPORT),
+    ):
+        if name in words:
+            return role
+    return None
+
+
+@lru_cache(maxsize=4096)
+def owner_in(name: str) -> str:
+    """Return the words of a name that do not describe the measurement, and so name its owner.
+
+    >>> owner_in("Huber Bezug (kWh)"), owner_in("maier_conso"), owner_in("electricity_returned_low")
+    ('Huber', 'maier', '')
+    """
+    name = _OBIS_PREFIX.sub(" ", name)
+    for words in _NOT_OWNER:
+        name = words.remove(name)
+    return re.sub(r"[^\w-]+", " ", name).strip(" -")
+
+
+def units_in(*texts: str) -> set[Unit]:
+    """Return the units that the texts mention."""
+    return {
+        unit for text in texts for unit, pattern in _UNITS.items() if pattern.search(text.strip())
+    }
+
+
+def quality_of(code: str) -> Quality | None:
+    """Return the meaning of a common quality code, or None."""
+    return _QUALITY_OF.get(code.strip().casefold())
+
+
+def id_of(name: str) -> str:
+    """Convert a name to a participant id of the ledger.
+
+    >>> id_of("Müller, Top 3"), id_of("Łukasz"), id_of("17"), id_of("")
+    ('mueller-top-3', 'lukasz', 'home-17', 'home')
+    """
+    spelt = normalize("NFC", name).casefold().translate(_TRANSLITERATION)
+    ascii_name = normalize("NFKD", spelt).encode("ascii", "ignore").decode()
+    slug = re.sub(r"[^a-z0-9]+", "-", ascii_name).strip("-")
+    if len(slug) > ID_LENGTH_MAX:  # Metering point numbers differ at the end, so keep it.
+        slug = f"{slug[: ID_LENGTH_MAX // 2].strip('-')}-{slug[-ID_LENGTH_MAX // 3 :].strip('-')}"
+    return f"home-{slug}" if slug.isdecimal() and len(slug) < 5 else slug or "home"
