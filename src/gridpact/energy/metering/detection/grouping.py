@@ -90,11 +90,14 @@ def group_files(files: Mapping[Path, Sequence[Curve]]) -> Grouping:
         for file in group:
             # A column's name says nothing about the meter if every household's file has it.
             is_generic = len(households) > 1 and any(
-                file.meters & other.meters and _are_apart(file, other) for other in kept
+                file.meters & other.meters and _are_apart(file, other)
+                for other in kept
                 if other is not file
             )
             meters[file.path] = {
-                meter: _name_meter(meter, name, is_generic=is_generic, is_alone=len(file.meters) < 2)
+                meter: _name_meter(
+                    meter, name, is_generic=is_generic, is_alone=len(file.meters) < 2
+                )
                 for meter in file.meters
             }
         notes += _describe_continuations(group)

@@ -63,8 +63,11 @@ def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> La
     """
     for message in missing_columns(table, filter(None, map(settings.get, COLUMN_KEYS))).values():
         raise reject(table, message)
-    chosen = {table.header[table.column_index(settings[k])]: k for k in COLUMN_KEYS if k in settings}
-    unused = _find_second_table(table, axis)
+    chosen = {
+        table.header[table.column_index(settings[k])]: k for k in COLUMN_KEYS if k in settings
+    }
+    unused = {name: "another time" for name in axis.all_columns if name not in axis.columns}
+    unused |= _find_second_table(table, axis)
     cells = {
         name: texts
         for name in table.header
@@ -153,14 +156,15 @@ def _find_meter_column(
     keys = combine_codes(axis, selectors, axis.rows)
     # Prefer the metering point to the meter's serial number, which changes with the device.
     ranked = sorted(
-        candidates, key=lambda name: (name not in words.METERING_POINT, name not in words.IDENTIFIER)
+        candidates,
+        key=lambda name: (name not in words.METERING_POINT, name not in words.IDENTIFIER),
     )
     if _share_repeated(keys[axis.rows >= 0]) <= REPEATED_SHARE:
         for name in ranked:
-            if name in words.METERING_POINT or (name in words.IDENTIFIER and len(cells[name]) > 1):
-                # A row number also has a name like an identifier.
-                if len(axis.data.text(name).texts) * 20 <= len(keys):
-                    return name
+            is_named = name in words.METERING_POINT or (name in words.IDENTIFIER and cells[name][1:])
+            # A row number is also named like an identifier, but it has many more values.
+            if is_named and len(axis.data.text(name).texts) * 20 <= len(keys):
+                return name
         return ""
     for name in ranked:
         is_key = len(axis.data.text(name).texts) * 2 <= len(keys)

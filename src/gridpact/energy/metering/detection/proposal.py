@@ -13,7 +13,7 @@ from gridpact.energy.metering.detection.channels import read_channels
 from gridpact.energy.metering.detection.layout import find_layout, find_quality_codes
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
 from gridpact.energy.metering.detection.time_axis import choose_time_format, read_time_axis
-from gridpact.energy.metering.detection.units import find_units, wh_per_unit
+from gridpact.energy.metering.detection.units import infer_units, read_units, wh_per_unit
 from gridpact.energy.metering.profile import (
     ColumnRule,
     FormatProfile,
@@ -99,7 +99,8 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     axis = read_time_axis(table, settings, options.time_zone)
     layout = find_layout(table, axis, settings)
     channels = read_channels(axis, layout, parse_zone(options.time_zone))
-    roles.read_names(table, channels, layout, options)
+    read_units(table, channels, settings)
+    roles.read_names(channels, layout, options)
     redundancy.discard_parts(channels)
     redundancy.discard_power_beside_energy(channels)
     redundancy.resolve_registers(channels, axis.interval_s, settings)
@@ -110,7 +111,7 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     used = roles.in_use(channels)
     if not used:
         raise reject(table, f"no column holds energy; its columns: {', '.join(table.header)}")
-    find_units(table, channels, axis.interval_s, settings)
+    infer_units(channels, axis.interval_s, settings)
     registers = all(channel.is_register for channel in used)
     # The profile must not fit a later file whose title or name states another direction or unit.
     titles = [cell for cell in table.preamble if words.role_in(cell) or words.units_in(cell)]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from itertools import permutations
+from itertools import product
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -153,37 +153,38 @@ def discard_sums(channels: Sequence[Channel], options: ReadOptions) -> None:
     Raises:
         UndecidedError: a channel is named like a sum but is none, or seems to be part of another.
     """
-    for group in (*by_owner(channels).values(), channels):
-        for is_outgoing in (False, True):
-            same_way = [c for c in in_use(group) if (c.role in OUTGOING) == is_outgoing]
-            whole = sum((np.nan_to_num(c.sample) for c in same_way), np.zeros(1))
-            # If two columns are equal, the one that is named like a sum must go.
-            for channel in sorted(same_way, key=lambda c: c.text not in words.TOTAL):
-                # One household can by chance use as much as two others.
-                is_meter = group is channels and options.meter_of and options.meter_of(channel.name)
-                others = sum(c.amount > 0 for c in same_way) - 1
-                needed = 1 if channel.text in words.TOTAL or group is not channels else 2
-                if others >= needed and not channel.is_chosen and not is_meter:
-                    if _is_sum(channel, whole, others):
-                        channel.discard("the sum of other columns")
-                        break
+    # One household can by chance use as much as two others, so a known meter is never a sum.
+    meters = {c for c in channels if options.meter_of and options.meter_of(c.name)}
+    for is_outgoing in (False, True):
+        same_way = [c for c in in_use(channels) if (c.role in OUTGOING) == is_outgoing]
+        for group in by_owner(same_way).values():
+            _discard_sum(group, group, parts_min=1)
+        _discard_sum(in_use(same_way), [c for c in in_use(same_way) if c not in meters], parts_min=2)
     used = in_use(channels)
-    if len(by_owner(used)) > 1:
-        totals = [c for c in used if c.text in words.TOTAL and not c.owner and not c.is_chosen]
-        if totals:
-            question = "is named like a sum, but is not the sum of the other columns"
-            raise ask_role(question, totals, Role.UNUSED, totals[0].role or Role.IMPORT)
-    for part, other in permutations(used if len(used) <= PAIRWISE_MAX else (), 2):
-        is_meter = options.meter_of and options.meter_of(part.name)
-        if _is_same_way(part, other) and not part.is_chosen and not is_meter:
-            if part.owner != other.owner and _is_part(part.sample, other.sample):
-                question = f"often equals {shown(other.name)} and never exceeds it, like a part"
-                raise ask_role(question, [part], Role.UNUSED, part.role or Role.IMPORT)
+    open_channels = [c for c in used if not c.is_chosen and c not in meters]
+    totals = [c for c in open_channels if c.text in words.TOTAL and not c.owner]
+    if totals and len(by_owner(used)) > 1:
+        question = "is named like a sum, but is not the sum of the other columns"
+        raise ask_role(question, totals, Role.UNUSED, totals[0].role or Role.IMPORT)
+    for part, whole in product(open_channels, used if len(used) <= PAIRWISE_MAX else ()):
+        is_rival = _is_same_way(part, whole) and part.owner != whole.owner
+        if is_rival and _is_part(part.sample, whole.sample):
+            question = f"often equals {shown(whole.name)} and never exceeds it, like a part"
+            raise ask_role(question, [part], Role.UNUSED, part.role or Role.IMPORT)
 
 
-def _is_sum(channel: Channel, whole: FloatArray, others: int) -> bool:
-    values = np.nan_to_num(channel.sample)
-    return bool(values.any() and np.allclose(whole - values, values, 0, ROUNDING * others))
+def _discard_sum(group: Sequence[Channel], suspects: Sequence[Channel], parts_min: int) -> None:
+    """Discard the first suspect that equals the sum of the group's other channels."""
+    total = sum((np.nan_to_num(channel.sample) for channel in group), np.zeros(1))
+    parts = sum(channel.amount > 0 for channel in group) - 1
+    # If two columns are equal, the one that is named like a sum must go.
+    for channel in sorted(suspects, key=lambda c: c.text not in words.TOTAL):
+        values = np.nan_to_num(channel.sample)
+        has_parts = parts >= (1 if channel.text in words.TOTAL else parts_min)
+        is_open = has_parts and values.any() and not channel.is_chosen
+        if is_open and np.allclose(total - values, values, rtol=0, atol=ROUNDING * parts):
+            channel.discard("the sum of other columns")
+            return
 
 
 def _is_part(part: FloatArray, whole: FloatArray) -> bool:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import shown
 from gridpact.energy.metering.catalogue import matches
 from gridpact.energy.metering.detection import vocabulary as words
-from gridpact.energy.metering.detection.questions import UndecidedError, reject
+from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.profile import Role
 
 if TYPE_CHECKING:
@@ -62,13 +62,15 @@ def ask_role(question: str, channels: Sequence[Channel], *roles: Role) -> Undeci
 
 
 def read_names(
-    table: Table, channels: Sequence[Channel], layout: Layout, options: ReadOptions
+    channels: Sequence[Channel], layout: Layout, options: ReadOptions
 ) -> None:
     """Set the owners and roles that the user's settings and the channels' own names state."""
-    settings = _column_settings(table, options.settings)
+    settings = _column_settings(options.settings)
     for channel in channels:
         channel.owner = "" if layout.meter else words.owner_in(channel.name)
-        channel.role = words.role_in(" ".join(channel.where.values())) or words.role_in(channel.text)
+        channel.role = words.role_in(" ".join(channel.where.values())) or words.role_in(
+            channel.text
+        )
         names = (channel.name, channel.column, *channel.where.values())
         chosen = settings.get(channel.name) or next(
             (role for key, role in settings.items() if any(matches(key, name) for name in names)),
@@ -86,12 +88,12 @@ def read_names(
             channel.owner = channel.name if options.meter_of(channel.name) else ""
 
 
-def _column_settings(table: Table, settings: Mapping[str, str]) -> dict[str, Role]:
-    roles = {settings[f"{r}_column"]: r for r in (Role.IMPORT, Role.EXPORT) if f"{r}_column" in settings}
+def _column_settings(settings: Mapping[str, str]) -> dict[str, Role]:
+    roles = {
+        settings[f"{r}_column"]: r for r in (Role.IMPORT, Role.EXPORT) if f"{r}_column" in settings
+    }
     for key, value in settings.items():
         if key.startswith("columns."):
-            if value not in set(Role):
-                raise reject(table, f"{key}={value} is not allowed; allowed: {', '.join(Role)}")
             roles[key.removeprefix("columns.")] = Role(value)
     return roles
 
@@ -135,7 +137,9 @@ def find_directions(table: Table, channels: Sequence[Channel], options: ReadOpti
         if channel.is_solar and not channel.is_chosen and channel.role in {None, Role.LOAD}
     ]
     if doubtful and not can_defer:
-        raise ask_role("has energy only by day, like a PV plant", doubtful, Role.EXPORT, Role.IMPORT)
+        raise ask_role(
+            "has energy only by day, like a PV plant", doubtful, Role.EXPORT, Role.IMPORT
+        )
     for group in groups.values():
         _settle_gross_and_net(group)
     return from_name
@@ -152,7 +156,9 @@ def _resolve_sign(channel: Channel) -> None:
         # Only export can be limited to the daytime, so here it is the positive part.
         if is_named_net or (is_curve and channel.role is None):
             channel.role, channel.is_negated = Role.NET, True
-    elif is_named_net or (channel.is_solar_below_zero and channel.role not in OUTGOING and is_curve):
+    elif is_named_net or (
+        channel.is_solar_below_zero and channel.role not in OUTGOING and is_curve
+    ):
         channel.role = Role.NET
     elif channel.role is None and is_curve:
         raise ask_role("has negative values", [channel], Role.NET, Role.UNUSED)

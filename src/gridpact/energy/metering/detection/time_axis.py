@@ -11,14 +11,14 @@ import numpy as np
 
 from gridpact.core.errors import shown
 from gridpact.core.model import IntervalLabel
-from gridpact.energy.metering.rows import load_rows
-from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
 from gridpact.energy.metering.detection.vocabulary import Words
 from gridpact.energy.metering.profile import TimeFormat
+from gridpact.energy.metering.rows import load_rows
 from gridpact.energy.metering.series_names import SUM
 from gridpact.energy.tables import timestamps
 from gridpact.energy.tables.calendar import SECONDS_PER_DAY, parse_zone
+from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.table import missing_columns
 
 if TYPE_CHECKING:
@@ -168,7 +168,9 @@ def _chosen_columns(table: Table, settings: Mapping[str, str]) -> tuple[str, ...
     return tuple(table.header[table.column_index(name)] for name in names)
 
 
-def _find_interval_numbers(table: Table, data: Rows, columns: Sequence[str]) -> tuple[str, int] | None:
+def _find_interval_numbers(
+    table: Table, data: Rows, columns: Sequence[str]
+) -> tuple[str, int] | None:
     """Find a column that numbers the intervals of each day from 1, and their length in seconds."""
     if any(":" in cell and not _MIDNIGHT.search(cell) for cell in sample_cells(table, columns[-1])):
         return None
@@ -247,7 +249,9 @@ def _find_stated_label(table: Table, axis: TimeAxis) -> Label | None:
     if (name in _START) != (name in _END):
         return "start" if name in _START else "end"
     cells = sample_cells(table, axis.columns[-1])
-    if any(re.search(r":\d\d(?: [-\u2013] |[-\u2013]\d\d:\d\d$)", c) and "T" not in c for c in cells):
+    if any(
+        re.search(r":\d\d(?: [-\u2013] |[-\u2013]\d\d:\d\d$)", c) and "T" not in c for c in cells
+    ):
         return "start"
     return "end" if any(re.search(r"[ T]24:00", label) for label in axis.labels) else None
 

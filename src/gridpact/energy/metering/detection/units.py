@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from statistics import median
-from typing import TYPE_CHECKING, cast, get_args
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.channels import daily_amount
-from gridpact.energy.metering.detection.questions import UndecidedError, reject
+from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.detection.roles import OUTGOING, in_use, list_names
 from gridpact.energy.metering.detection.time_axis import sample_cells
 from gridpact.energy.metering.plausibility import LEAST_WH_A_DAY
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.table import Table
 
 HOUSEHOLD_WH_A_DAY = (1_000, 100_000)
-"""Range of a household's energy. It spans less than a factor of 1000, so at most one prefix fits."""
+"""Range of a household's energy. It spans less than a factor of 1000, so one prefix fits."""
 _SYMBOLS: dict[words.Unit, str] = {"kwh": "kWh", "wh": "Wh", "mwh": "MWh", "kw": "kW", "w": "W"}
 
 
@@ -31,27 +31,27 @@ def wh_per_unit(unit: words.Unit, interval_s: int) -> float:
     return {"wh": 1, "kwh": 1e3, "mwh": 1e6, "w": hours, "kw": 1e3 * hours}[unit]
 
 
-def find_units(
-    table: Table, channels: Sequence[Channel], interval_s: int, settings: Mapping[str, str]
-) -> None:
-    """Set the unit of every channel in use.
+def read_units(table: Table, channels: Sequence[Channel], settings: Mapping[str, str]) -> None:
+    """Set the units that the user, a selector, a column or the cells above the header state."""
+    above = words.units_in(*table.preamble)
+    for channel in channels:
+        cells = sample_cells(table, channel.column)[:3]
+        sources = ([settings.get("unit", "")], channel.where.values(), [channel.column], cells)
+        units = next(filter(None, (words.units_in(*texts) for texts in sources)), above)
+        channel.unit = next(iter(units)) if len(units) == 1 else None
+        if channel.unit in {"w", "kw"} and channel.trend != "constant":
+            channel.trend = "varying"  # Power cannot be a register, however steadily it rises.
+
+
+def infer_units(channels: Sequence[Channel], interval_s: int, settings: Mapping[str, str]) -> None:
+    """Check the stated units, and set that of every other channel in use.
 
     Raises:
         UndecidedError: no unit or several are plausible, or the stated one is not.
     """
-    used = in_use(channels)
     if "unit" in settings:
-        if settings["unit"] not in get_args(words.Unit):
-            allowed = ", ".join(get_args(words.Unit))
-            raise reject(table, f"unit={settings['unit']} is not allowed; allowed: {allowed}")
-        for channel in used:
-            channel.unit = cast("words.Unit", settings["unit"])
         return
-    for channel in used:
-        sources = (channel.where.values(), [channel.column], sample_cells(table, channel.column)[:3])
-        units = next(filter(None, (words.units_in(*texts) for texts in sources)), None)
-        units = units or words.units_in(*table.preamble)
-        channel.unit = units.pop() if len(units) == 1 else None
+    used = in_use(channels)
     _check_stated_units([channel for channel in used if channel.unit], interval_s)
     unknown = [channel for channel in used if channel.unit is None]
     for is_power in (False, True):

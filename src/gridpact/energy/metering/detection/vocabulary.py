@@ -75,7 +75,8 @@ ENERGY = Words(
 POWER = Words(r"leistung|power|puissance|potencia|potência|potenza|vermogen|\beffekt\b")
 OTHER_QUANTITY = Words(
     r"\btemp(?:\b|erat)|temperatur|°|preis|price|\bprix|precio|prijs|\bpris\b|\bcost[es]?\b|kosten"
-    r"|\bcoût|betrag|\b(?:eur|euro|chf|gbp|[sdn]ek|ct|cents?|pence)\b|[€£$%]|/ ?kwh|\bvolt(?:s?\b|age)"
+    r"|\bcoût|betrag|\b(?:eur|euro|chf|gbp|[sdn]ek|ct|cents?|pence)\b|[€£$%]|/ ?kwh"
+    r"|\bvolt(?:s?\b|age)"
     r"|spannung|\bamp(?:s?\b|ere)|[\[(](?:v|a|hz|m3|m³)[\])]|\bk?va(?:rh?|h)?\b|blind|rea[ck]ti[vf]"
     r"|réacti|indu[ck]ti|[ck]apa[cz]it|\b[3-8]\.(?:8|9|29)\.\d|(?<!\w)[qr][+-](?!\w)|co2|\bgas\b"
     r"|\bm3\b|m³|\bsoc\b|cos ?phi|frequen|forecast|prognose|post.?code|\bplz\b|\bmaxim|spitze"
@@ -138,7 +139,7 @@ _TRANSLITERATION = str.maketrans(
 def role_in(name: str) -> Role | None:
     """Return the role that a name states, or None.
 
-    >>> [str(role_in(name)) for name in ("1-0:2.8.0 kWh", "A+ [kWh]", "pv_ada", "Production", "kWh")]
+    >>> [str(role_in(name)) for name in ("1-0:2.8.0", "A+ [kWh]", "pv_ada", "Production", "kWh")]
     ['export', 'import', 'generation', 'export', 'None']
     """
     for words, role in (

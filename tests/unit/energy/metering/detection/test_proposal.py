@@ -119,7 +119,10 @@ CLEAR = {
         {"/import": sum(BOTH)},
     ),
     "delivery beside import": ({"Bezug kWh": kwh(HOME), "Lieferung kWh": kwh(SUN)}, PROSUMER),
-    "delivery beside return": ({"Lieferung kWh": kwh(HOME), "Rücklieferung kWh": kwh(SUN)}, PROSUMER),
+    "delivery beside return": (
+        {"Lieferung kWh": kwh(HOME), "Rücklieferung kWh": kwh(SUN)},
+        PROSUMER,
+    ),
     "inverter portal": (
         {
             "Verbrauch kWh": kwh(BOTH),
@@ -136,6 +139,7 @@ CLEAR = {
         {"Import kWh": kwh(HOME), "Export kWh": kwh(-wh for wh in SUN)},
         PROSUMER,
     ),
+    "power that only rises": ({"Import (W)": range(400, 400 + 4 * COUNT, 4)}, {"/import": 37_536}),
     "mean power": ({"Import": [4 * wh for wh in HOME], "Unit": "W"}, IMPORT),
     "names that resemble quantities": (
         {"Costa kWh": kwh(HOME), "Max Kamp kWh": kwh(OTHER)},
@@ -229,7 +233,7 @@ def test_an_ambiguous_file_offers_the_right_answer_with_its_totals(tmp_path, cas
         {"Time (UTC)": times(-8)},
         {"Downloaded": "20.06.2024 09:12", "Zeit": times()},
     ],
-    ids=lambda columns: "+".join(columns),
+    ids="+".join,
 )
 def test_every_form_of_time_gives_the_same_slots(tmp_path, columns):
     data = read(write(tmp_path, {**columns, "Import kWh": kwh(HOME)}))
@@ -295,7 +299,7 @@ def test_a_file_without_energy_is_rejected(tmp_path):
 
 def test_a_stored_proposal_fits_only_files_with_the_same_evidence(tmp_path):
     def table(name, above="", **more):
-        return open_table(write(tmp_path, {"Zeit": times(), "kWh": kwh(SUN), **more}, name, above))
+        return open_table(write(tmp_path, {"Von": times(), "kWh": kwh(SUN), **more}, name, above))
 
     def store(first):
         (tmp_path / "p.toml").write_text(dump_profile(propose(first, ReadOptions(ZONE))))
