@@ -200,7 +200,9 @@ def _are_apart(first: _File, second: _File) -> bool:
         for key in first.curves.keys() & second.curves.keys()
     }
     if "" not in meters:
-        return False in verdicts and True not in verdicts
+        # The name may be an unknown word for energy. If the files' names are alike too, merging
+        # them reports the conflict.
+        return verdicts - {None} == {False} and _begin_differently(first, second)
     # Without names, only equal readings in files that also differ show that the meter is the same.
     return verdicts - {None} != {True} or _contains(first, second) or _contains(second, first)
 

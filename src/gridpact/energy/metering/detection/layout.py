@@ -161,7 +161,9 @@ def _find_meter_column(
     )
     if _share_repeated(keys[axis.rows >= 0]) <= REPEATED_SHARE:
         for name in ranked:
-            is_named = name in words.METERING_POINT or (name in words.IDENTIFIER and cells[name][1:])
+            is_named = name in words.METERING_POINT or (
+                name in words.IDENTIFIER and cells[name][1:]
+            )
             # A row number is also named like an identifier, but it has many more values.
             if is_named and len(axis.data.text(name).texts) * 20 <= len(keys):
                 return name

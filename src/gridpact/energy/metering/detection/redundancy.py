@@ -159,7 +159,9 @@ def discard_sums(channels: Sequence[Channel], options: ReadOptions) -> None:
         same_way = [c for c in in_use(channels) if (c.role in OUTGOING) == is_outgoing]
         for group in by_owner(same_way).values():
             _discard_sum(group, group, parts_min=1)
-        _discard_sum(in_use(same_way), [c for c in in_use(same_way) if c not in meters], parts_min=2)
+        _discard_sum(
+            in_use(same_way), [c for c in in_use(same_way) if c not in meters], parts_min=2
+        )
     used = in_use(channels)
     open_channels = [c for c in used if not c.is_chosen and c not in meters]
     totals = [c for c in open_channels if c.text in words.TOTAL and not c.owner]

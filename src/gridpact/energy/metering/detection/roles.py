@@ -61,9 +61,7 @@ def ask_role(question: str, channels: Sequence[Channel], *roles: Role) -> Undeci
     )
 
 
-def read_names(
-    channels: Sequence[Channel], layout: Layout, options: ReadOptions
-) -> None:
+def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions) -> None:
     """Set the owners and roles that the user's settings and the channels' own names state."""
     settings = _column_settings(options.settings)
     for channel in channels:
