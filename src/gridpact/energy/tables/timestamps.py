@@ -15,8 +15,21 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model import IntervalLabel
-from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, SECONDS_PER_DAY
+from gridpact.energy.tables import time_notations
+from gridpact.energy.tables.calendar import SECONDS_PER_DAY
 from gridpact.energy.tables.encoded import map_distinct, split_distinct
+from gridpact.energy.tables.time_notations import (
+    NO_OFFSET,
+    SECONDS_PER_HOUR,
+    SERIAL_DATE,
+    TIME_OF_DAY,
+    TIMESTAMP,
+    UNIX_TIME,
+    LabelParser,
+    expand_year,
+    parse_serial_dates,
+    split_labels,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -25,50 +38,22 @@ if TYPE_CHECKING:
 
     from gridpact.core.quantize import IntArray
 
-EPOCH_DAY = date(1970, 1, 1).toordinal()
-NOT_A_TIME = -(2**60)
-"""Sentinel for a label that is not a valid timestamp."""
+NOT_A_TIME = time_notations.NOT_A_TIME
+"""Result of `Clock.times` for a label that is not a valid timestamp."""
 _FIRST_MARK = NOT_A_TIME + 1
 """Mark of the first label near a clock change; later ones count upwards."""
-_MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
-_OTHER_MONTHS = {"mrz": 3, "mai": 5, "okt": 10, "dez": 12}
-_CLOCK = r"(?P<hour>\d\d?)[:.](?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,]0{1,9})?)?"
-_CLOCK_START = r"(?:T|,? +)[0-9][0-9]?[:.][0-9][0-9]"
-_SPAN_END = " [-\u2013] .*"
-"""The second half of a label that gives both ends of its interval."""
-_TIME = re.compile(
-    r"(?:(?P<year>(?:19|2[01])\d\d)(?P<sign>[-./]?)(?P<month>\d\d?)(?P=sign)(?P<day>\d\d?)"
-    r"|(?P<first>\d\d?)(?P<between>[-./ ])(?P<middle>\d\d?|[A-Za-z]{3,9})(?P=between)"
-    r"(?P<last>\d{4}|\d\d))"
-    rf"(?:(?:T|,? +){_CLOCK}(?: ?(?P<meridiem>[AaPp])\.?[Mm]\.?)?)?"
-    r"(?: ?(?P<utc>Z|UTC)| ?(?P<offset_sign>[+-])(?P<hours>\d\d):?(?P<minutes>\d\d))?"
-    rf"(?:{_SPAN_END})?",
-    re.ASCII,
-)
-_UNIX = r"^[1-3][0-9]{9}(?:000)?$"
-"""Seconds or milliseconds since 1970."""
-_SERIAL = r"^[3-6][0-9]{4}(?:[.,][0-9]{1,20})?$"
-"""A spreadsheet's serial date between 1982 and 2091."""
-_SERIAL_OF_1970 = 25_569
-_SERIAL_TOLERANCE_S = 5
-"""A serial date that was saved with four decimals is off by up to 4.32 seconds."""
-_NO_OFFSET = 2**40
-"""Stands for the UTC offset of a label without one, or of a day on which it changes."""
-SECONDS_PER_HOUR = 3600
-_ANY_DATE, _ANY_DATE_S = "1971-01-01", 365 * SECONDS_PER_DAY
-"""A date, and its wall-clock seconds, that turns a time of day into a complete label."""
-_OF_DAY = re.compile(rf"(?:1899-12-3[01] )?{_CLOCK}(?: ?[AaPp]\.?[Mm]\.?)?", re.ASCII)
+_OF_DAY = re.compile(rf"(?:1899-12-3[01] )?{TIME_OF_DAY}(?: ?[AaPp]\.?[Mm]\.?)?", re.ASCII)
 """A time of day. Workbooks attach it to the day before their epoch."""
 
 
 def looks_like_a_time(text: str) -> bool:
     """Whether a cell holds a date, with or without a time of day."""
-    return _TIME.fullmatch(text.strip()) is not None
+    return TIMESTAMP.fullmatch(text.strip()) is not None
 
 
 def looks_like_seconds(text: str) -> bool:
     """Whether a cell may hold Unix seconds. Meter numbers can look the same."""
-    return re.fullmatch(_UNIX, text.strip()) is not None
+    return re.fullmatch(UNIX_TIME, text.strip()) is not None
 
 
 def looks_like_a_clock(text: str) -> bool:
@@ -90,38 +75,14 @@ def looks_like_serial_dates(cells: Iterable[str]) -> bool:
     import polars as pl
 
     texts = [cell.strip() for cell in cells]
-    if not texts or not all(re.fullmatch(_SERIAL, text) for text in texts):
+    if not texts or not all(re.fullmatch(SERIAL_DATE, text) for text in texts):
         return False
-    times = np.unique(_parse_serial_dates(pl.Series(texts)))
+    times = np.unique(parse_serial_dates(pl.Series(texts)))
     if len(times) < 3 or times[0] == NOT_A_TIME:
         return False
     steps = np.diff(times)
     step = int(steps.min())
     return SECONDS_PER_HOUR % step == 0 and 4 * int((steps == step).sum()) > 3 * len(steps)
-
-
-def _parse_serial_dates(texts: pl.Series) -> IntArray:
-    """Convert serial dates to wall-clock seconds; those between whole minutes are invalid."""
-    import polars as pl
-
-    days = texts.str.replace(",", ".", literal=True).cast(pl.Float64).to_numpy()
-    seconds = (days - _SERIAL_OF_1970) * SECONDS_PER_DAY
-    rounded = np.rint(seconds / 60).astype(np.int64) * 60
-    return np.where(np.abs(seconds - rounded) <= _SERIAL_TOLERANCE_S, rounded, NOT_A_TIME)
-
-
-def _split_labels(labels: pl.Series) -> tuple[pl.Series, pl.Series]:
-    """Split labels into the date and the rest, each of which has few distinct values."""
-    import polars as pl
-
-    label = pl.first()
-    cut = label.str.find(_CLOCK_START).fill_null(label.str.len_bytes())
-    parts = (
-        labels.str.replace(_SPAN_END, "")
-        .to_frame()
-        .select(date=label.str.slice(0, cut), rest=label.str.slice(cut))
-    )
-    return parts["date"], parts["rest"]
 
 
 by_text = map_distinct
@@ -140,12 +101,12 @@ def month_first(labels: Iterable[str] | pl.Series) -> bool | None:
     import polars as pl
 
     texts = labels if isinstance(labels, pl.Series) else pl.Series(list(labels), dtype=pl.String)
-    dates, _ = _split_labels(split_distinct(texts)[0].str.strip_chars())
+    dates, _ = split_labels(split_distinct(texts)[0].str.strip_chars())
     pairs = set()
     for label in dates.unique().to_list():
-        match = _TIME.fullmatch(label)
+        match = TIMESTAMP.fullmatch(label)
         if match and match["first"] and match["between"] != "." and match["middle"].isdecimal():
-            pairs.add((int(match["first"]), int(match["middle"]), _expand_year(match["last"])))
+            pairs.add((int(match["first"]), int(match["middle"]), expand_year(match["last"])))
     if not pairs or any(first > 12 for first, _, _ in pairs):
         return False
     if any(middle > 12 for _, middle, _ in pairs):
@@ -157,10 +118,6 @@ def month_first(labels: Iterable[str] | pl.Series) -> bool | None:
         return False
     follows = [(max(days) - min(days)).days < 2 * len(days) for days in (by_day, by_month)]
     return None if follows[0] == follows[1] else follows[1]
-
-
-def _expand_year(text: str) -> int:
-    return int(text) if len(text) == 4 else 2000 + int(text)
 
 
 class Clock:
@@ -176,21 +133,22 @@ class Clock:
     def __init__(
         self, zone: tzinfo, label: IntervalLabel, reach_s: int, *, month_first: bool = False
     ) -> None:
-        self._zone, self._label, self._month_first = zone, label, month_first
+        self._zone, self._label = zone, label
+        self._parser = LabelParser(month_first, allows_hour_24=label is IntervalLabel.END)
         self._reach_s = reach_s if label is IntervalLabel.END else 0
         self._marked: list[datetime] = []
 
     def times(self, labels: pl.Series) -> IntArray:
         """Return each label's instant in Unix seconds, or a negative mark."""
         texts, codes = split_distinct(labels)
-        wall_s, offsets_s = self._parse(texts.str.strip_chars())
-        is_local = (wall_s != NOT_A_TIME) & (offsets_s == _NO_OFFSET)
+        wall_s, offsets_s = self._parser.parse(texts.str.strip_chars())
+        is_local = (wall_s != NOT_A_TIME) & (offsets_s == NO_OFFSET)
         days, day_indexes = np.unique(wall_s[is_local] // SECONDS_PER_DAY, return_inverse=True)
         offsets = (constant_offset_s(day, self._zone, self._reach_s) for day in days.tolist())
-        day_offsets_s = [_NO_OFFSET if offset is None else offset for offset in offsets]
+        day_offsets_s = [NO_OFFSET if offset is None else offset for offset in offsets]
         offsets_s[is_local] = np.array(day_offsets_s, dtype=np.int64)[day_indexes]
         times = np.where(wall_s == NOT_A_TIME, NOT_A_TIME, wall_s - offsets_s)
-        for index in np.flatnonzero(is_local & (offsets_s == _NO_OFFSET)).tolist():
+        for index in np.flatnonzero(is_local & (offsets_s == NO_OFFSET)).tolist():
             times[index] = _FIRST_MARK + len(self._marked)
             self._marked.append(_EPOCH + timedelta(seconds=int(wall_s[index])))
         instants: IntArray = times[codes]
@@ -220,84 +178,6 @@ class Clock:
         instants = times.copy()
         instants[is_marked] = np.array(earliest, dtype=np.int64)[times[is_marked] - _FIRST_MARK]
         return instants
-
-    def _parse(self, labels: pl.Series) -> tuple[IntArray, IntArray]:
-        """Return the wall-clock seconds and the UTC offset that each label states.
-
-        Python parses only the distinct dates and the distinct times of day: a year has a few
-        hundred of them, however many labels it has.
-        """
-        import polars as pl
-
-        dates, rests = _split_labels(labels)
-        wall_s, date_offsets_s = self._parse_parts(dates, "")
-        clock_s, offsets_s = self._parse_parts(rests, _ANY_DATE)
-        is_valid = (wall_s != NOT_A_TIME) & (clock_s != NOT_A_TIME)
-        # An offset may follow a date only if no time does.
-        is_valid &= (date_offsets_s == _NO_OFFSET) | (rests == "").to_numpy()
-        wall_s = np.where(is_valid, wall_s + clock_s - _ANY_DATE_S, NOT_A_TIME)
-        offsets_s = np.minimum(offsets_s, date_offsets_s)
-        if not is_valid.all():
-            is_unix, is_serial = (labels.str.contains(pattern) for pattern in (_UNIX, _SERIAL))
-            unix_s = labels.filter(is_unix).str.head(10).cast(pl.Int64).to_numpy()
-            wall_s[is_unix.to_numpy()], offsets_s[is_unix.to_numpy()] = unix_s, 0
-            wall_s[is_serial.to_numpy()] = _parse_serial_dates(labels.filter(is_serial))
-        return wall_s, offsets_s
-
-    def _parse_parts(self, parts: pl.Series, prefix: str) -> tuple[IntArray, IntArray]:
-        # Plain numbers are skipped here, because each differs and they are converted in bulk.
-        texts, codes = split_distinct(parts.str.replace(f"{_UNIX}|{_SERIAL}", "?"))
-        parsed = [self._parse_label(prefix + text) for text in texts.to_list()]
-        pairs = np.array(parsed, dtype=np.int64).reshape(-1, 2)
-        return pairs[codes, 0], pairs[codes, 1]
-
-    def _parse_label(self, text: str) -> tuple[int, int]:
-        match = _TIME.fullmatch(text)
-        wall_s = self._naive_s(match) if match else None
-        if match is None or wall_s is None:
-            return NOT_A_TIME, _NO_OFFSET
-        if not match["offset_sign"]:
-            return wall_s, 0 if match["utc"] else _NO_OFFSET
-        hours, minutes = int(match["hours"]), int(match["minutes"])
-        if hours > 14 or minutes > 59:
-            return NOT_A_TIME, _NO_OFFSET
-        offset_s = hours * SECONDS_PER_HOUR + minutes * 60
-        return wall_s, offset_s if match["offset_sign"] == "+" else -offset_s
-
-    def _naive_s(self, match: re.Match[str]) -> int | None:
-        """Return naive wall-clock seconds since 1970, or None for an invalid time."""
-        hour, minute, second = (int(match[name] or 0) for name in ("hour", "minute", "second"))
-        if match["meridiem"]:
-            if not 1 <= hour <= 12:
-                return None
-            hour = hour % 12 + 12 * (match["meridiem"] in "Pp")
-        end_of_day = (hour, minute, second) == (24, 0, 0) and self._label is IntervalLabel.END
-        if second > 59 or minute > 59 or (hour > 23 and not end_of_day):
-            return None
-        if match["year"]:
-            year, month, day = (int(match[name]) for name in ("year", "month", "day"))
-        else:
-            year, first, second_text = (
-                _expand_year(match["last"]),
-                int(match["first"]),
-                match["middle"],
-            )
-            if second_text.isdecimal():
-                day, month = first, int(second_text)
-                if self._month_first and match["between"] != ".":
-                    day, month = month, day
-            else:
-                name = second_text.lower()[:3]
-                month = _MONTHS.index(name) + 1 if name in _MONTHS else _OTHER_MONTHS.get(name, 0)
-                day = first
-        try:
-            moment = date(year, month, day)
-        except ValueError:
-            return None
-        if not FIRST_DATE <= moment <= LAST_DATE:
-            return None
-        days = moment.toordinal() - EPOCH_DAY
-        return days * SECONDS_PER_DAY + hour * 3600 + minute * 60 + second
 
 
 _EPOCH = datetime(1970, 1, 1)  # noqa: DTZ001 - a wall clock, which no zone goes with

@@ -8,6 +8,7 @@ import pytest
 
 from gridpact.core.model import IntervalLabel
 from gridpact.energy.tables.fixed_point import parse, parse_number
+from gridpact.energy.tables.time_notations import LabelParser
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
 
 VIENNA = ZoneInfo("Europe/Vienna")
@@ -32,8 +33,10 @@ def test_column_may_mix_all_notations_of_an_instant(dtype):
 
 
 def test_python_parses_only_distinct_days_and_times_of_day(monkeypatch):
-    calls, parse_label = [], Clock._parse_label
-    monkeypatch.setattr(Clock, "_parse_label", lambda *args: calls.append(1) or parse_label(*args))
+    calls, parse_label = [], LabelParser._parse_label
+    monkeypatch.setattr(
+        LabelParser, "_parse_label", lambda *args: calls.append(1) or parse_label(*args)
+    )
     start = datetime(2024, 6, 1, tzinfo=VIENNA)
     times = [start + timedelta(minutes=15 * n) for n in range(30 * 96)]
     labels = pl.Series([f"{time:%d.%m.%Y %H:%M}" for time in times])

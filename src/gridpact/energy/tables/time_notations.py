@@ -1,0 +1,167 @@
+"""Notations of timestamps in table files, and their conversion to wall-clock seconds in bulk."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from datetime import date
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, SECONDS_PER_DAY
+from gridpact.energy.tables.encoded import split_distinct
+
+if TYPE_CHECKING:
+    import polars as pl
+
+    from gridpact.core.quantize import IntArray
+
+EPOCH_DAY = date(1970, 1, 1).toordinal()
+NOT_A_TIME = -(2**60)
+"""Sentinel for a label that is not a valid timestamp."""
+_MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
+_OTHER_MONTHS = {"mrz": 3, "mai": 5, "okt": 10, "dez": 12}
+TIME_OF_DAY = r"(?P<hour>\d\d?)[:.](?P<minute>\d\d)(?::(?P<second>\d\d)(?:[.,]0{1,9})?)?"
+_CLOCK_START = r"(?:T|,? +)[0-9][0-9]?[:.][0-9][0-9]"
+_SPAN_END = " [-\u2013] .*"
+"""The second half of a label that gives both ends of its interval."""
+TIMESTAMP = re.compile(
+    r"(?:(?P<year>(?:19|2[01])\d\d)(?P<sign>[-./]?)(?P<month>\d\d?)(?P=sign)(?P<day>\d\d?)"
+    r"|(?P<first>\d\d?)(?P<between>[-./ ])(?P<middle>\d\d?|[A-Za-z]{3,9})(?P=between)"
+    r"(?P<last>\d{4}|\d\d))"
+    rf"(?:(?:T|,? +){TIME_OF_DAY}(?: ?(?P<meridiem>[AaPp])\.?[Mm]\.?)?)?"
+    r"(?: ?(?P<utc>Z|UTC)| ?(?P<offset_sign>[+-])(?P<hours>\d\d):?(?P<minutes>\d\d))?"
+    rf"(?:{_SPAN_END})?",
+    re.ASCII,
+)
+UNIX_TIME = r"^[1-3][0-9]{9}(?:000)?$"
+"""Seconds or milliseconds since 1970."""
+SERIAL_DATE = r"^[3-6][0-9]{4}(?:[.,][0-9]{1,20})?$"
+"""A spreadsheet's serial date between 1982 and 2091."""
+_SERIAL_OF_1970 = 25_569
+_SERIAL_TOLERANCE_S = 5
+"""A serial date that was saved with four decimals is off by up to 4.32 seconds."""
+NO_OFFSET = 2**40
+"""Stands for the UTC offset of a label without one, or of a day on which it changes."""
+SECONDS_PER_HOUR = 3600
+_ANY_DATE, _ANY_DATE_S = "1971-01-01", 365 * SECONDS_PER_DAY
+"""A date, and its wall-clock seconds, that turns a time of day into a complete label."""
+
+
+def parse_serial_dates(texts: pl.Series) -> IntArray:
+    """Convert serial dates to wall-clock seconds; those between whole minutes are invalid."""
+    import polars as pl
+
+    days = texts.str.replace(",", ".", literal=True).cast(pl.Float64).to_numpy()
+    seconds = (days - _SERIAL_OF_1970) * SECONDS_PER_DAY
+    rounded = np.rint(seconds / 60).astype(np.int64) * 60
+    return np.where(np.abs(seconds - rounded) <= _SERIAL_TOLERANCE_S, rounded, NOT_A_TIME)
+
+
+def split_labels(labels: pl.Series) -> tuple[pl.Series, pl.Series]:
+    """Split labels into the date and the rest, each of which has few distinct values."""
+    import polars as pl
+
+    label = pl.first()
+    cut = label.str.find(_CLOCK_START).fill_null(label.str.len_bytes())
+    parts = (
+        labels.str.replace(_SPAN_END, "")
+        .to_frame()
+        .select(date=label.str.slice(0, cut), rest=label.str.slice(cut))
+    )
+    return parts["date"], parts["rest"]
+
+
+def expand_year(text: str) -> int:
+    return int(text) if len(text) == 4 else 2000 + int(text)
+
+
+@dataclass(frozen=True, slots=True)
+class LabelParser:
+    """Parser of timestamps in any notation, which knows nothing of time zones."""
+
+    month_first: bool
+    """Whether 3/4/2024 is the fourth of March."""
+    allows_hour_24: bool
+    """Whether 24:00 is valid, as it is in labels that name the end of an interval."""
+
+    def parse(self, labels: pl.Series) -> tuple[IntArray, IntArray]:
+        """Return the wall-clock seconds and the UTC offset that each label states.
+
+        Python parses only the distinct dates and the distinct times of day: a year has a few
+        hundred of them, however many labels it has.
+        """
+        import polars as pl
+
+        dates, rests = split_labels(labels)
+        wall_s, date_offsets_s = self._parse_parts(dates, "")
+        clock_s, offsets_s = self._parse_parts(rests, _ANY_DATE)
+        is_valid = (wall_s != NOT_A_TIME) & (clock_s != NOT_A_TIME)
+        # An offset may follow a date only if no time does.
+        is_valid &= (date_offsets_s == NO_OFFSET) | (rests == "").to_numpy()
+        wall_s = np.where(is_valid, wall_s + clock_s - _ANY_DATE_S, NOT_A_TIME)
+        offsets_s = np.minimum(offsets_s, date_offsets_s)
+        if not is_valid.all():
+            is_unix, is_serial = (
+                labels.str.contains(pattern) for pattern in (UNIX_TIME, SERIAL_DATE)
+            )
+            unix_s = labels.filter(is_unix).str.head(10).cast(pl.Int64).to_numpy()
+            wall_s[is_unix.to_numpy()], offsets_s[is_unix.to_numpy()] = unix_s, 0
+            wall_s[is_serial.to_numpy()] = parse_serial_dates(labels.filter(is_serial))
+        return wall_s, offsets_s
+
+    def _parse_parts(self, parts: pl.Series, prefix: str) -> tuple[IntArray, IntArray]:
+        # Plain numbers are skipped here, because each differs and they are converted in bulk.
+        texts, codes = split_distinct(parts.str.replace(f"{UNIX_TIME}|{SERIAL_DATE}", "?"))
+        parsed = [self._parse_label(prefix + text) for text in texts.to_list()]
+        pairs = np.array(parsed, dtype=np.int64).reshape(-1, 2)
+        return pairs[codes, 0], pairs[codes, 1]
+
+    def _parse_label(self, text: str) -> tuple[int, int]:
+        match = TIMESTAMP.fullmatch(text)
+        wall_s = self._wall_s(match) if match else None
+        if match is None or wall_s is None:
+            return NOT_A_TIME, NO_OFFSET
+        if not match["offset_sign"]:
+            return wall_s, 0 if match["utc"] else NO_OFFSET
+        hours, minutes = int(match["hours"]), int(match["minutes"])
+        if hours > 14 or minutes > 59:
+            return NOT_A_TIME, NO_OFFSET
+        offset_s = hours * SECONDS_PER_HOUR + minutes * 60
+        return wall_s, offset_s if match["offset_sign"] == "+" else -offset_s
+
+    def _wall_s(self, match: re.Match[str]) -> int | None:
+        """Return naive wall-clock seconds since 1970, or None for an invalid time."""
+        hour, minute, second = (int(match[name] or 0) for name in ("hour", "minute", "second"))
+        if match["meridiem"]:
+            if not 1 <= hour <= 12:
+                return None
+            hour = hour % 12 + 12 * (match["meridiem"] in "Pp")
+        end_of_day = (hour, minute, second) == (24, 0, 0) and self.allows_hour_24
+        if second > 59 or minute > 59 or (hour > 23 and not end_of_day):
+            return None
+        if match["year"]:
+            year, month, day = (int(match[name]) for name in ("year", "month", "day"))
+        else:
+            year, first, second_text = (
+                expand_year(match["last"]),
+                int(match["first"]),
+                match["middle"],
+            )
+            if second_text.isdecimal():
+                day, month = first, int(second_text)
+                if self.month_first and match["between"] != ".":
+                    day, month = month, day
+            else:
+                name = second_text.lower()[:3]
+                month = _MONTHS.index(name) + 1 if name in _MONTHS else _OTHER_MONTHS.get(name, 0)
+                day = first
+        try:
+            moment = date(year, month, day)
+        except ValueError:
+            return None
+        if not FIRST_DATE <= moment <= LAST_DATE:
+            return None
+        days = moment.toordinal() - EPOCH_DAY
+        return days * SECONDS_PER_DAY + hour * 3600 + minute * 60 + second
