@@ -41,7 +41,9 @@ def find_header(rows: Sequence[list[str]], known_columns: Iterable[str]) -> int:
         names = rows[start - 1]
         if _is_text(names) and max(map(_count_filled, above)) < _count_filled(names):
             header = start - 1
-    if header > 0 and (is_units_row(rows[header]) or _is_invalid_reading(rows, header)):
+    if header > 0 and (
+        is_units_row(rows[header], rows[header - 1]) or _is_invalid_reading(rows, header)
+    ):
         return header - 1
     return header
 
@@ -97,8 +99,10 @@ def _is_text(row: Sequence[str]) -> bool:
     return not any(_NUMBER.fullmatch(cell.strip()) or looks_like_a_time(cell) for cell in row)
 
 
-def is_units_row(row: Sequence[str]) -> bool:
-    """Return whether a row lists the units of the columns."""
+def is_units_row(row: Sequence[str], names: Sequence[str]) -> bool:
+    """Return whether a row lists the units of the columns that the row `names` above it names."""
+    if _count_filled(names[1:]) < _count_filled(row[1:]):
+        return False  # Below a title, "Time;kWh" is the header itself.
     cells = [cell.strip().lower().strip("[]()") for cell in row if cell.strip()]
     return bool(cells) and all(cell in UNIT_WORDS for cell in cells)
 

@@ -57,7 +57,8 @@ class Table(ABC):
         elif index < 0:
             names = [f"column {i}" for i, _ in enumerate(names, start=1)]
         above = [cell for _, row in rows[: max(index, 0)] for cell in row]
-        if not report and index >= 0 and rows[index + 1 :] and is_units_row(rows[index + 1][1]):
+        below = rows[index + 1][1] if rows[index + 1 :] else []
+        if not report and index >= 0 and is_units_row(below, names):
             index += 1
             self.header_line, units = rows[index]
             above += units

@@ -74,6 +74,7 @@ def split_labels(labels: pl.Series) -> tuple[pl.Series, pl.Series]:
 
 
 def expand_year(text: str) -> int:
+    """Read a year of two or four digits."""
     return int(text) if len(text) == 4 else 2000 + int(text)
 
 

@@ -34,6 +34,8 @@ def read_all(table):
         (f"03.06.2024;\nAt;Use\n{READINGS}", ["At", "Use"], 2),
         ("Id;7;\nStart;3.6.2024;\nId;At;Use\n7;3.6.2024 0:00;1\n", ["Id", "At", "Use"], 3),
         ("Export;\nAt;Use\n45446;1\n45446,01042;1\n45446,02083;1\n", ["At", "Use"], 2),
+        (f"Export of Ada;\nTime;kWh\n{READINGS}", ["Time", "kWh"], 2),
+        (f";Ada\nTime;kWh\n{READINGS}", ["column 1", "Ada"], 2),
         ("Members;\nWho;Where\nAda;Graz\nBen;Linz\n", ["Who", "Where"], 2),
         # An invalid row must not become the header, or the readings above it would be lost.
         (f"At;Use\n3.6.2024 0:00;1\nn/a;n/a\n{READINGS}", ["At", "Use"], 1),
