@@ -146,9 +146,10 @@ def test_quality_codes_become_flags(read):
 @pytest.mark.parametrize("order", [1, -1])
 def test_a_final_value_supersedes_a_provisional_one(read, order):
     files = [hourly(["1,L1", value], header="time,kwh,code") for value in ("5,L3", "2,L1")]
-    (series,) = read(CODED, *files[::order]).series
+    profile = CODED.replace('"m"', '"AT001"')  # Only an id shows that both files are one meter's.
+    (series,) = read(profile, *files[::order]).series
     assert (series.energy_wh[1], series.flags[1]) == (2000, Flag.MEASURED)
-    (series,) = read(CODED, *[files[0], hourly([1, 5])][::order]).series
+    (series,) = read(profile, *[files[0], hourly([1, 5])][::order]).series
     assert series.flags[1] == Flag.PROVISIONAL
 
 
