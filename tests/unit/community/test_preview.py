@@ -208,7 +208,9 @@ def test_reports_that_differ_are_refused(tmp_path: Path) -> None:
     """The same report twice changes nothing."""
     one, again = report(tmp_path), report(tmp_path, first=2)
     assert cents(look(tmp_path, one, again)) == cents(look(tmp_path, one))
-    with pytest.raises(InputError, match=rf"has other energy of {ADA} at 2025-06-01 12:00"):
+    with pytest.raises(
+        InputError, match=rf"of {ADA} differs from report-1.xlsx .* 2025-06-01 12:00"
+    ):
         look(tmp_path, one, report(tmp_path, share=0.5, first=3))
     with pytest.raises(InputError, match=r"juni.csv: has no allocation"):
         look(tmp_path, one, write_meters(tmp_path))

@@ -11,13 +11,15 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.community.membership.types import key_of
-from gridpact.community.readings.operator_report import is_report, read_reports
+from gridpact.community.readings.operator_report import map_report
 from gridpact.community.readings.series import Readings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Quality
 from gridpact.core.text.amounts import energy_text
+from gridpact.energy.metering.adapters.eda_report import adapt_reports
 from gridpact.energy.metering.directions import home_in, role_in
 from gridpact.energy.metering.member_detection import id_of
+from gridpact.energy.metering.reader import read_meter_files
 from gridpact.energy.metering.series_names import within_file
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import parse_zone
@@ -67,10 +69,11 @@ def read_member_readings(
     """
     time_zone, keys = options.time_zone, options.settings
     tables = [open_table(path) for path in files]
-    others = [table.path.name for table in tables if not is_report(table)]
+    others = [table.path.name for table in tables if adapt_reports([table]) == [table]]
     if not others:
-        points = [one.point for member in members for one in member.holdings]
-        return MeterFiles(read_reports(tables, points, parse_zone(time_zone)), [], [], [])
+        data = read_meter_files(files, options)
+        if report := map_report(data, members, parse_zone(time_zone)):
+            return MeterFiles(report, data.formats, list(data.notes), [])
     if len(others) < len(tables):
         message = "has no allocation as other files have; give reports alone, or meter files alone"
         raise InputError([Problem(others[0], message)])

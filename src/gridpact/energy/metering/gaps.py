@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.settings import read_policy
 from gridpact.energy.metering.substitutes import mend
 from gridpact.energy.metering.types import Flag
@@ -81,6 +82,8 @@ def fill_gaps(data: MeterData, options: ReadOptions) -> MeterData:
         InputError: the setting `gaps` does not allow a gap.
     """
     policy, zone = read_policy(options.settings), parse_zone(options.time_zone)
+    if "gaps" not in options.settings and any(s.role is Role.ALLOCATED for s in data.series):
+        return data  # only the grid operator can supply a missing allocation
     clock = None
     notes, problems = [], []
     for series in data.series:

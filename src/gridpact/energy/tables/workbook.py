@@ -60,6 +60,8 @@ def read_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
         table, rank = sheets[title], ranks[title]
         if title == first or (table.header == sheets[first].header and table.sample):
             return True
+        if rank.is_report and table.sample:  # a log of quality codes may have a single row
+            return True
         if rank.times == best.times == _Times.INTERVALS and rank.is_report == best.is_report:
             # Another month may lack some meters, or the header; it must not be lost.
             return rank.known_columns > 0 or not best.known_columns or not table.header_line

@@ -122,3 +122,15 @@ def test_the_operators_metering_points_are_compared_with_the_table(folder: Path)
     said = run("status", folder).output
     assert f"! awaiting consent: Ben Kern, {ben}" in said
     assert f"! requested: Cyd Maier, {cyd}" in said
+
+
+def test_a_surplus_above_the_generation_is_rejected(folder):
+    before = Office.open(folder).entries
+    columns = {
+        (ADA, "Ada", ALLOCATED): [0.0] * 24,
+        (SUN, "Sun", GIVEN): [1.0] * 24,
+        (SUN, "Sun", SURPLUS): [1.0] * 23 + [1.5],
+    }
+    result = run("import", folder, write_report(folder.parent / "r.xlsx", columns, minutes=60))
+    assert "The surplus exceeds the generation at 2025-06-01 23:00" in str(result.exception)
+    assert Office.open(folder).entries == before
