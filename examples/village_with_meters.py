@@ -28,7 +28,7 @@ import paho.mqtt.client as mqtt
 
 import gridpact
 from gridpact.apps.meter.settings import read_meter
-from gridpact.apps.meter.store import Kept
+from gridpact.apps.meter.store import MeterStore
 from gridpact.core.codec import decode
 from gridpact.core.model import CreditNote
 from gridpact.core.text.times import zone_of
@@ -78,7 +78,7 @@ class Home:
     def first_slot_s(self) -> int:
         """Return the start of the first slot that the program has read from end to end."""
         meter = read_meter(self._folder / "meter.toml")
-        kept = Kept(meter.keep, meter.limits)
+        kept = MeterStore(meter.keep, meter.limits)
         first_s = min(slot.energy.start_s for slot in kept.since(0))
         kept.close()
         return first_s

@@ -18,7 +18,7 @@ import msgspec
 from gridpact.apps.meter.prices import SlotPrice
 from gridpact.apps.meter.settings import read_meter
 from gridpact.apps.meter.slots import Direction, Register
-from gridpact.apps.meter.store import Kept, KeptOrder
+from gridpact.apps.meter.store import MeterStore, StoredOrder
 from gridpact.core.model import Side
 
 SETTINGS = '[source]\ntopic = "tele/meter/SENSOR"\n\n[prices]\nretail = 32\nfeed_in = 8\n'
@@ -29,12 +29,12 @@ STOP_MINUTE = 42 * 60 + 7
 """The recording stops within a slot, so that the next reading needs the stored registers."""
 
 
-def open_store(folder: Path) -> closing[Kept]:
+def open_store(folder: Path) -> closing[MeterStore]:
     meter = read_meter(folder / "meter.toml")
-    return closing(Kept(meter.keep, meter.limits))
+    return closing(MeterStore(meter.keep, meter.limits))
 
 
-def feed_readings(store: Kept, minutes: range) -> None:
+def feed_readings(store: MeterStore, minutes: range) -> None:
     """Feed one reading a minute; the import register restarts from zero in minute 2000."""
     for minute in minutes:
         import_milliwh = 7_321 * (minute - 2000) + (12_408_331_000 if minute < 2000 else 0)
@@ -46,7 +46,7 @@ def feed_readings(store: Kept, minutes: range) -> None:
         store.take((START_S + 60 * minute) * 1000, readings)
 
 
-def read_contents(store: Kept) -> dict[str, Any]:
+def read_contents(store: MeterStore) -> dict[str, Any]:
     """Return everything in the store as JSON values."""
     contents = {
         "slots": store.since(0),
@@ -60,7 +60,7 @@ def read_contents(store: Kept) -> dict[str, Any]:
     return msgspec.json.decode(msgspec.json.encode(contents))
 
 
-def count_next_hour(store: Kept) -> list[Any]:
+def count_next_hour(store: MeterStore) -> list[Any]:
     """Feed another hour of readings and return the slots that they complete."""
     stored = len(store.since(0))
     feed_readings(store, range(STOP_MINUTE, STOP_MINUTE + 60))
@@ -81,8 +81,8 @@ def main(folder: Path) -> None:
         next_s = START_S + SLOT_S * (STOP_MINUTE // 15 + 1)
         store.keep_orders(
             [
-                KeptOrder(next_s, Side.BID, 200_000, 110, nonce=1),
-                KeptOrder(next_s + SLOT_S, Side.OFFER, 120_000, 265, nonce=2),
+                StoredOrder(next_s, Side.BID, 200_000, 110, nonce=1),
+                StoredOrder(next_s + SLOT_S, Side.OFFER, 120_000, 265, nonce=2),
             ]
         )
         store.answer_orders([(next_s, "accepted")])

@@ -1,4 +1,4 @@
-"""A meter with a real broker before it and a real ledger behind it."""
+"""The meter program with a real MQTT broker and a real ledger."""
 
 from __future__ import annotations
 
@@ -19,20 +19,20 @@ from tests.support.waiting import HANG_S
 
 from gridpact.apps.meter.home_assistant import ENTITIES
 from gridpact.apps.meter.registers import Limits
-from gridpact.apps.meter.store import Kept
+from gridpact.apps.meter.store import MeterStore
 from gridpact.core.model import Verdict
 from gridpact.node.runtime.ports import free_ports
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 SPEED = 600
-"""A slot lasts 1.5 s: the market's time is what counts."""
+"""The program follows the market's time, so a slot lasts 1.5 s."""
 SLOTS = 200
-"""For five minutes, on a machine that is busy."""
+"""Enough for five minutes, in case the machine is busy."""
 
 
 @pytest.fixture
 def broker(tmp_path):
-    """A mosquitto of our own; its port."""
+    """Start a mosquitto broker and yield its port."""
     program = shutil.which("mosquitto", path="/usr/sbin:/usr/bin:/usr/local/sbin:/usr/local/bin")
     if program is None:
         pytest.skip("no mosquitto: apt-get install mosquitto")
@@ -46,10 +46,11 @@ def broker(tmp_path):
     process.communicate()
 
 
-class Panel:
+class Gateway:
     """A device that publishes a register which rises by 10 Wh at a time."""
 
-    def __init__(self, port):
+    def __init__(self, port, *, exporting=False):
+        self.rising, self.constant = ("E_out", "E_in") if exporting else ("E_in", "E_out")
         self.client = Client(CallbackAPIVersion.VERSION2)
         self.client.connect("127.0.0.1", port)
         self.client.loop_start()
@@ -63,8 +64,8 @@ class Panel:
     def publish(self):
         while not self.over.wait(0.01):
             self.wh += 10
-            told = {"Time": "now", "SML": {"E_in": self.wh / 1000, "E_out": 7.5, "Power": 300}}
-            self.client.publish("tele/meter/SENSOR", json.dumps(told))
+            message = {"Time": "now", "SML": {self.rising: self.wh / 1000, self.constant: 7.5}}
+            self.client.publish("tele/meter/SENSOR", json.dumps(message))
 
     def __exit__(self, *_):
         self.over.set()
@@ -74,7 +75,7 @@ class Panel:
 
 
 @contextmanager
-def running(folder):
+def run_program(folder):
     command = [sys.executable, "-m", "gridpact", "meter", "run", folder / "meter.toml"]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     try:
@@ -84,26 +85,26 @@ def running(folder):
         process.communicate()
 
 
-def test_home_assistant_finds_a_meter_and_its_surplus(broker, tmp_path):
-    """By what it would receive: every entity reads a key that the state has."""
+def test_home_assistant_discovers_the_meter(broker, tmp_path):
+    """Every discovered entity reads a key of the state, and `kill -9` sets it offline."""
     settings = tmp_path / "meter.toml"
     settings.write_text(f'[mqtt]\nport = {broker}\n[source]\ntopic = "tele/meter/SENSOR"\n')
     received, complete, gone = {}, threading.Event(), threading.Event()
 
-    def take(client, _, message):
+    def on_message(client, _, message):
         received[message.topic] = message.payload.decode()
-        if "gridpact/meter" in received and len(received) == len(ENTITIES) + 2:
+        if len(received) == len(ENTITIES) + 2 and json.loads(received["gridpact/meter"])["import"]:
             complete.set()
         if message.payload == b"offline":
             gone.set()
 
-    with Panel(broker) as panel, running(tmp_path) as process:
-        panel.client.on_message = take
-        panel.client.subscribe([("homeassistant/#", 1), ("gridpact/#", 1)])
+    with Gateway(broker) as gateway, run_program(tmp_path) as process:
+        gateway.client.on_message = on_message
+        gateway.client.subscribe([("homeassistant/#", 1), ("gridpact/#", 1)])
         assert complete.wait(HANG_S)
         process.kill()
         process.wait()
-        assert gone.wait(HANG_S)  # the broker says so as soon as it notices
+        assert gone.wait(HANG_S)  # The broker publishes the will.
     state = json.loads(received.pop("gridpact/meter"))
     assert received.pop("gridpact/meter/status") == "offline"
     assert state["import"] > 1000
@@ -117,8 +118,35 @@ def test_home_assistant_finds_a_meter_and_its_surplus(broker, tmp_path):
         assert entity["state_topic"] == "gridpact/meter"
 
 
-def test_a_meter_killed_again_and_again_reports_each_slot_once(broker, tmp_path):
-    with Panel(broker), serving(SLOTS, delivered=SLOTS, speed=SPEED, now_s=SLOT - 60) as server:
+def test_sigterm_withdraws_the_surplus_and_sets_the_meter_offline(broker, tmp_path):
+    # The fast market clock makes the averaging window short.
+    received, has_surplus, gone = {}, threading.Event(), threading.Event()
+
+    def on_message(client, _, message):
+        received[message.topic] = message.payload.decode()
+        if b'"surplus": "ON"' in message.payload:
+            has_surplus.set()
+        if message.payload == b"offline":
+            gone.set()
+
+    with Gateway(broker, exporting=True) as gateway, serving(speed=30) as server:
+        server.device_toml(tmp_path)
+        (tmp_path / "meter.toml").write_text(
+            f'device = "device.toml"\n[mqtt]\nport = {broker}\n'
+            '[source]\ntopic = "tele/meter/SENSOR"\n'
+        )
+        gateway.client.on_message = on_message
+        gateway.client.subscribe("gridpact/#", 1)
+        with run_program(tmp_path) as process:
+            assert has_surplus.wait(HANG_S)
+            process.terminate()
+            assert process.wait(HANG_S) == 0
+            assert gone.wait(HANG_S)
+    assert json.loads(received["gridpact/ann_meter"])["surplus"] == "OFF"
+
+
+def test_repeatedly_killed_meter_reports_each_slot_once(broker, tmp_path):
+    with Gateway(broker), serving(SLOTS, delivered=SLOTS, speed=SPEED, now_s=SLOT - 60) as server:
         server.device_toml(tmp_path)
         (tmp_path / "meter.toml").write_text(
             f'device = "device.toml"\n[mqtt]\nport = {broker}\n'
@@ -126,25 +154,25 @@ def test_a_meter_killed_again_and_again_reports_each_slot_once(broker, tmp_path)
         )
         for _ in range(3):
             server.lose = 1
-            with running(tmp_path):
+            with run_program(tmp_path):
                 server.wait_for(len(server.readings()) + 1)
-        with running(tmp_path) as process:
-            said = process.stdout.readline()
+        with run_program(tmp_path) as process:
+            first_line = process.stdout.readline()
             server.wait_for(len(server.readings()) + 1)
             process.send_signal(signal.SIGINT)
             out, _ = process.communicate(timeout=HANG_S)
             assert process.returncode == 0, out
         readings = server.readings()
-    assert said == "connected with Sonnfeld\n"
+    assert first_line == "connected with Sonnfeld\n"
     assert "first reading: import 1" in out
-    assert out.endswith("stopped; all that was read is kept\n")
+    assert out.endswith("Stopped. All readings are stored.\n")
     assert list(readings) == list(range(min(readings), max(readings) + 1))
-    kept = Kept(tmp_path / "meter.sqlite", Limits(900, 100_000))
-    slots = kept.since(0)
-    kept.close()
-    energies = {(one.energy.start_s - SLOT) // 900: one.energy.import_wh for one in slots}
+    store = MeterStore(tmp_path / "meter.sqlite", Limits(900, 100_000))
+    slots = store.since(0)
+    store.close()
+    energies = {(slot.energy.start_s - SLOT) // 900: slot.energy.import_wh for slot in slots}
     assert {number: energies[number] for number in readings} == {
-        number: taken for number, (_, _, taken, _) in readings.items()
+        number: import_wh for number, (_, _, import_wh, _) in readings.items()
     }
     assert {version for version, *_ in readings.values()} == {1}
     assert server.told.count(Verdict.ACCEPTED) == len(readings)

@@ -24,6 +24,8 @@ from gridpact.ledger.app.application import Unreadable
 from gridpact.ledger.rules.keys import position_key
 
 OWNER, DEVICE = "ann", "ann.meter"
+MAX_ITEMS = 500
+"""Keys or transactions per request that the real server accepts."""
 
 
 class MarketServer(ThreadingHTTPServer):
@@ -112,7 +114,9 @@ class _Handler(BaseHTTPRequestHandler):
         server = self.server
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         with server.changed:
-            if self.path == "/api/ledger/values":
+            if any(len(items) > MAX_ITEMS for items in body.values()):
+                self._answer(None)
+            elif self.path == "/api/ledger/values":
                 self._answer({"values": [server.value(key) for key in body["keys"]]})
             elif self.path == "/api/ledger/transactions" and not server.away:
                 outcomes = []

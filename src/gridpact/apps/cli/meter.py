@@ -3,28 +3,34 @@
 from __future__ import annotations
 
 import asyncio
-import sys
-from contextlib import closing
+import signal
+from contextlib import closing, suppress
 from importlib import resources
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from gridpact.apps.cli.output import program
 from gridpact.core.errors import InputError, Problem
 
+if TYPE_CHECKING:
+    from gridpact.apps.meter.settings import Meter
+    from gridpact.apps.meter.store import MeterStore
+
 meter = typer.Typer(
     name="meter",
-    help="Read a smart meter, keep each quarter of an hour, and sign it for the market.",
+    help="Read a smart meter, store its readings and send them, signed, to the market.",
     no_args_is_help=True,
 )
-Settings = Annotated[Path, typer.Argument(metavar="FILE", help="Its settings, meter.toml.")]
+Settings = Annotated[
+    Path, typer.Argument(metavar="FILE", help="The settings file, usually meter.toml.")
+]
 
 
 @meter.command()
 def init(file: Settings) -> None:
-    """Write commented settings, to edit.
+    """Create a settings file with comments, ready to edit.
 
     Example: `gridpact meter init meter.toml`
     """
@@ -35,37 +41,70 @@ def init(file: Settings) -> None:
     if file.with_name("device.toml").exists():
         text = text.replace('#device = "device.toml"', 'device = "device.toml"')
     try:
-        write_durably(file, text.encode(), OWNER_ONLY)  # it may hold a password
+        write_durably(file, text.encode(), OWNER_ONLY)  # It may later hold a password.
     except FileExistsError as error:
-        text = "is there; edit it, or name another file"
+        text = "already exists. Edit it, or name another file."
         raise InputError([Problem(str(file), text)]) from error
     except OSError as error:
         raise InputError([Problem(str(file), f"cannot be written: {error.strerror}")]) from error
-    typer.echo(f"{file}: name your broker and topic in it\nnext: {program()} meter run {file}")
+    typer.echo(f"Created {file}. Describe your meter in its [source] table.")
+    typer.echo(f"next: {program()} meter run {file}")
 
 
 @meter.command()
 def run(file: Settings) -> None:
-    """Read the meter until Ctrl-C, and send signed readings to the market.
+    """Read the meter and send signed readings to the market, until Ctrl-C or SIGTERM.
 
     Example: `gridpact meter run meter.toml`
     """
-    from gridpact.apps.meter.service import Runner
+    from gridpact.apps.meter.service import run_meter
     from gridpact.apps.meter.settings import read_meter
 
-    settings = read_meter(file, signing=True)
+    config = read_meter(file, signing=True)
 
-    async def go() -> None:
-        await Runner(settings, tell).run()
-
-    def tell(line: str) -> None:
-        sys.stdout.write(f"{line}\n")
-        sys.stdout.flush()
+    async def run_until_terminated() -> None:
+        task = asyncio.create_task(run_meter(config, typer.echo))
+        with suppress(NotImplementedError):  # Event loops on Windows have no signal handlers.
+            asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
+        await task
 
     try:
-        asyncio.run(go())
-    except KeyboardInterrupt:
-        tell("stopped; all that was read is kept")
+        asyncio.run(run_until_terminated())
+    except (KeyboardInterrupt, asyncio.CancelledError):
+        typer.echo("Stopped. All readings are stored.")
+
+
+@meter.command()
+def status(file: Settings) -> None:
+    """Show whether the program is running, its last reading and its current problems.
+
+    The exit code is 1 if the program is not running or has a problem.
+
+    Example: `gridpact meter status meter.toml`
+    """
+    from rich.console import Console
+    from rich.table import Table
+    from rich.text import Text
+
+    from gridpact.apps.meter.health import describe_status
+    from gridpact.apps.meter.service import is_running
+    from gridpact.apps.meter.settings import read_meter
+
+    config = read_meter(file)
+    table = Table.grid(padding=(0, 2))
+    table.add_column(style="bold", no_wrap=True)
+    table.add_column(overflow="fold")
+    with _open_store(config, file) as store:
+        running = is_running(config.keep)
+        is_healthy = running and not store.get_problems()
+        has_market = config.device is not None
+        for label, text in describe_status(
+            store, config.zone, is_running=running, has_market=has_market
+        ):
+            table.add_row(label, Text(text))
+    Console(highlight=False).print(table)
+    if not is_healthy:
+        raise typer.Exit(1)
 
 
 @meter.command()
@@ -76,20 +115,32 @@ def show(file: Settings) -> None:
     """
     from rich.console import Console
 
-    from gridpact.apps.meter.overview import overview
+    from gridpact.apps.meter.overview import compute_overview
     from gridpact.apps.meter.settings import read_meter
-    from gridpact.apps.meter.store import Kept
-    from gridpact.apps.meter.terminal import Page
+    from gridpact.apps.meter.terminal import OverviewPage
 
-    found = read_meter(file)
-    if not found.keep.exists():
-        text = f"nothing is kept yet; say: {program()} meter run {file}"
-        raise InputError([Problem(str(found.keep), text)])
-    with closing(Kept(found.keep, found.limits)) as kept:
+    config = read_meter(file)
+    settings, device = config.settings, config.device
+    with _open_store(config, file) as store:
         # Use the last reading's market time, which differs from system time in a demonstration.
-        now_s = kept.last_s()
-        seen = overview(kept, found.settings.prices, found.zone, found.limits.length_s, now_s)
-    name = found.device.device if found.device else "Your meter"
+        now_s = store.last_s()
+        if not now_s:
+            text = f"has no reading yet. To see why, run: {program()} meter status {file}"
+            raise InputError([Problem(str(config.keep), text)])
+        overview = compute_overview(
+            store, settings.prices, config.zone, config.limits.length_s, now_s
+        )
+    title = device.device if device else "Your meter"
     Console(highlight=False).print(
-        Page(seen, found.zone, name, found.settings.currency, found.device is not None)
+        OverviewPage(overview, config.zone, title, settings.currency, device is not None)
     )
+
+
+def _open_store(config: Meter, file: Path) -> closing[MeterStore]:
+    """Open the store of a meter that has already run."""
+    from gridpact.apps.meter.store import MeterStore
+
+    if not config.keep.exists():
+        text = f"does not exist yet. First run: {program()} meter run {file}"
+        raise InputError([Problem(str(config.keep), text)])
+    return closing(MeterStore(config.keep, config.limits))

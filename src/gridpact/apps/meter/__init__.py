@@ -1,5 +1,5 @@
-"""A smart meter as a terminal of the market, for a small computer beside it.
+"""The meter program, which connects a smart meter to the market from a small computer beside it.
 
-It reads registers, keeps the energy of each slot, signs it with a key of its own and hands it over.
-Nothing here needs numpy or polars. Source: [WANG24], section 3.1.
+It reads the meter's registers, stores the energy of each slot, signs it with the device's key and
+submits it. It needs neither numpy nor polars. Source: [WANG24], section 3.1.
 """

@@ -7,20 +7,21 @@ from datetime import date, timedelta
 from statistics import median
 from typing import NamedTuple
 
-from gridpact.apps.meter.history import History, Place, clock_text
+from gridpact.apps.meter.history import History, LocalSlot, format_time_of_day
 from gridpact.apps.meter.slots import Direction
+from gridpact.core.units import SECONDS_PER_HOUR
 
 NIGHT_HOURS = 5
 """Hours after midnight that count as night, when neither cooking nor PV distorts the load."""
-LOOKED_BACK_DAYS = 28
-FEWEST_DAYS = 7
+HISTORY_DAYS = 28
+MIN_DAYS = 7
 """Minimum number of earlier days needed to establish a typical value."""
-_SPREADS = 4.0
+_OUTLIER_DEVIATIONS = 4.0
 """A day is unusual beyond this many median absolute deviations from the median."""
-_LEAST_WH = 1000
+_MIN_DEVIATION_WH = 1000
 
 
-class Base(NamedTuple):
+class BaseLoad(NamedTuple):
     """A household's continuous power consumption."""
 
     base_w: int
@@ -30,7 +31,7 @@ class Base(NamedTuple):
     nights: int
 
 
-class Unusual(NamedTuple):
+class UnusualDay(NamedTuple):
     """A day whose energy is an outlier compared with the preceding days."""
 
     day: date
@@ -41,68 +42,76 @@ class Unusual(NamedTuple):
     """Time range in which most of the deviation occurred."""
 
 
-def base_load(history: History, today: date) -> Base | None:
+def estimate_base_load(history: History, today: date) -> BaseLoad | None:
     """Estimate the base load from the nights of the last four weeks."""
-    in_an_hour = 3600 // history.length_s
+    slots_per_hour = SECONDS_PER_HOUR // history.length_s
     nights = []
-    for back in range(LOOKED_BACK_DAYS):
-        day = today - timedelta(days=back)
-        places = [Place(day, time) for time in range(NIGHT_HOURS * in_an_hour)]
-        night = [history.energy_wh(place, Direction.IMPORT) for place in places]
+    for days_ago in range(HISTORY_DAYS):
+        day = today - timedelta(days=days_ago)
+        local_slots = [LocalSlot(day, time) for time in range(NIGHT_HOURS * slots_per_hour)]
+        night = [history.energy_wh(local_slot, Direction.IMPORT) for local_slot in local_slots]
         known = [energy_wh for energy_wh in night if energy_wh is not None]
         if len(known) == len(night):
             nights.append(known)
     if not nights:
         return None
     quietest = [
-        min(sum(night[at : at + in_an_hour]) for at in range(len(night) - in_an_hour + 1))
+        min(
+            sum(night[start : start + slots_per_hour])
+            for start in range(len(night) - slots_per_hour + 1)
+        )
         for night in nights
     ]
     base_w = median(sum(night) / NIGHT_HOURS for night in nights)
-    return Base(round(base_w), round(median(quietest)), len(nights))
+    return BaseLoad(round(base_w), round(median(quietest)), len(nights))
 
 
-def unusual_days(history: History, last: date, count: int) -> list[Unusual]:
+def find_unusual_days(history: History, last: date, count: int) -> list[UnusualDay]:
     """Return the recent days that deviate from their preceding weeks, latest first."""
-    whole = history.whole_days()
-    found = []
-    for day in sorted(whole, reverse=True):
+    complete = history.complete_days()
+    outliers = []
+    for day in sorted(complete, reverse=True):
         if not last - timedelta(days=count) < day <= last:
             continue
-        first = day - timedelta(days=LOOKED_BACK_DAYS)
-        before = [one for one in whole if first <= one < day]
-        if len(before) >= FEWEST_DAYS:
-            found += [one for way in Direction if (one := _compared(history, day, before, way))]
-    return found
+        first = day - timedelta(days=HISTORY_DAYS)
+        before = [item for item in complete if first <= item < day]
+        if len(before) >= MIN_DAYS:
+            outliers += [
+                item
+                for direction in Direction
+                if (item := _compare_day(history, day, before, direction))
+            ]
+    return outliers
 
 
-def _compared(
+def _compare_day(
     history: History, day: date, before: Sequence[date], direction: Direction
-) -> Unusual | None:
+) -> UnusualDay | None:
     energy_wh = history.sum_wh(day, direction)
-    sums = [history.sum_wh(one, direction) for one in before]
+    sums = [history.sum_wh(other, direction) for other in before]
     usual_wh = median(sums)
-    spread_wh = median(abs(one - usual_wh) for one in sums)
-    if abs(energy_wh - usual_wh) <= max(_SPREADS * spread_wh, _LEAST_WH):
+    spread_wh = median(abs(other - usual_wh) for other in sums)
+    if abs(energy_wh - usual_wh) <= max(_OUTLIER_DEVIATIONS * spread_wh, _MIN_DEVIATION_WH):
         return None
-    hours = _hours(history, day, before, direction, more=energy_wh > usual_wh)
-    return Unusual(day, direction, energy_wh, round(usual_wh), hours)
+    hours = _find_deviating_hours(history, day, before, direction, more=energy_wh > usual_wh)
+    return UnusualDay(day, direction, energy_wh, round(usual_wh), hours)
 
 
-def _hours(
+def _find_deviating_hours(
     history: History, day: date, before: Sequence[date], direction: Direction, *, more: bool
 ) -> str:
     """Name the three hours that differ most from the same hours of other days."""
-    in_an_hour = 3600 // history.length_s
+    slots_per_hour = SECONDS_PER_HOUR // history.length_s
 
-    def energy_wh(one: date, hour: int) -> int:
-        times = range(hour * in_an_hour, (hour + 1) * in_an_hour)
-        return sum(history.energy_wh(Place(one, time), direction) or 0 for time in times)
+    def energy_wh(other: date, hour: int) -> int:
+        times = range(hour * slots_per_hour, (hour + 1) * slots_per_hour)
+        return sum(history.energy_wh(LocalSlot(other, time), direction) or 0 for time in times)
 
-    beyond = [
-        (energy_wh(day, hour) - median(energy_wh(one, hour) for one in before))
+    deviations = [
+        (energy_wh(day, hour) - median(energy_wh(other, hour) for other in before))
         * (1 if more else -1)
         for hour in range(24)
     ]
-    start = max(range(22), key=lambda hour: sum(beyond[hour : hour + 3]))
-    return f"{clock_text(start, 3600)} to {clock_text(start + 3, 3600)}"
+    start = max(range(22), key=lambda hour: sum(deviations[hour : hour + 3]))
+    first, last = (format_time_of_day(hour, SECONDS_PER_HOUR) for hour in (start, start + 3))
+    return f"{first} to {last}"

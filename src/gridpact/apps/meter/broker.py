@@ -14,9 +14,12 @@ if TYPE_CHECKING:
 
     from aiomqtt import Client, Will
 
+KEEPALIVE_S = 20
+"""A broker publishes a silent client's will after one and a half times this interval."""
+
 
 class Broker(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The table `[mqtt]`."""
+    """Connection settings of the broker, from the table `[mqtt]`."""
 
     host: Annotated[str, Meta(min_length=1)] = "localhost"
     port: Annotated[int, Meta(ge=1, le=65_535)] = 1883
@@ -38,6 +41,7 @@ class Broker(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
             password=self.password or None,
             tls_context=ssl.create_default_context() if self.tls else None,
             will=will,
+            keepalive=KEEPALIVE_S,
         )
         async with client:
             yield client

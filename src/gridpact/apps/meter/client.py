@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from types import TracebackType
 
-Answer = TypeVar("Answer")
-MOST = 500
-"""Maximum number of transactions per request."""
+Response = TypeVar("Response")
+MAX_BATCH = 500
+"""Maximum number of keys or transactions that the server accepts in one request."""
 TIMEOUT_S = 30.0
 
 
@@ -73,57 +73,67 @@ class Server:
         self,
         kind: type[BaseException] | None,
         error: BaseException | None,
-        at: TracebackType | None,
+        traceback: TracebackType | None,
     ) -> None:
         """Close the connection."""
         await self._client.aclose()
 
     async def market(self) -> Market:
         """Fetch the market's name, genesis hash, slot length and current time."""
-        return await self._ask("GET", "/api/market", None, Market)
+        return await self._request("GET", "/api/market", None, Market)
 
     async def values(self, kind: type[WireType], keys: Sequence[str]) -> list[WireType | None]:
         """Fetch public values of one type in key order, with None for missing keys."""
-        found = await self._ask("POST", "/api/ledger/values", {"keys": list(keys)}, _Values)
-        if len(found.values) != len(keys):
-            raise ServerError(f"{self.address} answered {len(found.values)} of {len(keys)} keys")
+        encoded: list[bytes | None] = []
+        for start in range(0, len(keys), MAX_BATCH):
+            body = {"keys": list(keys[start : start + MAX_BATCH])}
+            encoded += (await self._request("POST", "/api/ledger/values", body, _Values)).values
+        if len(encoded) != len(keys):
+            raise ServerError(f"{self.address} returned {len(encoded)} values for {len(keys)} keys")
         try:
-            return [None if one is None else decode(kind, one) for one in found.values]
+            return [None if value is None else decode(kind, value) for value in encoded]
         except CodecError as error:
-            raise ServerError(f"{self.address} sent what is {error}") from error
+            raise ServerError(f"{self.address} returned an invalid value: {error}") from error
 
     async def submit(self, signed: Sequence[tuple[bytes, bytes]]) -> list[Verdict]:
         """Submit transactions with their payloads and wait for the verdict on each."""
-        body = {
-            "transactions": [
-                {"envelope": b64encode(envelope).decode(), "payload": b64encode(payload).decode()}
-                for envelope, payload in signed
-            ]
-        }
-        found = await self._ask("POST", "/api/ledger/transactions", body, _Outcomes)
+        transactions = [
+            {"envelope": b64encode(envelope).decode(), "payload": b64encode(payload).decode()}
+            for envelope, payload in signed
+        ]
+        outcomes: list[_Outcome] = []
+        for start in range(0, len(transactions), MAX_BATCH):
+            body = {"transactions": transactions[start : start + MAX_BATCH]}
+            response = await self._request("POST", "/api/ledger/transactions", body, _Outcomes)
+            outcomes += response.outcomes
         try:
-            verdicts = [Verdict[one.verdict.upper()] for one in found.outcomes]
+            verdicts = [Verdict[outcome.verdict.upper()] for outcome in outcomes]
         except KeyError as error:
-            text = f"{self.address} answers {error}, which this version does not know; update it"
+            text = f"{self.address} returned the unknown verdict {error}. Update gridpact"
             raise ServerError(text) from error
         if len(verdicts) != len(signed):
-            raise ServerError(f"{self.address} answered {len(verdicts)} of {len(signed)}")
+            text = (
+                f"{self.address} returned {len(verdicts)} verdicts for {len(signed)} transactions"
+            )
+            raise ServerError(text)
         return verdicts
 
-    async def _ask(self, method: str, path: str, body: Any, kind: type[Answer]) -> Answer:
+    async def _request(self, method: str, path: str, body: Any, kind: type[Response]) -> Response:
         import httpx
 
         try:
-            answer = await self._client.request(method, path, json=body)
+            response = await self._client.request(method, path, json=body)
         except httpx.HTTPError as error:
-            text = f"{self.address} does not answer: {str(error) or type(error).__name__}"
+            text = f"{self.address} does not respond: {str(error) or type(error).__name__}"
             raise ServerError(text) from error
-        if answer.status_code != 200:
-            after = answer.headers.get("Retry-After", "")
-            wait_s = float(after) if after.isdecimal() else 0.0
-            said = " ".join(answer.text.split())[:200]
-            raise ServerError(f"{self.address} answers {answer.status_code}: {said}", wait_s)
+        if response.status_code != 200:
+            retry_after = response.headers.get("Retry-After", "")
+            wait_s = float(retry_after) if retry_after.isdecimal() else 0.0
+            detail = " ".join(response.text.split())[:200]
+            raise ServerError(
+                f"{self.address} returned status {response.status_code}: {detail}", wait_s
+            )
         try:
-            return msgspec.json.decode(answer.content, type=kind)
+            return msgspec.json.decode(response.content, type=kind)
         except msgspec.MsgspecError as error:
-            raise ServerError(f"{self.address} answers otherwise than agreed: {error}") from error
+            raise ServerError(f"{self.address} returned an invalid response: {error}") from error

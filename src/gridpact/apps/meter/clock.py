@@ -16,7 +16,7 @@ JUMP_MS = 30_000
 """Threshold for a clock jump; gradual corrections between two readings stay below it."""
 
 
-def steady_ms() -> int:
+def monotonic_ms() -> int:
     """Return monotonic milliseconds, including suspended time where the system supports it."""
     if hasattr(time, "CLOCK_BOOTTIME"):
         return time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 10**6
@@ -28,7 +28,7 @@ def wall_ms() -> int:
     return time.time_ns() // 10**6
 
 
-class Moment(NamedTuple):
+class Timestamp(NamedTuple):
     """The time of a reading."""
 
     now_ms: int
@@ -47,13 +47,13 @@ class Clock:
     def __init__(self) -> None:
         self.speed = 1.0
         self._market: tuple[int, int] | None = None
-        self._last = wall_ms(), steady_ms()
+        self._last = wall_ms(), monotonic_ms()
 
-    def follow(self, market: Market) -> None:
+    def synchronize(self, market: Market) -> None:
         """Synchronize with market time, which runs faster in demonstrations."""
         now_ms = int(market.now_s * MS_PER_S)
         differs = market.speed != 1 or abs(wall_ms() - now_ms) > JUMP_MS
-        self._market = (now_ms, steady_ms()) if differs else None
+        self._market = (now_ms, monotonic_ms()) if differs else None
         self.speed = market.speed
 
     def now_ms(self) -> int:
@@ -61,11 +61,11 @@ class Clock:
         if self._market is None:
             return wall_ms()
         then_ms, since_ms = self._market
-        return then_ms + int((steady_ms() - since_ms) * self.speed)
+        return then_ms + int((monotonic_ms() - since_ms) * self.speed)
 
-    def read(self) -> Moment:
+    def read(self) -> Timestamp:
         """Return the timestamp for a reading that has just arrived."""
         last_ms, since_ms = self._last
-        now_ms, steady = self.now_ms(), steady_ms()
-        self._last = now_ms, steady
-        return Moment(now_ms, last_ms + int((steady - since_ms) * self.speed))
+        now_ms, monotonic_now_ms = self.now_ms(), monotonic_ms()
+        self._last = now_ms, monotonic_now_ms
+        return Timestamp(now_ms, last_ms + int((monotonic_now_ms - since_ms) * self.speed))

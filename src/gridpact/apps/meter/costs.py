@@ -7,9 +7,7 @@ from typing import NamedTuple
 
 from gridpact.apps.meter.prices import SlotPrice
 from gridpact.apps.meter.slots import SlotEnergy
-
-_MICRO_WH = 10**9
-"""Divisor that converts micro-currency per kWh times Wh to currency units."""
+from gridpact.core.units import NANO_PER_CURRENCY
 
 
 class Costs(NamedTuple):
@@ -23,7 +21,7 @@ class Costs(NamedTuple):
     """Energy imported from and exported to other members."""
 
 
-class Move(NamedTuple):
+class LoadShift(NamedTuple):
     """A suggested time window for a shiftable load."""
 
     start_s: int
@@ -32,26 +30,36 @@ class Move(NamedTuple):
     """Savings compared with starting now, in currency units."""
 
 
-def costs_of(slots: Iterable[SlotEnergy], prices: Mapping[int, SlotPrice]) -> Costs:
+def compute_costs(slots: Iterable[SlotEnergy], prices: Mapping[int, SlotPrice]) -> Costs:
     """Sum the costs and revenue of the slots, skipping those without a price."""
     paid = received = gained = total_wh = 0.0
     for slot in slots:
         price = prices.get(slot.start_s)
         if price is None:
             continue
-        taken, given = price.shared_import(slot.import_wh), price.shared_export(slot.export_wh)
-        from_members = price.shared_price + price.network_fee
-        paid += taken * from_members + (slot.import_wh - taken) * price.retail
-        received += given * price.shared_price + (slot.export_wh - given) * price.feed_in
-        gained += taken * (price.retail - from_members)
-        gained += given * (price.shared_price - price.feed_in)
-        total_wh += taken + given
-    return Costs(paid / _MICRO_WH, received / _MICRO_WH, gained / _MICRO_WH, total_wh)
+        shared_import_wh, shared_export_wh = (
+            price.shared_import(slot.import_wh),
+            price.shared_export(slot.export_wh),
+        )
+        community_price = price.shared_price + price.network_fee
+        paid += (
+            shared_import_wh * community_price + (slot.import_wh - shared_import_wh) * price.retail
+        )
+        received += (
+            shared_export_wh * price.shared_price
+            + (slot.export_wh - shared_export_wh) * price.feed_in
+        )
+        gained += shared_import_wh * (price.retail - community_price)
+        gained += shared_export_wh * (price.shared_price - price.feed_in)
+        total_wh += shared_import_wh + shared_export_wh
+    return Costs(
+        paid / NANO_PER_CURRENCY, received / NANO_PER_CURRENCY, gained / NANO_PER_CURRENCY, total_wh
+    )
 
 
-def best_time(
+def find_cheapest_time(
     load_wh: int, slots: int, expected: Sequence[SlotEnergy], prices: Mapping[int, SlotPrice]
-) -> Move | None:
+) -> LoadShift | None:
     """Find the cheapest time to run a load within the forecast horizon.
 
     Args:
@@ -60,23 +68,27 @@ def best_time(
         expected: forecast of the household without the load.
         prices: prices of the same slots, estimated from those of the previous day.
     """
-    each_wh = load_wh / slots
+    slot_wh = load_wh / slots
     costs = [
-        _cost(each_wh, slot, price) for slot in expected if (price := prices.get(slot.start_s))
+        _price_load(slot_wh, slot, price)
+        for slot in expected
+        if (price := prices.get(slot.start_s))
     ]
     if len(costs) < len(expected) or len(costs) < slots:
         return None
-    sums = [sum(costs[at : at + slots]) for at in range(len(costs) - slots + 1)]
-    best = min(range(len(sums)), key=lambda at: (round(sums[at]), at))
+    sums = [sum(costs[start : start + slots]) for start in range(len(costs) - slots + 1)]
+    best = min(range(len(sums)), key=lambda start: (round(sums[start]), start))
     length_s = expected[1].start_s - expected[0].start_s if len(expected) > 1 else 900
     start_s = expected[best].start_s
-    return Move(start_s, start_s + slots * length_s, (sums[0] - sums[best]) / _MICRO_WH)
+    return LoadShift(
+        start_s, start_s + slots * length_s, (sums[0] - sums[best]) / NANO_PER_CURRENCY
+    )
 
 
-def _cost(load_wh: float, slot: SlotEnergy, price: SlotPrice) -> float:
+def _price_load(load_wh: float, slot: SlotEnergy, price: SlotPrice) -> float:
     """Price a load supplied by own surplus first, then the members' surplus, then the grid."""
     own_wh = min(load_wh, slot.export_wh)
     members_wh = min(load_wh - own_wh, price.surplus_wh - price.shared_wh)
     grid_wh = load_wh - own_wh - members_wh
-    from_members = min(price.shared_price + price.network_fee, price.retail)
-    return own_wh * price.feed_in + members_wh * from_members + grid_wh * price.retail
+    community_price = min(price.shared_price + price.network_fee, price.retail)
+    return own_wh * price.feed_in + members_wh * community_price + grid_wh * price.retail

@@ -10,17 +10,18 @@ from collections.abc import Callable, Mapping
 from datetime import timedelta
 from typing import NamedTuple
 
-from gridpact.apps.meter.history import DAY_S, History, Place
+from gridpact.apps.meter.history import History, LocalSlot
 from gridpact.apps.meter.slots import Direction
+from gridpact.core.units import SECONDS_PER_DAY
 
-TRIED_DAYS = 14
+BACKTEST_DAYS = 14
 _RECENT_DAYS = 14
-_FADING = 0.8
+_DAILY_DECAY = 0.8
 """Decay factor of a day's weight for each day of age."""
-_LIKE_TODAY = 3.0
+_SAME_WEEKDAY_WEIGHT = 3.0
 """Weight of the same weekday relative to other days."""
 
-Rule = Callable[[History, Place, Direction], float | None]
+Rule = Callable[[History, LocalSlot, Direction], float | None]
 
 
 class Forecast(NamedTuple):
@@ -34,33 +35,37 @@ class Forecast(NamedTuple):
     """Mean absolute error of the naive baseline, the same slot a week ago."""
 
 
-def week_ago(history: History, place: Place, direction: Direction) -> float | None:
+def predict_from_last_week(history: History, slot: LocalSlot, direction: Direction) -> float | None:
     """Predict the value of the same slot a week ago."""
-    return history.energy_wh(place._replace(day=place.day - timedelta(days=7)), direction)
+    return history.energy_wh(slot._replace(day=slot.day - timedelta(days=7)), direction)
 
 
-def day_ago(history: History, place: Place, direction: Direction) -> float | None:
+def predict_from_previous_day(
+    history: History, slot: LocalSlot, direction: Direction
+) -> float | None:
     """Predict the value of the same slot on the previous day."""
-    return history.energy_wh(place._replace(day=place.day - timedelta(days=1)), direction)
+    return history.energy_wh(slot._replace(day=slot.day - timedelta(days=1)), direction)
 
 
-def recent_days(history: History, place: Place, direction: Direction) -> float | None:
+def predict_from_recent_days(
+    history: History, slot: LocalSlot, direction: Direction
+) -> float | None:
     """Predict a two-week weighted mean that favours recent days and the same weekday."""
     total = weights = 0.0
-    for back in range(1, _RECENT_DAYS + 1):
-        then = place._replace(day=place.day - timedelta(days=back))
-        energy_wh = history.energy_wh(then, direction)
+    for days_ago in range(1, _RECENT_DAYS + 1):
+        earlier = slot._replace(day=slot.day - timedelta(days=days_ago))
+        energy_wh = history.energy_wh(earlier, direction)
         if energy_wh is not None:
-            weight = _FADING**back * (_LIKE_TODAY if back % 7 == 0 else 1)
+            weight = _DAILY_DECAY**days_ago * (_SAME_WEEKDAY_WEIGHT if days_ago % 7 == 0 else 1)
             total, weights = total + weight * energy_wh, weights + weight
     return total / weights if weights else None
 
 
-NAIVE = "a week ago"
+NAIVE = "last week"
 RULES: Mapping[str, Rule] = {
-    NAIVE: week_ago,
-    "the day before": day_ago,
-    "a mean of recent days": recent_days,
+    NAIVE: predict_from_last_week,
+    "the previous day": predict_from_previous_day,
+    "a mean of recent days": predict_from_recent_days,
 }
 
 
@@ -70,38 +75,39 @@ def forecast(history: History, direction: Direction, from_s: int) -> Forecast | 
     Args:
         from_s: start of the first slot. Later data is ignored.
     """
-    errors = {name: _error_wh(history, rule, direction, from_s) for name, rule in RULES.items()}
-    tried = {name: error for name, error in errors.items() if error is not None}
-    name = min(tried, key=lambda one: tried[one]) if tried else "the day before"
-    places = [
-        history.place(from_s + number * history.length_s) for number in range(history.in_a_day)
+    errors = {name: _backtest(history, rule, direction, from_s) for name, rule in RULES.items()}
+    scores = {name: error for name, error in errors.items() if error is not None}
+    name = min(scores, key=lambda item: scores[item]) if scores else "the previous day"
+    slots = [
+        history.localize(from_s + index * history.length_s)
+        for index in range(history.slots_per_day)
     ]
-    found = [
+    predictions = [
         next(
             (
                 wh
-                for rule in (RULES[name], recent_days)
-                if (wh := rule(history, place, direction)) is not None
+                for rule in (RULES[name], predict_from_recent_days)
+                if (wh := rule(history, slot, direction)) is not None
             ),
             None,
         )
-        for place in places
+        for slot in slots
     ]
-    if all(one is None for one in found):
+    if all(item is None for item in predictions):
         return None
-    energy_wh = [round(one or 0) for one in found]
-    return Forecast(energy_wh, name, tried.get(name, 0.0), errors[NAIVE] or 0.0)
+    energy_wh = [round(item or 0) for item in predictions]
+    return Forecast(energy_wh, name, scores.get(name, 0.0), errors[NAIVE] or 0.0)
 
 
-def _error_wh(history: History, rule: Rule, direction: Direction, from_s: int) -> float | None:
+def _backtest(history: History, rule: Rule, direction: Direction, from_s: int) -> float | None:
     """Backtest a rule on past slots and return its mean absolute error."""
-    distances = []
-    for start_s in range(from_s - TRIED_DAYS * DAY_S, from_s, history.length_s):
-        place = history.place(start_s)
-        came = history.energy_wh(place, direction)
-        expected = rule(history, place, direction) if came is not None else None
-        if came is not None and expected is not None:
-            distances.append(abs(came - expected))
+    errors = []
+    for start_s in range(from_s - BACKTEST_DAYS * SECONDS_PER_DAY, from_s, history.length_s):
+        slot = history.localize(start_s)
+        actual = history.energy_wh(slot, direction)
+        expected = rule(history, slot, direction) if actual is not None else None
+        if actual is not None and expected is not None:
+            errors.append(abs(actual - expected))
     # Require a day's worth of slots, or a rule that covers only a few could win by chance.
-    enough = len(distances) >= history.in_a_day
-    return sum(distances) / len(distances) if enough else None
+    enough = len(errors) >= history.slots_per_day
+    return sum(errors) / len(errors) if enough else None

@@ -7,11 +7,10 @@ from datetime import date, datetime, tzinfo
 from typing import NamedTuple
 
 from gridpact.apps.meter.slots import Direction, SlotEnergy
+from gridpact.core.units import SECONDS_PER_DAY
 
-DAY_S = 86_400
 
-
-class Place(NamedTuple):
+class LocalSlot(NamedTuple):
     """The start of a slot in local time."""
 
     day: date
@@ -24,36 +23,38 @@ class History:
 
     def __init__(self, slots: Iterable[SlotEnergy], zone: tzinfo, length_s: int) -> None:
         self.zone, self.length_s = zone, length_s
-        self.in_a_day = DAY_S // length_s
+        self.slots_per_day = SECONDS_PER_DAY // length_s
         self.days: dict[date, dict[int, SlotEnergy]] = {}
         for slot in slots:
-            day, time = self.place(slot.start_s)
+            day, time = self.localize(slot.start_s)
             self.days.setdefault(day, {})[time] = slot
 
-    def place(self, start_s: int) -> Place:
-        """Return day and time of day of a slot."""
+    def localize(self, start_s: int) -> LocalSlot:
+        """Return the local date and time of day of a slot."""
         start = datetime.fromtimestamp(start_s, self.zone)
-        return Place(start.date(), (start.hour * 60 + start.minute) * 60 // self.length_s)
+        return LocalSlot(start.date(), (start.hour * 60 + start.minute) * 60 // self.length_s)
 
-    def energy_wh(self, place: Place, direction: Direction) -> int | None:
+    def energy_wh(self, local_slot: LocalSlot, direction: Direction) -> int | None:
         """Return the metered energy of a slot, or None if it is unknown."""
-        slot = self.days.get(place.day, {}).get(place.time)
+        slot = self.days.get(local_slot.day, {}).get(local_slot.time)
         if slot is None:
             return None
         return slot.import_wh if direction is Direction.IMPORT else slot.export_wh
 
-    def whole_days(self) -> list[date]:
+    def complete_days(self) -> list[date]:
         """Return the nearly complete days, allowing for the hour that daylight saving skips."""
-        least = self.in_a_day - self.in_a_day // 20
-        return sorted(day for day, slots in self.days.items() if len(slots) >= least)
+        min_slots = self.slots_per_day - self.slots_per_day // 20
+        return sorted(day for day, slots in self.days.items() if len(slots) >= min_slots)
 
     def sum_wh(self, day: date, direction: Direction) -> int:
         """Return the total energy of a day in one direction."""
         slots = self.days.get(day, {}).values()
-        return sum(s.import_wh if direction is Direction.IMPORT else s.export_wh for s in slots)
+        return sum(
+            slot.import_wh if direction is Direction.IMPORT else slot.export_wh for slot in slots
+        )
 
 
-def clock_text(time: int, length_s: int) -> str:
-    """Format a time of day: 18:00."""
+def format_time_of_day(time: int, length_s: int) -> str:
+    """Format a slot index as a time of day, such as 18:00."""
     minutes = time * length_s // 60
     return f"{minutes // 60:02}:{minutes % 60:02}"

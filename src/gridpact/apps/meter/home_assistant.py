@@ -12,6 +12,10 @@ from gridpact.core.version import __version__
 
 PREFIX = "homeassistant"
 ONLINE, OFFLINE = "online", "offline"
+HEARTBEAT_S = 15.0
+"""The state is published at this interval even if no reading arrives."""
+_SURPLUS = {"icon": "mdi:solar-power", "expire_after": 90}
+"""Home Assistant marks the sensor unavailable if no heartbeat arrives for 90 seconds."""
 _ENERGY = {
     "device_class": "energy",
     "state_class": "total_increasing",
@@ -20,75 +24,80 @@ _ENERGY = {
 _EXPECTED = {"device_class": "energy", "unit_of_measurement": "kWh", "icon": "mdi:crystal-ball"}
 _POWER = {"device_class": "power", "state_class": "measurement", "unit_of_measurement": "W"}
 ENTITIES: dict[str, tuple[str, str, dict[str, Any]]] = {
-    "import": ("sensor", "Energy taken", _ENERGY),
-    "export": ("sensor", "Energy fed in", _ENERGY),
-    "surplus": ("binary_sensor", "Surplus now", {"icon": "mdi:solar-power"}),
-    "expected_import": ("sensor", "Expected to take, 24 h", _EXPECTED),
-    "expected_export": ("sensor", "Expected to feed in, 24 h", _EXPECTED),
-    "base_load": ("sensor", "Always on", _POWER),
+    "import": ("sensor", "Grid import", _ENERGY),
+    "export": ("sensor", "Grid export", _ENERGY),
+    "surplus": ("binary_sensor", "Surplus now", _SURPLUS),
+    "expected_import": ("sensor", "Import forecast, 24 h", _EXPECTED),
+    "expected_export": ("sensor", "Export forecast, 24 h", _EXPECTED),
+    "base_load": ("sensor", "Base load", _POWER),
     "cost": ("sensor", "Cost today", {"device_class": "monetary"}),
-    "gained": ("sensor", "Gained by the community today", {"device_class": "monetary"}),
+    "gained": ("sensor", "Savings from sharing today", {"device_class": "monetary"}),
     "cheapest_start": ("sensor", "Best time for 2 kWh", {"device_class": "timestamp"}),
 }
 """Component, name and further discovery options of each entity, by its key in the state."""
 
 
-def topic_of(name: str) -> str:
+def get_state_topic(name: str) -> str:
     """Return the topic under which a meter publishes its state."""
-    return f"gridpact/{_plain(name)}"
+    return f"gridpact/{_sanitize(name)}"
 
 
-def discovery(name: str, currency: str) -> dict[str, dict[str, Any]]:
-    """Return messages by topic, one for each entity; they are to be retained."""
-    own, base = _plain(name), topic_of(name)
+def build_discovery(name: str, currency: str) -> dict[str, dict[str, Any]]:
+    """Return the retained discovery message of each entity, by topic."""
+    node_id, state_topic = _sanitize(name), get_state_topic(name)
     device = {
-        "identifiers": [f"gridpact_{own}"],
+        "identifiers": [f"gridpact_{node_id}"],
         "name": f"gridpact {name}",
         "manufacturer": "gridpact",
         "sw_version": __version__,
     }
     messages = {}
-    for key, (kind, title, more) in ENTITIES.items():
+    for key, (component, title, options) in ENTITIES.items():
         message: dict[str, Any] = {
             "name": title,
-            "unique_id": f"gridpact_{own}_{key}",
-            "state_topic": base,
+            "unique_id": f"gridpact_{node_id}_{key}",
+            "state_topic": state_topic,
             "value_template": "{{ value_json." + key + " }}",
-            "availability_topic": f"{base}/status",
+            "availability_topic": f"{state_topic}/status",
             "device": device,
-            **more,
+            **options,
         }
-        if more.get("device_class") == "monetary":
+        if options.get("device_class") == "monetary":
             message["unit_of_measurement"] = currency
-        messages[f"{PREFIX}/{kind}/gridpact_{own}/{key}/config"] = message
+        messages[f"{PREFIX}/{component}/gridpact_{node_id}/{key}/config"] = message
     return messages
 
 
-def state_of(totals_wh: dict[Direction, float], surplus: bool, seen: Overview) -> dict[str, Any]:
+def build_state(
+    totals_wh: dict[Direction, float], surplus: bool, overview: Overview
+) -> dict[str, Any]:
     """Return the state shared by all entities; Home Assistant shows `None` as unknown."""
-    sums = {
-        way.value: round(totals_wh[way] / 1000, 3) if way in totals_wh else None
-        for way in Direction
+    totals_kwh = {
+        direction.value: round(totals_wh[direction] / 1000, 3) if direction in totals_wh else None
+        for direction in Direction
     }
     expected = {
-        f"expected_{way}": sum(found.energy_wh) / 1000 for way, found in seen.forecasts.items()
+        f"expected_{direction}": sum(forecast.energy_wh) / 1000
+        for direction, forecast in overview.forecasts.items()
     }
     return {
         **dict.fromkeys(ENTITIES),
-        **sums,
+        **totals_kwh,
         **expected,
         "surplus": "ON" if surplus else "OFF",
-        "base_load": seen.base.base_w if seen.base else None,
-        "cost": round(seen.costs.paid - seen.costs.received, 2) if seen.costs else None,
-        "gained": round(seen.costs.gained, 2) if seen.costs else None,
-        "cheapest_start": _instant(seen.move.start_s) if seen.move else None,
+        "base_load": overview.base.base_w if overview.base else None,
+        "cost": round(overview.costs.paid - overview.costs.received, 2) if overview.costs else None,
+        "gained": round(overview.costs.gained, 2) if overview.costs else None,
+        "cheapest_start": _format_time(overview.load_shift.start_s)
+        if overview.load_shift
+        else None,
     }
 
 
-def _instant(at_s: int) -> str:
+def _format_time(at_s: int) -> str:
     return datetime.fromtimestamp(at_s, UTC).isoformat()
 
 
-def _plain(name: str) -> str:
+def _sanitize(name: str) -> str:
     """Replace characters that Home Assistant does not allow in topics and ids."""
     return re.sub(r"[^a-zA-Z0-9_-]", "_", name)

@@ -19,69 +19,69 @@ from gridpact.apps.meter.slots import Direction, Register
 from gridpact.core.errors import InputError, Problem
 
 MILLIWH = {"Wh": MILLIWH_PER_WH, "kWh": 1000 * MILLIWH_PER_WH, "MWh": 10**6 * MILLIWH_PER_WH}
-LARGEST_MILLIWH = 10**6 * MILLIWH["MWh"]
-LARGEST_BYTES = 2**20
-Place = Annotated[str, Meta(min_length=1, max_length=200)]
+MAX_MILLIWH = 10**6 * MILLIWH["MWh"]
+MAX_JSON_BYTES = 2**20
+PathSuffix = Annotated[str, Meta(min_length=1, max_length=200)]
 
 
-class Known(NamedTuple):
+class DeviceType(NamedTuple):
     """The register names used by one type of device."""
 
     device: str
     unit: str
-    taken: tuple[str, ...]
-    given: tuple[str, ...]
+    imports: tuple[str, ...]
+    exports: tuple[str, ...]
 
 
-KNOWN = (
-    Known("Tasmota", "kWh", ("E_in",), ("E_out",)),
-    Known("Tasmota", "kWh", ("Total_in",), ("Total_out",)),
-    Known("HomeWizard", "kWh", ("total_power_import_kwh",), ("total_power_export_kwh",)),
-    Known("HomeWizard", "kWh", ("energy_import_kwh",), ("energy_export_kwh",)),
-    Known(
+DEVICE_TYPES = (
+    DeviceType("Tasmota", "kWh", ("E_in",), ("E_out",)),
+    DeviceType("Tasmota", "kWh", ("Total_in",), ("Total_out",)),
+    DeviceType("HomeWizard", "kWh", ("total_power_import_kwh",), ("total_power_export_kwh",)),
+    DeviceType("HomeWizard", "kWh", ("energy_import_kwh",), ("energy_export_kwh",)),
+    DeviceType(
         "HomeWizard",
         "kWh",
         ("total_power_import_t1_kwh", "total_power_import_t2_kwh"),
         ("total_power_export_t1_kwh", "total_power_export_t2_kwh"),
     ),
-    Known("Shelly", "Wh", ("total_act",), ("total_act_ret",)),
-    Known("Shelly", "Wh", ("total_act_energy",), ("total_act_ret_energy",)),
-    Known("Shelly", "Wh", ("emeters/*/total",), ("emeters/*/total_returned",)),
-    Known("Shelly", "Wh", ("emeter/*/total",), ("emeter/*/total_returned",)),
-    Known(
+    DeviceType("Shelly", "Wh", ("total_act",), ("total_act_ret",)),
+    DeviceType("Shelly", "Wh", ("total_act_energy",), ("total_act_ret_energy",)),
+    DeviceType("Shelly", "Wh", ("emeters/*/total",), ("emeters/*/total_returned",)),
+    DeviceType("Shelly", "Wh", ("emeter/*/total",), ("emeter/*/total_returned",)),
+    DeviceType(
         "DSMR-reader",
         "kWh",
         ("electricity_delivered_1", "electricity_delivered_2"),
         ("electricity_returned_1", "electricity_returned_2"),
     ),
-    Known(
+    DeviceType(
         "ESPHome",
         "kWh",
         ("energy_consumed_tariff_1/state", "energy_consumed_tariff_2/state"),
         ("energy_produced_tariff_1/state", "energy_produced_tariff_2/state"),
     ),
-    Known("Tasmota", "kWh", ("ENERGY/Total",), ("ENERGY/ExportActive",)),
+    DeviceType("Tasmota", "kWh", ("ENERGY/Total",), ("ENERGY/ExportActive",)),
 )
 """Known device types; the first one that matches a device's messages is used."""
 
 
-class Names(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
-    """Configured register names; if none are given, those of the `KNOWN` devices are tried."""
+class RegisterNames(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True):
+    """Configured register names; if none are given, those of `DEVICE_TYPES` are tried."""
 
-    import_: list[Place] = msgspec.field(default=[], name="import")
-    export: list[Place] = []
+    import_: list[PathSuffix] = msgspec.field(default=[], name="import")
+    export: list[PathSuffix] = []
     unit: Literal["Wh", "kWh", "MWh"] = "kWh"
 
 
-class Finder:
+class RegisterFinder:
     """Finds the registers of one device in its messages."""
 
-    def __init__(self, names: Names) -> None:
-        own = Known("", names.unit, tuple(names.import_), tuple(names.export))
-        self._devices = (own,) if own.taken or own.given else KNOWN
-        self._places: dict[str, tuple[str, ...]] = {}
+    def __init__(self, names: RegisterNames) -> None:
+        configured = DeviceType("", names.unit, tuple(names.import_), tuple(names.export))
+        self._devices = (configured,) if configured.imports or configured.exports else DEVICE_TYPES
+        self._paths: dict[str, tuple[str, ...]] = {}
 
-    def find(self, message: bytes, place: Sequence[str] = ()) -> dict[Register, int]:
+    def find(self, message: bytes, origin: Sequence[str] = ()) -> dict[Register, int]:
         """Return the registers in a message, in thousandths of a Wh.
 
         Args:
@@ -91,46 +91,46 @@ class Finder:
         Raises:
             InputError: a register name matches two numbers.
         """
-        numbers = dict(_numbers(_parsed(message), tuple(place)))
+        numbers = dict(_find_numbers(_parse_json(message), tuple(origin)))
         for device in self._devices:
-            found = {
-                Register(direction, "/".join(at)): counted
+            readings = {
+                Register(direction, "/".join(path)): milliwh
                 for direction, names in (
-                    (Direction.IMPORT, device.taken),
-                    (Direction.EXPORT, device.given),
+                    (Direction.IMPORT, device.imports),
+                    (Direction.EXPORT, device.exports),
                 )
                 for name in names
-                for at in self._named(name, numbers)
-                if (counted := milliwh(numbers[at], MILLIWH[device.unit])) is not None
+                for path in self._match_paths(name, numbers)
+                if (milliwh := to_milliwh(numbers[path], MILLIWH[device.unit])) is not None
             }
-            if found:
+            if readings:
                 self._devices = (device,)  # never count both a total and its parts
-                return found
+                return readings
         return {}
 
-    def _named(self, name: str, numbers: Iterable[tuple[str, ...]]) -> list[tuple[str, ...]]:
+    def _match_paths(self, name: str, numbers: Iterable[tuple[str, ...]]) -> list[tuple[str, ...]]:
         """Return the paths that end with a name; only a name with `*` may match several."""
         parts = name.split("/")
-        places = [place for place in numbers if _ends(place, parts)]
+        paths = [path for path in numbers if _ends_with(path, parts)]
         if "*" not in parts:
-            for place in places:
-                if self._places.setdefault(name, place) != place:
-                    both = " and ".join("/".join(one) for one in (self._places[name], place))
-                    text = f"{name!r} is in {both}; name one with more of its place"
+            for path in paths:
+                if self._paths.setdefault(name, path) != path:
+                    both = " and ".join("/".join(match) for match in (self._paths[name], path))
+                    text = f"{name!r} matches both {both}. Give a longer part of the path."
                     raise InputError([Problem("[source] import, export", text)])
-        return places
+        return paths
 
 
-def milliwh(number: Decimal, unit_milliwh: int) -> int | None:
+def to_milliwh(number: Decimal, unit_milliwh: int) -> int | None:
     """Convert a register value to mWh, or return None if it is out of range."""
-    if not number.is_finite() or not 0 <= number <= LARGEST_MILLIWH:
+    if not number.is_finite() or not 0 <= number <= MAX_MILLIWH:
         return None
-    counted = int(number * unit_milliwh)
-    return counted if counted <= LARGEST_MILLIWH else None
+    milliwh = int(number * unit_milliwh)
+    return milliwh if milliwh <= MAX_MILLIWH else None
 
 
-def _parsed(message: bytes) -> object:
-    if len(message) > LARGEST_BYTES:
+def _parse_json(message: bytes) -> object:
+    if len(message) > MAX_JSON_BYTES:
         return None
     try:
         return json.loads(message, parse_float=Decimal, parse_int=Decimal)
@@ -138,25 +138,27 @@ def _parsed(message: bytes) -> object:
         return None
 
 
-def _numbers(value: object, place: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Decimal]]:
+def _find_numbers(
+    value: object, path: tuple[str, ...]
+) -> Iterator[tuple[tuple[str, ...], Decimal]]:
     """Yield all numbers in JSON with their paths, including DSMR-reader's quoted numbers."""
     if isinstance(value, Decimal):
-        yield place, value
+        yield path, value
     elif isinstance(value, str):
         try:
-            yield place, Decimal(value)
+            yield path, Decimal(value)
         except InvalidOperation:
             return
     elif isinstance(value, Mapping):
         for key, part in value.items():
-            yield from _numbers(part, (*place, str(key)))
+            yield from _find_numbers(part, (*path, str(key)))
     elif isinstance(value, list):
-        for number, part in enumerate(value):
-            yield from _numbers(part, (*place, str(number)))
+        for index, part in enumerate(value):
+            yield from _find_numbers(part, (*path, str(index)))
 
 
-def _ends(place: tuple[str, ...], name: Sequence[str]) -> bool:
-    end = place[-len(name) :]
+def _ends_with(path: tuple[str, ...], name: Sequence[str]) -> bool:
+    end = path[-len(name) :]
     return len(end) == len(name) and all(
         wanted in {part, "*"} for part, wanted in zip(end, name, strict=True)
     )

@@ -16,7 +16,7 @@ from msgspec import Meta
 from gridpact.apps.meter.client import Server
 from gridpact.apps.meter.signed_readings import Signer
 from gridpact.apps.meter.slots import SlotEnergy
-from gridpact.apps.meter.store import Kept, KeptOrder
+from gridpact.apps.meter.store import MeterStore, StoredOrder
 from gridpact.core.model import FeePayer, Phase, Side, SlotState, SlotTariff, Verdict
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.transactions import Kind, OrderPayload, PlaceOrder
@@ -28,7 +28,7 @@ _MICRO_PER_CENT = 10_000
 
 
 class StandingLimits(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The table `[orders]`: prices of energy, in cents per kWh, before network fees."""
+    """The table `[orders]`: price limits in cents per kWh, before network fees."""
 
     key: str
     """File with the member's private key; anyone who holds it can sign for the member."""
@@ -37,12 +37,12 @@ class StandingLimits(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     buy_below: Cents | None = None
 
     def unlock(self, folder: Path) -> SigningKey:
-        """Read the member's key; raises like `unlock_with`."""
+        """Read and decrypt the member's key; raises the errors of `unlock_with`."""
         passphrase = folder / self.passphrase_file if self.passphrase_file else None
         return unlock_with(folder / self.key, passphrase_file=passphrase)
 
 
-class Wish(NamedTuple):
+class OrderProposal(NamedTuple):
     """An order before it is signed."""
 
     side: Side
@@ -50,7 +50,9 @@ class Wish(NamedTuple):
     energy_wh: int
 
 
-def wish(limits: StandingLimits, expected: SlotEnergy, tariff: SlotTariff) -> Wish | None:
+def choose_order(
+    limits: StandingLimits, expected: SlotEnergy, tariff: SlotTariff
+) -> OrderProposal | None:
     """Choose the order for a slot, or return None if none is needed or the limits allow none.
 
     The order is priced at the limit, clamped to the range that the market accepts: no offer below
@@ -61,15 +63,15 @@ def wish(limits: StandingLimits, expected: SlotEnergy, tariff: SlotTariff) -> Wi
     lowest = max(0, lowest)
     if net_wh > 0 and limits.sell_above is not None:
         price = max(round(limits.sell_above * _MICRO_PER_CENT), lowest)
-        return Wish(Side.OFFER, price, net_wh) if price <= highest else None
+        return OrderProposal(Side.OFFER, price, net_wh) if price <= highest else None
     if net_wh < 0 and limits.buy_below is not None:
         price = min(round(limits.buy_below * _MICRO_PER_CENT), highest)
-        return Wish(Side.BID, price, -net_wh) if price >= lowest else None
+        return OrderProposal(Side.BID, price, -net_wh) if price >= lowest else None
     return None
 
 
 async def place_orders(
-    kept: Kept,
+    store: MeterStore,
     server: Server,
     signer: Signer,
     limits: StandingLimits,
@@ -82,33 +84,33 @@ async def place_orders(
         ServerError: there was no response; unconfirmed orders are reconciled on the next call.
         InputError: as `Signer.last_nonce`.
     """
-    nonce = await signer.last_nonce(server)
-    kept.clear_up_orders(nonce)
-    ordered = kept.ordered()
-    left = [slot for slot in expected if slot.start_s not in ordered]
+    last_nonce = await signer.last_nonce(server)
+    store.clear_up_orders(last_nonce)
+    ordered = store.ordered()
+    unordered = [slot for slot in expected if slot.start_s not in ordered]
     market = signer.market.market
-    states = await server.values(SlotState, [slot_key(market, slot.start_s) for slot in left])
-    new = [
-        KeptOrder(slot.start_s, found.side, found.price_micro_per_kwh, found.energy_wh)
-        for slot, state in zip(left, states, strict=True)
+    states = await server.values(SlotState, [slot_key(market, slot.start_s) for slot in unordered])
+    orders = [
+        StoredOrder(slot.start_s, proposal.side, proposal.price_micro_per_kwh, proposal.energy_wh)
+        for slot, state in zip(unordered, states, strict=True)
         if state is not None
         and state.phase is Phase.OPEN
-        and (found := wish(limits, slot, state.tariff)) is not None
+        and (proposal := choose_order(limits, slot, state.tariff)) is not None
     ]
-    if not new:
+    if not orders:
         return []
-    numbered = [order._replace(nonce=number) for number, order in enumerate(new, nonce + 1)]
-    kept.keep_orders(numbered)
-    verdicts = await server.submit(list(_signed(signer, numbered, now_ms)))
-    kept.answer_orders(
+    numbered = [order._replace(nonce=nonce) for nonce, order in enumerate(orders, last_nonce + 1)]
+    store.keep_orders(numbered)
+    verdicts = await server.submit(list(_sign_orders(signer, numbered, now_ms)))
+    store.answer_orders(
         (order.start_s, verdict.name.lower())
         for order, verdict in zip(numbered, verdicts, strict=True)
     )
     return verdicts
 
 
-def _signed(
-    signer: Signer, orders: Iterable[KeptOrder], now_ms: int
+def _sign_orders(
+    signer: Signer, orders: Iterable[StoredOrder], now_ms: int
 ) -> Iterable[tuple[bytes, bytes]]:
     for order in orders:
         price = order.price_micro_per_kwh

@@ -27,7 +27,7 @@ class OwnPrices(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     feed_in: Cents = 0.0
     """The feed-in tariff."""
 
-    def of_slot(self, start_s: int) -> SlotPrice:
+    def for_slot(self, start_s: int) -> SlotPrice:
         """Return the prices of a slot in which no energy is shared."""
         return SlotPrice(start_s, round(self.retail * 10_000), round(self.feed_in * 10_000))
 
@@ -53,18 +53,20 @@ class SlotPrice(NamedTuple):
         return export_wh * self.shared_wh / self.surplus_wh if self.surplus_wh else 0.0
 
 
-async def market_prices(server: Server, market: Market, starts: Sequence[int]) -> list[SlotPrice]:
+async def fetch_market_prices(
+    server: Server, market: Market, starts: Sequence[int]
+) -> list[SlotPrice]:
     """Fetch the prices of settled slots, skipping those that the market does not publish."""
-    states = await server.values(SlotState, [slot_key(market.market, one) for one in starts])
-    keys = [shared_key(market.market, one) for one in starts]
+    states = await server.values(SlotState, [slot_key(market.market, start) for start in starts])
+    keys = [shared_key(market.market, start) for start in starts]
     shares = await server.values(SharedEnergy, keys)
-    found = []
+    prices = []
     for start_s, state, shared in zip(starts, states, shares, strict=True):
         if state is not None and shared is not None:
             # Money is nano, energy Wh: their quotient is micro-currency per kWh.
             price = shared.turnover_nano // shared.shared_wh if shared.shared_wh else 0
             tariff = state.tariff
-            found.append(
+            prices.append(
                 SlotPrice(
                     start_s,
                     tariff.retail_micro_per_kwh,
@@ -76,4 +78,4 @@ async def market_prices(server: Server, market: Market, starts: Sequence[int]) -
                     shared.shared_wh,
                 )
             )
-    return found
+    return prices

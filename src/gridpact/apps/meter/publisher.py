@@ -5,49 +5,87 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import Callable
-from typing import Any
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
 
 from gridpact.apps.meter.broker import Broker
-from gridpact.apps.meter.home_assistant import OFFLINE, ONLINE, discovery, topic_of
+from gridpact.apps.meter.health import Health
+from gridpact.apps.meter.home_assistant import (
+    HEARTBEAT_S,
+    OFFLINE,
+    ONLINE,
+    build_discovery,
+    get_state_topic,
+)
 
-State = Callable[[], dict[str, Any]]
-AT_MOST_EACH_S = 5.0
-PAUSE_S = 30.0
+if TYPE_CHECKING:
+    from aiomqtt import Client
+
+MIN_INTERVAL_S = 5.0
+RECONNECT_S = 30.0
 """Delay before reconnecting to an unreachable broker."""
+_SHUTDOWN_TIMEOUT_S = 3.0
 
 
 class Publisher:
-    """Publishes a state whenever it has changed."""
+    """Publishes the state when it has changed, and periodically as a heartbeat."""
 
     def __init__(
-        self, broker: Broker, name: str, currency: str, state: State, tell: Callable[[str], None]
+        self,
+        broker: Broker,
+        name: str,
+        currency: str,
+        get_state: Callable[[], dict[str, Any]],
+        health: Health,
     ) -> None:
-        self._broker, self._name, self._currency = broker, name, currency
-        self._state, self._tell = state, tell
+        self._broker, self._get_state, self._health = broker, get_state, health
+        self._discovery = build_discovery(name, currency)
+        self._state_topic = get_state_topic(name)
+        self._status_topic = f"{self._state_topic}/status"
         self.changed = asyncio.Event()
 
     async def run(self) -> None:
         """Publish until the task is cancelled; an unreachable broker blocks no other task."""
         from aiomqtt import MqttError, Will
 
-        base = topic_of(self._name)
-        will = Will(f"{base}/status", OFFLINE, qos=1, retain=True)
-        told = False
+        # The broker publishes the will if this process is killed or the connection is lost.
+        will = Will(self._status_topic, OFFLINE, qos=1, retain=True)
         while True:
             try:
                 async with self._broker.connect(will) as client:
-                    for topic, message in discovery(self._name, self._currency).items():
-                        await client.publish(topic, json.dumps(message), qos=1, retain=True)
-                    await client.publish(f"{base}/status", ONLINE, qos=1, retain=True)
-                    told = False
-                    while True:
-                        await self.changed.wait()
-                        self.changed.clear()
-                        await client.publish(base, json.dumps(self._state()), qos=1, retain=True)
-                        await asyncio.sleep(AT_MOST_EACH_S)
+                    try:
+                        await self._publish(client)
+                    finally:
+                        with suppress(MqttError, TimeoutError):
+                            await asyncio.wait_for(self._go_offline(client), _SHUTDOWN_TIMEOUT_S)
             except MqttError as error:
-                if not told:
-                    text = f"the broker {self._broker} does not answer, so nothing is published"
-                    self._tell(f"{text}: {error}; `publish = false` in [mqtt] if there is none")
-                    told = True
-                await asyncio.sleep(PAUSE_S)
+                self._health.report(
+                    "broker",
+                    f"Cannot publish to the MQTT broker {self._broker}: {error}. "
+                    "If you have no broker, set `publish = false` in [mqtt].",
+                )
+                await asyncio.sleep(RECONNECT_S)
+
+    async def _publish(self, client: Client) -> None:
+        for topic, message in self._discovery.items():
+            await client.publish(topic, json.dumps(message), qos=1, retain=True)
+        # The state goes first, because the one retained from a killed process may show a surplus.
+        await self._publish_state(client)
+        await client.publish(self._status_topic, ONLINE, qos=1, retain=True)
+        self._health.clear("broker", "The MQTT broker is reachable again.")
+        while True:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(HEARTBEAT_S):
+                    await self.changed.wait()
+            self.changed.clear()
+            await self._publish_state(client)
+            await asyncio.sleep(MIN_INTERVAL_S)
+
+    async def _publish_state(self, client: Client, **overrides: str) -> None:
+        state = json.dumps(self._get_state() | overrides)
+        await client.publish(self._state_topic, state, qos=1, retain=True)
+
+    async def _go_offline(self, client: Client) -> None:
+        """Withdraw the surplus and the availability; a clean disconnect discards the will."""
+        await self._publish_state(client, surplus="OFF")
+        await client.publish(self._status_topic, OFFLINE, qos=1, retain=True)

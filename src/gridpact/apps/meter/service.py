@@ -8,139 +8,193 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from datetime import datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 from gridpact.apps.meter.clock import Clock
-from gridpact.apps.meter.home_assistant import state_of
-from gridpact.apps.meter.overview import Overview, overview
+from gridpact.apps.meter.health import Health, Log
+from gridpact.apps.meter.home_assistant import build_state
+from gridpact.apps.meter.messages import MILLIWH
+from gridpact.apps.meter.overview import Overview, compute_overview
 from gridpact.apps.meter.publisher import Publisher
+from gridpact.apps.meter.registers import MS_PER_S
 from gridpact.apps.meter.settings import Meter
 from gridpact.apps.meter.slots import Register, SlotEnergy
-from gridpact.apps.meter.sources import SourceError
-from gridpact.apps.meter.store import Kept
+from gridpact.apps.meter.sources.source import NoReading, SourceError
+from gridpact.apps.meter.store import MeterStore
 from gridpact.apps.meter.surplus import Surplus
-from gridpact.apps.meter.uploader import LATEST_S, SOONEST_S, Sender, Tell
+from gridpact.apps.meter.uploader import MAX_RETRY_S, MIN_RETRY_S, Uploader
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import take_lock
 from gridpact.core.model import Quality
+from gridpact.core.units import WH_PER_KWH
 
-_UNKNOWN = (
-    "a message came without a register that is known; if no first reading follows, "
-    "name it in [source] as `import` or `export`"
+FIRST_MESSAGE_S = 55.0
+"""A source that has sent nothing this long after the start is reported."""
+SILENCE_S = 600.0
+"""Later silence is reported after this time; Tasmota publishes every five minutes by default."""
+_NO_REGISTER = NoReading(
+    "A message contains no known register. If no first reading follows, "
+    "name the registers with `import` and `export` in [source].",
+    is_fault=False,
 )
 
 
-class Runner:
+async def run_meter(meter: Meter, log: Log) -> None:
+    """Run a meter until the task is cancelled.
+
+    Raises:
+        InputError: the settings do not match the source's messages, or another process is running
+            this meter.
+    """
+    with _lock_store(meter.keep), closing(MeterStore(meter.keep, meter.limits)) as store:
+        try:
+            await _Service(meter, store, log).run()
+        finally:
+            store.flush()
+
+
+def is_running(store_path: Path) -> bool:
+    """Return whether a process is running the meter that has this store."""
+    with _open_lock_file(store_path) as file:
+        return not take_lock(file.fileno())
+
+
+class _Service:
     """The tasks and state of one running meter."""
 
-    def __init__(self, meter: Meter, tell: Tell) -> None:
-        self._meter, self._tell = meter, tell
+    def __init__(self, meter: Meter, store: MeterStore, log: Log) -> None:
+        self._meter, self._store, self._log = meter, store, log
         self._clock = Clock()
-        self._kept = Kept(meter.keep, meter.limits)
+        self._health = Health(store, log)
         self._surplus = Surplus(meter.settings.surplus_w)
-        self._seen: Overview | None = None
+        self._overview: Overview | None = None
         """Cached overview, recomputed on first use after a slot has ended."""
-        device = meter.device
-        self._sender = Sender(meter, device, self._kept, self._clock, tell) if device else None
+        self._has_reading = False
+        self._message_arrived = asyncio.Event()
+        device, settings = meter.device, meter.settings
+        self._uploader = (
+            Uploader(meter, device, store, self._clock, self._health, log) if device else None
+        )
         name = device.device if device else "meter"
-        settings = meter.settings
-        self._publisher = Publisher(settings.mqtt, name, settings.currency, self._state, tell)
+        self._publisher = Publisher(
+            settings.mqtt, name, settings.currency, self._get_state, self._health
+        )
 
     async def run(self) -> None:
-        """Run until the task is cancelled.
-
-        Raises:
-            InputError: the settings do not match the source's messages, or another process is
-                running this meter.
-        """
-        with locked(self._meter.keep):
-            await self._run()
-
-    async def _run(self) -> None:
-        tasks = [self._read()]
-        if self._sender is not None:
-            tasks.append(self._sender.run())
-        if self._meter.settings.mqtt.publish:
-            tasks.append(self._publisher.run())
         try:
             async with asyncio.TaskGroup() as group:
-                for task in tasks:
-                    group.create_task(task)
+                group.create_task(self._read())
+                group.create_task(self._watch_silence())
+                if self._uploader is not None:
+                    group.create_task(self._uploader.run())
+                if self._meter.settings.mqtt.publish:
+                    group.create_task(self._publisher.run())
         except* GridpactError as errors:
+            self._health.report("meter", str(errors.exceptions[0]))
             raise errors.exceptions[0] from None
-        finally:
-            self._kept.flush()
-            self._kept.close()
 
     async def _read(self) -> None:
         """Process readings as they arrive, reopening the source when it fails."""
-        pause_s, heard, puzzled = SOONEST_S, False, False
-        if self._sender is not None:
-            await self._sender.asked_time.wait()
+        delay_s = MIN_RETRY_S
+        if self._uploader is not None:
+            await self._uploader.time_requested.wait()
         while True:
             try:
                 async for readings in self._meter.source.readings(self._meter.settings.mqtt):
-                    if not readings:
-                        if not (heard or puzzled):
-                            self._tell(_UNKNOWN)
-                        puzzled = True
-                        continue
-                    if not heard:
-                        self._tell(_first(readings))
-                    pause_s, heard = SOONEST_S, True
-                    self._take(readings)
+                    self._message_arrived.set()
+                    if readings:
+                        delay_s = MIN_RETRY_S
+                        self._record(readings)
+                    else:
+                        self._explain(readings if isinstance(readings, NoReading) else _NO_REGISTER)
             except SourceError as error:
-                self._tell(f"{error}; trying again in {pause_s:.0f} s")
-            await asyncio.sleep(pause_s)
-            pause_s = min(2 * pause_s, LATEST_S)
+                self._health.report("meter", f"{error}. The program keeps trying.")
+            await asyncio.sleep(delay_s)
+            delay_s = min(2 * delay_s, MAX_RETRY_S)
 
-    def _take(self, readings: Mapping[Register, int]) -> None:
-        moment = self._clock.read()
-        if moment.jumped:
-            self._kept.clock_moved(moment.expected_ms, moment.now_ms)
-        ended = self._kept.take(moment.now_ms, readings)
-        for energy in ended:
-            self._tell(self._line(energy))
-        if ended:
-            self._seen = None
-            if self._sender is not None:
-                self._sender.finished.set()
-        self._surplus.take(moment.now_ms, self._kept.totals())
+    async def _watch_silence(self) -> None:
+        """Report a source that is connected but sends nothing."""
+        timeout_s = FIRST_MESSAGE_S
+        while True:
+            try:
+                async with asyncio.timeout(timeout_s):
+                    await self._message_arrived.wait()
+            except TimeoutError:
+                if "meter" not in self._health:
+                    self._health.report(
+                        "meter",
+                        "The meter is silent. Check its power, its connection and [source].",
+                    )
+            self._message_arrived.clear()
+            timeout_s = SILENCE_S
+
+    def _explain(self, message: NoReading) -> None:
+        if message.is_fault or not self._has_reading:
+            self._health.report("meter", message.reason)
+        else:  # Many devices send valid messages without registers between their readings.
+            self._health.clear("meter", "The meter is readable again.")
+
+    def _record(self, readings: Mapping[Register, int]) -> None:
+        if self._has_reading:
+            self._health.clear("meter", "The meter is readable again.")
+        else:
+            self._has_reading = True
+            self._health.clear("meter")
+            self._log(_format_first_reading(readings))
+        timestamp = self._clock.read()
+        if timestamp.jumped:
+            self._store.clock_moved(timestamp.expected_ms, timestamp.now_ms)
+        slots = self._store.take(timestamp.now_ms, readings)
+        for slot in slots:
+            self._log(self._format_slot(slot))
+        if slots:
+            self._overview = None
+            if self._uploader is not None:
+                self._uploader.slot_ended.set()
+        self._surplus.record(timestamp.now_ms, self._store.totals())
         self._publisher.changed.set()
 
-    def _state(self) -> dict[str, Any]:
+    def _get_state(self) -> dict[str, Any]:
         """Return the state to publish over MQTT."""
-        if self._seen is None:
-            settings, now_s = self._meter.settings, self._clock.now_ms() // 1000
-            length_s = self._meter.limits.length_s
-            self._seen = overview(self._kept, settings.prices, self._meter.zone, length_s, now_s)
-        return state_of(self._kept.totals(), self._surplus.now, self._seen)
+        meter, now_ms = self._meter, self._clock.now_ms()
+        if self._overview is None:
+            prices, length_s = meter.settings.prices, meter.limits.length_s
+            self._overview = compute_overview(
+                self._store, prices, meter.zone, length_s, now_ms // MS_PER_S
+            )
+        return build_state(self._store.totals(), self._surplus.is_on(now_ms), self._overview)
 
-    def _line(self, energy: SlotEnergy) -> str:
-        start = datetime.fromtimestamp(energy.start_s, self._meter.zone)
-        estimated = " (estimated)" if energy.quality is not Quality.MEASURED else ""
-        taken, given = energy.import_wh / 1000, energy.export_wh / 1000
-        return f"{start:%Y-%m-%d %H:%M}  took {taken:.3f} kWh, fed in {given:.3f} kWh{estimated}"
+    def _format_slot(self, slot: SlotEnergy) -> str:
+        start = datetime.fromtimestamp(slot.start_s, self._meter.zone)
+        note = "" if slot.quality is Quality.MEASURED else " (estimated)"
+        return (
+            f"{start:%Y-%m-%d %H:%M}  import {slot.import_wh / WH_PER_KWH:.3f} kWh, "
+            f"export {slot.export_wh / WH_PER_KWH:.3f} kWh{note}"
+        )
+
+
+def _open_lock_file(store_path: Path) -> BinaryIO:
+    # Use a separate file: closing another descriptor of the database would release SQLite's locks.
+    return store_path.with_name(f"{store_path.name}.lock").open("ab")
 
 
 @contextmanager
-def locked(keep: Path) -> Iterator[None]:
+def _lock_store(store_path: Path) -> Iterator[None]:
     """Hold a lock that stops a second process from running the same meter."""
-    # Use a separate file: closing another descriptor of the database would release SQLite's locks.
-    with keep.with_name(f"{keep.name}.lock").open("ab") as file:
+    with _open_lock_file(store_path) as file:
         if not take_lock(file.fileno()):
-            text = "another program runs this meter; stop that one first"
-            raise InputError([Problem(str(keep), text)])
+            text = "is in use by another `gridpact meter run`. Stop that process first."
+            raise InputError([Problem(str(store_path), text)])
         yield
 
 
-def _first(readings: Mapping[Register, int]) -> str:
+def _format_first_reading(readings: Mapping[Register, int]) -> str:
     """List the detected registers, so that the user can spot a wrong one immediately."""
-    shown = [
-        f"{register.direction} {milliwh / 10**6:,.3f} kWh ({register.name})"
+    registers = [
+        f"{register.direction} {milliwh / MILLIWH['kWh']:,.3f} kWh ({register.name})"
         for register, milliwh in readings.items()
     ]
-    return f"first reading: {', '.join(shown)}"
+    return f"first reading: {', '.join(registers)}"

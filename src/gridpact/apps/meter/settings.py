@@ -22,14 +22,15 @@ from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.files import read_text
 from gridpact.node.signer.keyfile import SigningKey
 
-Settled = TypeVar("Settled", bound=msgspec.Struct)
-_AT = re.compile(r" - at `\$\.?([^`]*)`")
-_UNKNOWN = re.compile(r"unknown field `([^`]*)`")
-_FORMS = {
+StructType = TypeVar("StructType", bound=msgspec.Struct)
+_ERROR_LOCATION = re.compile(r" - at `\$\.?([^`]*)`")
+_UNKNOWN_FIELD = re.compile(r"unknown field `([^`]*)`")
+_EXPECTED_FORMATS = {
+    "authentication_key": "32 hexadecimal digits without spaces",
     "currency": "three capital letters, such as EUR",
-    "device": "a name as the community gave it",
-    "key": "the hexadecimal digits that you were given, all of them",
-    "owner": "a name as the community gave it",
+    "device": "the name that your community assigned",
+    "key": "the complete key in hexadecimal digits, without spaces",
+    "owner": "the name that your community assigned",
     "parity": "N or E",
     "server": "an address that begins with https://",
     "unit": "Wh, kWh or MWh",
@@ -94,20 +95,20 @@ def read_meter(path: Path, *, signing: bool = False) -> Meter:
     Raises:
         InputError: the settings are invalid; lists all problems.
     """
-    settings = _settled(_table(path), Settings, path.name)
+    settings = _convert(_read_toml(path), Settings, path.name)
     problems = []
     try:
         zone = ZoneInfo(settings.time_zone)
     except (KeyError, ValueError, OSError):  # the type depends on how the name is invalid
         zone = None
     if zone is None:
-        text = f"{settings.time_zone!r} is no time zone; write one such as Europe/Vienna"
+        text = f"{settings.time_zone!r} is not a time zone. Use a name such as Europe/Vienna."
         problems.append(Problem(f"{path.name} time_zone", text))
     if 60 % settings.slot_minutes:
-        text = f"{settings.slot_minutes} minutes do not fill an hour; write 15, or 5, 10, 30, 60"
+        text = f"{settings.slot_minutes} does not divide an hour. Use 15, or 1, 5, 10, 30 or 60."
         problems.append(Problem(f"{path.name} slot_minutes", text))
     try:
-        source = _source(settings.source, path.name)
+        source = _create_source(settings.source, path.name)
         device = read_device(path.parent / settings.device) if settings.device else None
     except InputError as error:
         raise InputError([*problems, *error.problems]) from error
@@ -120,44 +121,49 @@ def read_meter(path: Path, *, signing: bool = False) -> Meter:
 
 def read_device(path: Path) -> Device:
     """Read a device file, which must be readable only by its owner because it contains a key."""
-    device = _settled(_table(path), Device, path.name)
+    device = _convert(_read_toml(path), Device, path.name)
     if path.stat().st_mode & (stat.S_IRWXG | stat.S_IRWXO):
-        text = f"others can read the key in it; say: chmod 600 {path}"
+        text = f"contains a key that other users can read. Run: chmod 600 {path}"
         raise InputError([Problem(path.name, text)])
     return device
 
 
-def _source(table: dict[str, Any], file: str) -> Source:
+def _create_source(table: dict[str, Any], file: str) -> Source:
     kind = table.get("kind", "mqtt")
     if kind not in SOURCES:
-        text = f"{kind!r} is none of {', '.join(SOURCES)}{closest(str(kind), SOURCES)}"
+        text = f"{kind!r} is not one of {', '.join(SOURCES)}{closest(str(kind), SOURCES)}"
         raise InputError([Problem(f"{file} [source] kind", text)])
-    rest = {key: value for key, value in table.items() if key != "kind"}
-    found: Source = _settled(rest, SOURCES[kind], f"{file} [source]")
-    return found
+    options = {key: value for key, value in table.items() if key != "kind"}
+    source: Source = _convert(options, SOURCES[kind], f"{file} [source]")
+    return source
 
 
-def _table(path: Path) -> dict[str, Any]:
+def _read_toml(path: Path) -> dict[str, Any]:
     try:
         return tomllib.loads(read_text(path))
     except (ValueError, RecursionError) as error:
-        text = f"is not TOML: {error}; correct that line"
+        text = f"is not valid TOML: {error}. Correct that line."
         raise InputError([Problem(path.name, text)]) from error
 
 
-def _settled(table: dict[str, Any], kind: type[Settled], where: str) -> Settled:
+def _convert(table: dict[str, Any], struct_type: type[StructType], where: str) -> StructType:
     """Convert a TOML table to a struct; errors name the key as it is written in the file."""
     try:
-        return msgspec.convert(table, kind)
+        return msgspec.convert(table, struct_type)
     except msgspec.ValidationError as error:
-        text, place = str(error), ""
-        if at := _AT.search(text):
-            inner, _, place = at[1].rpartition(".")
-            where, text = f"{where}{f' [{inner}]' * bool(inner)} {place}", _AT.sub("", text)
-        if unknown := _UNKNOWN.search(text):
-            names = [] if place else [field.encode_name for field in msgspec.structs.fields(kind)]
-            text = f"has no key {unknown[1]!r}{closest(unknown[1], names)}"
-        elif place in _FORMS and ("regex" in text or "enum" in text):
-            text = f"has to be {_FORMS[place]}"
+        text, key = str(error), ""
+        if location := _ERROR_LOCATION.search(text):
+            inner, _, key = location[1].rpartition(".")
+            where, text = (
+                f"{where}{f' [{inner}]' * bool(inner)} {key}",
+                _ERROR_LOCATION.sub("", text),
+            )
+        if unknown := _UNKNOWN_FIELD.search(text):
+            names = (
+                [] if key else [field.encode_name for field in msgspec.structs.fields(struct_type)]
+            )
+            text = f"has the unknown key {unknown[1]!r}{closest(unknown[1], names)}"
+        elif key in _EXPECTED_FORMATS and ("regex" in text or "enum" in text):
+            text = f"must be {_EXPECTED_FORMATS[key]}"
         text = f"{text}; `gridpact meter init` writes an example"
         raise InputError([Problem(where, text)]) from error

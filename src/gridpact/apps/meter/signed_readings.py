@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from nacl.utils import random
 
-from gridpact.apps.meter.client import MOST, Market, Server
-from gridpact.apps.meter.store import Kept, KeptSlot
+from gridpact.apps.meter.client import MAX_BATCH, Market, Server
+from gridpact.apps.meter.store import MeterStore, StoredSlot
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party, Verdict
@@ -23,7 +23,7 @@ from gridpact.node.signer.keyfile import SigningKey
 
 NEVER_S = 2**40
 """Expiry time far in the future, because readings never expire."""
-ENDINGS = {
+FINAL_OUTCOMES = {
     Verdict.ACCEPTED: "sent",
     Verdict.VERSION_STALE: "sent",  # the response to the first attempt was lost
     Verdict.READING_CLOSED: "too late",
@@ -32,11 +32,11 @@ ENDINGS = {
 """Final verdicts, after which a reading is not resent; all others are retried."""
 
 
-class Report(NamedTuple):
+class BatchResult(NamedTuple):
     """The outcome of submitting a batch of readings."""
 
-    answered: list[tuple[KeptSlot, str]]
-    refused: Verdict | None
+    outcomes: list[tuple[StoredSlot, str]]
+    rejection: Verdict | None
     """The first verdict that leaves a reading pending; None if all are final."""
 
 
@@ -69,35 +69,39 @@ class Signer:
         """
         (party,) = await server.values(Party, [party_key(self.party)])
         if party is None or party.public_key != self.key.public:
-            known = "does not know" if party is None else "has another key of"
-            text = f"{server.address} {known} {self.party}; ask there for a new file"
+            reason = "does not know" if party is None else "has registered a different key for"
+            text = f"{server.address} {reason} {self.party}. Get a new key file from your community"
             raise InputError([Problem("key", text)])
         return party.nonce
 
 
-async def report(kept: Kept, server: Server, signer: Signer, owner: str) -> Report:
+async def submit_readings(
+    store: MeterStore, server: Server, signer: Signer, owner: str
+) -> BatchResult:
     """Submit one batch of the device's pending readings, oldest first.
 
     Raises:
         ServerError: there was no response; all readings remain pending.
         InputError: as `Signer.last_nonce`.
     """
-    waiting = kept.waiting(MOST)
-    if not waiting:
-        return Report([], None)
+    pending = store.waiting(MAX_BATCH)
+    if not pending:
+        return BatchResult([], None)
     nonce, signed = await signer.last_nonce(server), []
-    for number, slot in enumerate(waiting, nonce + 1):
+    for number, slot in enumerate(pending, nonce + 1):
         start_s, import_wh, export_wh, quality = slot.energy
         body = ReportReading(signer.market.market, start_s, owner, signer.party)
         payload = ReadingPayload(slot.version, quality, import_wh, export_wh)
         signed.append(signer.sign(number, Kind.READING, body, payload))
-    found = _endings(waiting, await server.submit(signed))
-    kept.answered(found.answered)
-    return found
+    result = _classify_verdicts(pending, await server.submit(signed))
+    store.answered(result.outcomes)
+    return result
 
 
-def _endings(sent: Sequence[KeptSlot], verdicts: Sequence[Verdict]) -> Report:
-    told = list(zip(sent, verdicts, strict=True))
-    answered = [(slot, ENDINGS[verdict]) for slot, verdict in told if verdict in ENDINGS]
-    refused = next((verdict for verdict in verdicts if verdict not in ENDINGS), None)
-    return Report(answered, refused)
+def _classify_verdicts(sent: Sequence[StoredSlot], verdicts: Sequence[Verdict]) -> BatchResult:
+    pairs = list(zip(sent, verdicts, strict=True))
+    final = [
+        (slot, FINAL_OUTCOMES[verdict]) for slot, verdict in pairs if verdict in FINAL_OUTCOMES
+    ]
+    rejection = next((verdict for verdict in verdicts if verdict not in FINAL_OUTCOMES), None)
+    return BatchResult(final, rejection)

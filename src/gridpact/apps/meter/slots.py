@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import NamedTuple
 
-from gridpact.apps.meter.registers import MILLIWH_PER_WH, Edge
+from gridpact.apps.meter.registers import MILLIWH_PER_WH, Boundary
 from gridpact.core.model import Quality
 
 
@@ -33,8 +33,12 @@ class SlotEnergy(NamedTuple):
     quality: Quality
 
 
-def energy_of(
-    start_s: int, before: Mapping[Register, Edge], after: Mapping[Register, Edge], *, silent: bool
+def compute_slot_energy(
+    start_s: int,
+    before: Mapping[Register, Boundary],
+    after: Mapping[Register, Boundary],
+    *,
+    silent: bool,
 ) -> SlotEnergy | None:
     """Sum the energy of all registers in a slot; return None if one first appeared during it.
 
@@ -48,11 +52,11 @@ def energy_of(
     if not after or after.keys() - before.keys():
         return None
     sums = dict.fromkeys(Direction, 0)
-    for register, edge in after.items():
-        # Each total is rounded, not each difference: so the slots of a day add up to the register.
+    for register, boundary in after.items():
+        # Rounding the totals instead of their differences makes the slots add up to the register.
         first = before[register].total_milliwh // MILLIWH_PER_WH
-        sums[register.direction] += edge.total_milliwh // MILLIWH_PER_WH - first
-    unsure = [edge.estimated or edge.lost for edge in after.values()]
-    unsure += [edge.estimated for edge in before.values()]
-    quality = Quality.ESTIMATED if silent or any(unsure) else Quality.MEASURED
+        sums[register.direction] += boundary.total_milliwh // MILLIWH_PER_WH - first
+    is_estimated = [boundary.estimated or boundary.lost for boundary in after.values()]
+    is_estimated += [boundary.estimated for boundary in before.values()]
+    quality = Quality.ESTIMATED if silent or any(is_estimated) else Quality.MEASURED
     return SlotEnergy(start_s, sums[Direction.IMPORT], sums[Direction.EXPORT], quality)

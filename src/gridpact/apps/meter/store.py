@@ -15,26 +15,27 @@ from gridpact.apps.meter.prices import SlotPrice
 from gridpact.apps.meter.registers import (
     MILLIWH_PER_WH,
     MS_PER_S,
-    Count,
-    Edge,
+    Boundary,
     Limits,
-    Shown,
-    begin,
-    follow,
+    RegisterState,
+    Sample,
     rewind,
+    start_tracking,
+    track,
 )
-from gridpact.apps.meter.slots import Direction, Register, SlotEnergy, energy_of
+from gridpact.apps.meter.slots import Direction, Register, SlotEnergy, compute_slot_energy
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Quality
+from gridpact.core.units import SECONDS_PER_DAY
 
 FORMAT = 1
 """File format version, stored as SQLite's `user_version`."""
-WRITTEN_EACH_MS = 60_000
-EDGES_KEPT_S = 40 * 86_400
+WRITE_INTERVAL_MS = 60_000
+BOUNDARY_RETENTION_S = 40 * SECONDS_PER_DAY
 """Retention of slot boundaries; longer than any gap that is interpolated."""
-GONE_S = 86_400
+REMOVED_AFTER_S = SECONDS_PER_DAY
 """A register that is silent for longer is assumed to belong to a removed device."""
-REMARKS_KEPT = 1000
+MAX_WARNINGS = 1000
 _SCHEMA = """
 CREATE TABLE registers (
   direction TEXT, name TEXT, at_ms INTEGER, shown_milliwh INTEGER, total_milliwh INTEGER,
@@ -65,9 +66,10 @@ CREATE TABLE IF NOT EXISTS orders (
   nonce INTEGER, outcome TEXT
 );
 """
+_PROBLEMS = "CREATE TABLE IF NOT EXISTS problems (component TEXT PRIMARY KEY, text TEXT)"
 
 
-class KeptSlot(NamedTuple):
+class StoredSlot(NamedTuple):
     """A slot's energy with the submission status of its reading."""
 
     energy: SlotEnergy
@@ -77,7 +79,7 @@ class KeptSlot(NamedTuple):
     """Final outcome of the submission; None while it is pending."""
 
 
-class KeptOrder(NamedTuple):
+class StoredOrder(NamedTuple):
     """An order in a live market."""
 
     start_s: int
@@ -89,7 +91,7 @@ class KeptOrder(NamedTuple):
     """The market's verdict; None until a response arrives."""
 
 
-class Kept:
+class MeterStore:
     """The SQLite store of one meter."""
 
     def __init__(self, path: Path, limits: Limits) -> None:
@@ -102,31 +104,35 @@ class Kept:
         self.path, self._limits = path, limits
         try:
             self._database = sqlite3.connect(path, isolation_level=None, timeout=10)
-            self._begin()
+            self._create_tables()
         except sqlite3.DatabaseError as error:
-            text = f"cannot be used: {error}; check the disk, or name another file as `keep`"
+            text = f"cannot be opened: {error}. Check the disk, or name another file as `keep`."
             raise StoreError(f"{path}: {text}") from error
         rows = self._database.execute("SELECT * FROM registers")
-        self._counts = {
-            Register(Direction(direction), name): Count(Shown(at_ms, shown), total, bool(lost))
+        self._states = {
+            Register(Direction(direction), name): RegisterState(
+                Sample(at_ms, shown), total, bool(lost)
+            )
             for direction, name, at_ms, shown, total, lost in rows
         }
         self._written_ms = 0
 
-    def _begin(self) -> None:
-        run = self._database.execute
-        run("PRAGMA journal_mode = WAL")
-        run("PRAGMA synchronous = FULL")
-        (version,) = run("PRAGMA user_version").fetchone()
+    def _create_tables(self) -> None:
+        execute = self._database.execute
+        execute("PRAGMA journal_mode = WAL")
+        execute("PRAGMA synchronous = FULL")
+        (version,) = execute("PRAGMA user_version").fetchone()
         if version == 0:
             self._database.executescript(f"BEGIN;{_SCHEMA}PRAGMA user_version = {FORMAT};COMMIT;")
         elif version != FORMAT:
             text = (
-                f"has format {version}, and this program knows {FORMAT}; use the one that made it"
+                f"has format {version}, but this version of gridpact reads only format {FORMAT}. "
+                "Update gridpact."
             )
             raise InputError([Problem(str(self.path), text)])
-        run(_PRICES)
-        run(_ORDERS)
+        execute(_PRICES)
+        execute(_ORDERS)
+        execute(_PROBLEMS)
 
     def flush(self) -> None:
         """Write the register states; only the process that takes readings may call this."""
@@ -134,7 +140,7 @@ class Kept:
 
     def last_s(self) -> int:
         """Return the time of the latest reading in Unix seconds, or 0 if there is none."""
-        return max((count.last.at_ms for count in self._counts.values()), default=0) // MS_PER_S
+        return max((state.last.at_ms for state in self._states.values()), default=0) // MS_PER_S
 
     def close(self) -> None:
         """Close the file."""
@@ -146,18 +152,22 @@ class Kept:
         Returns:
             The slots whose energy is newly known or has changed.
         """
-        edges: list[tuple[Register, Edge]] = []
+        boundaries: list[tuple[Register, Boundary]] = []
         remarks = []
         for register, milliwh in readings.items():
-            seen, known = Shown(at_ms, milliwh), self._counts.get(register)
-            step = begin(seen, self._limits) if known is None else follow(known, seen, self._limits)
-            self._counts[register] = step.reached
-            edges += [(register, edge) for edge in step.edges]
-            if step.remark:
-                remarks.append((at_ms // MS_PER_S, f"{register.name}: {step.remark}"))
-        if edges or remarks or abs(at_ms - self._written_ms) >= WRITTEN_EACH_MS:
+            sample, state = Sample(at_ms, milliwh), self._states.get(register)
+            update = (
+                start_tracking(sample, self._limits)
+                if state is None
+                else track(state, sample, self._limits)
+            )
+            self._states[register] = update.state
+            boundaries += [(register, boundary) for boundary in update.boundaries]
+            if update.warning:
+                remarks.append((at_ms // MS_PER_S, f"{register.name}: {update.warning}"))
+        if boundaries or remarks or abs(at_ms - self._written_ms) >= WRITE_INTERVAL_MS:
             self._written_ms = at_ms
-            return self._write(edges, remarks)
+            return self._write(boundaries, remarks)
         return []
 
     def clock_moved(self, before_ms: int, now_ms: int) -> None:
@@ -168,16 +178,18 @@ class Kept:
             now_ms: the same moment according to the clock after the jump.
         """
         last_s = min(before_ms, now_ms) // MS_PER_S
-        counted = "SELECT {} FROM edges WHERE direction = ? AND name = ? AND at_s <= ?".format
+        query = "SELECT {} FROM edges WHERE direction = ? AND name = ? AND at_s <= ?".format
         columns = "max(at_s), total_milliwh, estimated, lost"
-        for register, count in self._counts.items():
-            row = self._database.execute(counted(columns), (*register, last_s)).fetchone()
+        for register, state in self._states.items():
+            row = self._database.execute(query(columns), (*register, last_s)).fetchone()
             if row[0] is not None:
-                self._counts[register] = rewind(count, Edge(row[0], row[1], bool(row[2]), False))
-            elif now_ms < count.last.at_ms:
-                self._counts[register] = count._replace(last=Shown(now_ms, count.last.milliwh))
+                self._states[register] = rewind(
+                    state, Boundary(row[0], row[1], bool(row[2]), False)
+                )
+            elif now_ms < state.last.at_ms:
+                self._states[register] = state._replace(last=Sample(now_ms, state.last.milliwh))
         seconds = abs(now_ms - before_ms) // MS_PER_S
-        way = "ahead" if now_ms > before_ms else "back"
+        direction = "ahead" if now_ms > before_ms else "back"
         with self._database:
             self._database.execute("BEGIN IMMEDIATE")
             self._database.execute("DELETE FROM edges WHERE at_s > ?", (last_s,))
@@ -185,20 +197,23 @@ class Kept:
                 "DELETE FROM slots WHERE start_s + ? > ? AND outcome IS NULL",
                 (self._limits.length_s, last_s),
             )
-            text = f"the clock moved {seconds} s {way}; energy since the last slot is divided anew"
-            self._remark([(now_ms // MS_PER_S, text)])
+            text = (
+                f"the clock jumped {seconds} s {direction}; "
+                "the energy since the last slot was redistributed"
+            )
+            self._store_warnings([(now_ms // MS_PER_S, text)])
 
-    def waiting(self, most: int) -> list[KeptSlot]:
+    def waiting(self, most: int) -> list[StoredSlot]:
         """Return the oldest slots whose readings are pending."""
-        return self._slots(
+        return self._query_slots(
             "SELECT * FROM slots WHERE outcome IS NULL ORDER BY start_s LIMIT ?", most
         )
 
-    def since(self, start_s: int) -> list[KeptSlot]:
+    def since(self, start_s: int) -> list[StoredSlot]:
         """Return all slots from a moment on."""
-        return self._slots("SELECT * FROM slots WHERE start_s >= ? ORDER BY start_s", start_s)
+        return self._query_slots("SELECT * FROM slots WHERE start_s >= ? ORDER BY start_s", start_s)
 
-    def answered(self, outcomes: Iterable[tuple[KeptSlot, str]]) -> None:
+    def answered(self, outcomes: Iterable[tuple[StoredSlot, str]]) -> None:
         """Record submission outcomes; a slot that changed in the meantime stays pending."""
         rows = [(outcome, slot.energy.start_s, slot.version) for slot, outcome in outcomes]
         with self._database:
@@ -224,12 +239,12 @@ class Kept:
         query = "SELECT * FROM prices WHERE start_s >= ? ORDER BY start_s"
         return [SlotPrice(*row) for row in self._database.execute(query, (since_s,))]
 
-    def ordered(self) -> dict[int, KeptOrder]:
+    def ordered(self) -> dict[int, StoredOrder]:
         """Return orders by the start of their slot."""
         rows = self._database.execute("SELECT * FROM orders ORDER BY start_s")
-        return {row[0]: KeptOrder(*row) for row in rows}
+        return {row[0]: StoredOrder(*row) for row in rows}
 
-    def keep_orders(self, orders: Iterable[KeptOrder]) -> None:
+    def keep_orders(self, orders: Iterable[StoredOrder]) -> None:
         """Store orders before they are sent."""
         with self._database:
             self._database.execute("BEGIN IMMEDIATE")
@@ -257,87 +272,110 @@ class Kept:
 
     def remarks(self, since_s: int) -> list[tuple[int, str]]:
         """Return the warnings logged at or after `since_s`, latest first."""
-        found = self._database.execute(
+        rows = self._database.execute(
             "SELECT at_s, text FROM remarks WHERE at_s >= ? ORDER BY number DESC", (since_s,)
         )
-        return list(found)
+        return list(rows)
+
+    def replace_problems(self, problems: Mapping[str, str]) -> None:
+        """Store the program's current problems, by component, for `gridpact meter status`."""
+        with self._database:
+            self._database.execute("BEGIN IMMEDIATE")
+            self._database.execute("DELETE FROM problems")
+            self._database.executemany("INSERT INTO problems VALUES (?, ?)", problems.items())
+
+    def get_problems(self) -> list[str]:
+        """Return the problems that the running program, or its last run, has not resolved."""
+        return [text for (text,) in self._database.execute("SELECT text FROM problems")]
 
     def totals(self) -> dict[Direction, float]:
         """Return the cumulative energy per direction in Wh, which never decreases."""
         sums: dict[Direction, float] = {}
-        for register, count in self._counts.items():
-            total_wh = count.total_milliwh / MILLIWH_PER_WH
+        for register, state in self._states.items():
+            total_wh = state.total_milliwh / MILLIWH_PER_WH
             sums[register.direction] = sums.get(register.direction, 0.0) + total_wh
         return sums
 
-    def _slots(self, query: str, value: int) -> list[KeptSlot]:
+    def _query_slots(self, query: str, value: int) -> list[StoredSlot]:
         rows = self._database.execute(query, (value,))
         return [
-            KeptSlot(SlotEnergy(start_s, taken, given, Quality(quality)), version, outcome)
-            for start_s, taken, given, quality, version, outcome in rows
+            StoredSlot(
+                SlotEnergy(start_s, import_wh, export_wh, Quality(quality)), version, outcome
+            )
+            for start_s, import_wh, export_wh, quality, version, outcome in rows
         ]
 
     def _write(
-        self, edges: Sequence[tuple[Register, Edge]], remarks: Iterable[tuple[int, str]]
+        self, boundaries: Sequence[tuple[Register, Boundary]], remarks: Iterable[tuple[int, str]]
     ) -> list[SlotEnergy]:
         """Atomically write the registers, the slot boundaries and the slots that they change."""
-        run = self._database
-        with run:
-            run.execute("BEGIN IMMEDIATE")
-            run.executemany(
+        database = self._database
+        with database:
+            database.execute("BEGIN IMMEDIATE")
+            database.executemany(
                 "INSERT OR REPLACE INTO registers VALUES (?, ?, ?, ?, ?, ?)",
                 [
-                    (*name, *one.last, one.total_milliwh, one.lost)
-                    for name, one in self._counts.items()
+                    (*name, *state.last, state.total_milliwh, state.lost)
+                    for name, state in self._states.items()
                 ],
             )
-            run.executemany(
+            database.executemany(
                 "INSERT OR REPLACE INTO edges VALUES (?, ?, ?, ?, ?, ?)",
-                [(edge.at_s, *register, *edge[1:]) for register, edge in edges],
+                [(boundary.at_s, *register, *boundary[1:]) for register, boundary in boundaries],
             )
-            self._remark(remarks)
-            if not edges:
+            self._store_warnings(remarks)
+            if not boundaries:
                 return []
-            run.execute("DELETE FROM edges WHERE at_s < ?", (edges[-1][1].at_s - EDGES_KEPT_S,))
+            database.execute(
+                "DELETE FROM edges WHERE at_s < ?", (boundaries[-1][1].at_s - BOUNDARY_RETENTION_S,)
+            )
             length_s = self._limits.length_s
-            starts = {edge.at_s - length_s * back for _, edge in edges for back in (0, 1, 2)}
-            return [found for start_s in sorted(starts) if (found := self._settle(start_s))]
+            starts = {
+                boundary.at_s - length_s * offset
+                for _, boundary in boundaries
+                for offset in (0, 1, 2)
+            }
+            return [energy for start_s in sorted(starts) if (energy := self._update_slot(start_s))]
 
-    def _remark(self, remarks: Iterable[tuple[int, str]]) -> None:
-        run = self._database
-        run.executemany("INSERT INTO remarks (at_s, text) VALUES (?, ?)", remarks)
-        run.execute(
+    def _store_warnings(self, remarks: Iterable[tuple[int, str]]) -> None:
+        database = self._database
+        database.executemany("INSERT INTO remarks (at_s, text) VALUES (?, ?)", remarks)
+        database.execute(
             "DELETE FROM remarks WHERE number <= (SELECT max(number) FROM remarks) - ?",
-            (REMARKS_KEPT,),
+            (MAX_WARNINGS,),
         )
 
-    def _settle(self, start_s: int) -> SlotEnergy | None:
+    def _update_slot(self, start_s: int) -> SlotEnergy | None:
         """Compute and store a slot's energy; return None if it is incomplete or unchanged."""
         end_s = start_s + self._limits.length_s
-        before, after = self._edges(start_s), self._edges(end_s)
-        newest_ms = max(count.last.at_ms for count in self._counts.values())
+        before, after = self._query_boundaries(start_s), self._query_boundaries(end_s)
+        newest_ms = max(state.last.at_ms for state in self._states.values())
         if before.keys() - after.keys() and newest_ms < (end_s + self._limits.length_s) * MS_PER_S:
             return None  # a missing register may still report
-        gone_ms = (end_s - GONE_S) * MS_PER_S
+        gone_ms = (end_s - REMOVED_AFTER_S) * MS_PER_S
         silent = any(
-            register not in after and count.last.at_ms > gone_ms
-            for register, count in self._counts.items()
+            register not in after and state.last.at_ms > gone_ms
+            for register, state in self._states.items()
         )
-        energy = energy_of(start_s, before, after, silent=silent)
+        energy = compute_slot_energy(start_s, before, after, silent=silent)
         if energy is None:
             return None
-        known = self._slots("SELECT * FROM slots WHERE start_s = ?", start_s)
-        if known and known[0].energy[:3] == energy[:3]:
+        stored = self._query_slots("SELECT * FROM slots WHERE start_s = ?", start_s)
+        if stored and stored[0].energy[:3] == energy[:3]:
             return None
-        version = known[0].version + 1 if known else 1
+        version = stored[0].version + 1 if stored else 1
         self._database.execute(
             "INSERT OR REPLACE INTO slots VALUES (?, ?, ?, ?, ?, NULL)", (*energy, version)
         )
         return energy
 
-    def _edges(self, at_s: int) -> dict[Register, Edge]:
+    def _query_boundaries(self, at_s: int) -> dict[Register, Boundary]:
         rows = self._database.execute("SELECT * FROM edges WHERE at_s = ?", (at_s,))
         return {
-            Register(Direction(direction), name): Edge(at_s, total, bool(estimated), bool(lost))
+            Register(Direction(direction), name): Boundary(at_s, total, bool(estimated), bool(lost))
             for _, direction, name, total, estimated, lost in rows
         }
+
+
+Kept = MeterStore
+"""The name under which version 0.1 released the class."""

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 from rich.text import Text
 
 from gridpact.apps.meter.forecasting import NAIVE
-from gridpact.apps.meter.history import DAY_S
 from gridpact.apps.meter.overview import LOAD_WH, Overview
 from gridpact.apps.meter.slots import Direction, SlotEnergy
+from gridpact.core.units import SECONDS_PER_DAY
 
 if TYPE_CHECKING:
     from rich.console import Console, ConsoleOptions, RenderResult
@@ -22,15 +22,14 @@ _PLAIN_BARS = " .:-=+*#%"
 _COLUMNS = 48
 """Chart width: one column per half hour, or per hour on narrow terminals."""
 _STYLES = {Direction.IMPORT: "yellow", Direction.EXPORT: "green"}
-_WORDS = {Direction.IMPORT: "took", Direction.EXPORT: "fed in"}
-_LABEL = 10
+_LABEL_WIDTH = 10
 
 
 @dataclass(frozen=True, slots=True)
-class Page:
+class OverviewPage:
     """The output of `gridpact meter show`, adapted to the terminal width."""
 
-    seen: Overview
+    overview: Overview
     zone: tzinfo
     title: str
     currency: str
@@ -40,82 +39,97 @@ class Page:
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         """Yield the charts and text lines of the overview."""
         utf = options.encoding.startswith("utf")
-        columns = _COLUMNS if options.max_width >= _COLUMNS + _LABEL else _COLUMNS // 2
-        now = datetime.fromtimestamp(self.seen.now_s, self.zone)
+        columns = _COLUMNS if options.max_width >= _COLUMNS + _LABEL_WIDTH else _COLUMNS // 2
+        now = datetime.fromtimestamp(self.overview.now_s, self.zone)
         yield Text(f"{self.title}, {now:%a} {now.day} {now:%B %Y}, {now:%H:%M}", "bold")
         midnight = now.replace(hour=0, minute=0, second=0, microsecond=0)
-        yield from self._chart("Today", self.seen.today, int(midnight.timestamp()), columns, utf)
-        yield from map(Text, self._costs())
-        if self.seen.expected:
-            start_s = self.seen.expected[0].start_s
-            yield from self._chart("Next 24 hours", self.seen.expected, start_s, columns, utf)
-            yield from map(Text, self._forecast())
+        yield from self._draw_chart(
+            "Today", self.overview.today, int(midnight.timestamp()), columns, utf
+        )
+        yield from map(Text, self._describe_costs())
+        if self.overview.expected:
+            start_s = self.overview.expected[0].start_s
+            yield from self._draw_chart(
+                "Next 24 hours", self.overview.expected, start_s, columns, utf
+            )
+            yield from map(Text, self._describe_forecast())
         yield Text()
-        yield from map(Text, self._habits())
-        yield Text(self._waiting(), "dim")
+        yield from map(Text, self._describe_consumption())
+        yield Text(self._describe_uploads(), "dim")
 
-    def _chart(
+    def _draw_chart(
         self, title: str, slots: Sequence[SlotEnergy], from_s: int, columns: int, utf: bool
     ) -> Iterator[Text]:
         bars = _BARS if utf else _PLAIN_BARS
-        each_s = DAY_S // columns
-        sums = {way: [0] * columns for way in Direction}
+        column_s = SECONDS_PER_DAY // columns
+        sums = {direction: [0] * columns for direction in Direction}
         for slot in slots:
-            column = min((slot.start_s - from_s) // each_s, columns - 1)
+            column = min((slot.start_s - from_s) // column_s, columns - 1)
             sums[Direction.IMPORT][column] += slot.import_wh
             sums[Direction.EXPORT][column] += slot.export_wh
         highest = max(*sums[Direction.IMPORT], *sums[Direction.EXPORT], 1)
         yield Text()
         yield Text(title, "bold")
-        for way, values in sums.items():
-            drawn = "".join(bars[-(-value * 8 // highest)] for value in values)
+        for direction, values in sums.items():
+            line = "".join(bars[-(-value * 8 // highest)] for value in values)
             total = f" {sum(values) / 1000:.1f} kWh"
-            yield Text.assemble(f"{_WORDS[way]:{_LABEL}}", (drawn, _STYLES[way]), total)
+            yield Text.assemble(
+                f"{direction.capitalize():{_LABEL_WIDTH}}", (line, _STYLES[direction]), total
+            )
         marks = ""
         for quarter in range(4):
-            at = datetime.fromtimestamp(from_s + quarter * DAY_S // 4, self.zone)
+            at = datetime.fromtimestamp(from_s + quarter * SECONDS_PER_DAY // 4, self.zone)
             marks += f"{at:%H:%M}".ljust(columns // 4)
-        yield Text(" " * _LABEL + marks.rstrip(), "dim")
+        yield Text(" " * _LABEL_WIDTH + marks.rstrip(), "dim")
 
-    def _money(self, amount: float) -> str:
+    def _format_money(self, amount: float) -> str:
         return f"{amount:.2f} {self.currency}"
 
-    def _costs(self) -> Iterator[str]:
-        costs = self.seen.costs
+    def _describe_costs(self) -> Iterator[str]:
+        costs = self.overview.costs
         if costs is None:
             return
-        yield f"Cost {self._money(costs.paid)}, brought {self._money(costs.received)}."
+        paid, received = self._format_money(costs.paid), self._format_money(costs.received)
+        yield f"Cost {paid}, revenue {received}."
         if costs.shared_wh:
-            shared = f"{costs.shared_wh / 1000:.1f} kWh shared with neighbours"
-            yield f"The community gave {self._money(costs.gained)} of that: {shared}."
+            savings = self._format_money(costs.gained)
+            yield f"Sharing {costs.shared_wh / 1000:.1f} kWh in the community saved {savings}."
 
-    def _forecast(self) -> Iterator[str]:
-        for way, found in self.seen.forecasts.items():
-            if found.error_wh:
-                off = f"off by {found.error_wh:.0f} Wh a slot in the last two weeks"
-                naive = f"; a week ago by {found.naive_error_wh:.0f} Wh" * (found.rule != NAIVE)
-                yield f"{way.capitalize()} as {found.rule}: {off}{naive}."
-        if (move := self.seen.move) and move.saved >= 0.005:
-            start, end = (datetime.fromtimestamp(s, self.zone) for s in (move.start_s, move.end_s))
+    def _describe_forecast(self) -> Iterator[str]:
+        for direction, forecast in self.overview.forecasts.items():
+            if forecast.error_wh:
+                text = (
+                    f"The {direction} forecast uses {forecast.rule}; "
+                    f"its mean error is {forecast.error_wh:.0f} Wh per slot"
+                )
+                if forecast.rule != NAIVE and forecast.naive_error_wh:
+                    text += f" ({forecast.naive_error_wh:.0f} Wh using {NAIVE})"
+                yield f"{text}."
+        if (shift := self.overview.load_shift) and shift.saved >= 0.005:
+            start = datetime.fromtimestamp(shift.start_s, self.zone)
+            end = datetime.fromtimestamp(shift.end_s, self.zone)
             yield (
-                f"{LOAD_WH / 1000:g} kWh cost least from {start:%H:%M} to {end:%H:%M}: "
-                f"{self._money(move.saved)} less than now."
+                f"A load of {LOAD_WH / 1000:g} kWh is cheapest from {start:%H:%M} to {end:%H:%M}, "
+                f"{self._format_money(shift.saved)} less than now."
             )
 
-    def _habits(self) -> Iterator[str]:
-        if base := self.seen.base:
-            year = self.seen.standby_a_year
-            money = f", {self._money(year)} a year" if year else ""
+    def _describe_consumption(self) -> Iterator[str]:
+        if base := self.overview.base:
+            annual_cost = self.overview.annual_standby_cost
+            money = f", {self._format_money(annual_cost)} a year" if annual_cost else ""
             quietest = f"{base.standby_w} W in the quietest hour{money}"
-            yield f"Always on: {base.base_w} W at night, {quietest}."
-        for one in self.seen.unusual:
+            yield f"Base load: {base.base_w} W at night, {quietest}."
+        for outlier in self.overview.unusual:
             yield (
-                f"Unusual: {one.day:%A} {_WORDS[one.direction]} {one.energy_wh / 1000:.1f} kWh, "
-                f"mostly {one.usual_wh / 1000:.1f}. It differs most from {one.hours}."
+                f"Unusual {outlier.direction} on {outlier.day:%A}: "
+                f"{outlier.energy_wh / 1000:.1f} kWh instead of about "
+                f"{outlier.usual_wh / 1000:.1f} kWh, mainly from {outlier.hours}."
             )
 
-    def _waiting(self) -> str:
+    def _describe_uploads(self) -> str:
         if not self.connected:
-            return "Readings are kept here only."
-        count = self.seen.waiting
-        return f"{count} readings wait for the market." if count else "All readings are sent."
+            return "Readings are only stored locally."
+        count = self.overview.waiting
+        return (
+            f"{count} readings are waiting to be sent." if count else "All readings have been sent."
+        )

@@ -4,121 +4,141 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
-from gridpact.apps.meter.client import MOST, Server, ServerError
+from gridpact.apps.meter.client import MAX_BATCH, Server, ServerError
 from gridpact.apps.meter.clock import Clock
-from gridpact.apps.meter.history import DAY_S
+from gridpact.apps.meter.health import Health, Log
 from gridpact.apps.meter.orders import place_orders
-from gridpact.apps.meter.overview import overview
-from gridpact.apps.meter.prices import market_prices
+from gridpact.apps.meter.overview import compute_overview
+from gridpact.apps.meter.prices import fetch_market_prices
+from gridpact.apps.meter.registers import MS_PER_S
 from gridpact.apps.meter.settings import Device, Meter
-from gridpact.apps.meter.signed_readings import Signer, report
-from gridpact.apps.meter.store import Kept
+from gridpact.apps.meter.signed_readings import Signer, submit_readings
+from gridpact.apps.meter.store import MeterStore
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.node.signer.keyfile import SigningKey
 
-Tell = Callable[[str], None]
-"""Callback that prints a status line for the user."""
-SOONEST_S, LATEST_S = 2.0, 300.0
+MIN_RETRY_S, MAX_RETRY_S = 2.0, 300.0
 """Minimum and maximum retry delay; the delay doubles after each failure."""
 
 
-class Sender:
+class Uploader:
     """The task that connects a device to the market."""
 
-    def __init__(self, meter: Meter, device: Device, kept: Kept, clock: Clock, tell: Tell) -> None:
-        self._meter, self._device, self._kept = meter, device, kept
-        self._clock, self._tell = clock, tell
-        self.currency = ""
-        """The market's currency; empty until the server has responded."""
-        self.finished = asyncio.Event()
+    def __init__(
+        self,
+        meter: Meter,
+        device: Device,
+        store: MeterStore,
+        clock: Clock,
+        health: Health,
+        log: Log,
+    ) -> None:
+        self._meter, self._device, self._store = meter, device, store
+        self._clock, self._health, self._log = clock, health, log
+        self.slot_ended = asyncio.Event()
         """Set when a slot may be ready to send."""
-        self.finished.set()
-        self.asked_time = asyncio.Event()
+        self.slot_ended.set()
+        self.time_requested = asyncio.Event()
         """Set once the market's time has been requested, whether or not the request succeeded."""
 
     async def run(self) -> None:
         """Send until the task is cancelled."""
-        pause_s, signer = SOONEST_S, None
+        delay_s, signer = MIN_RETRY_S, None
         async with Server(self._device.server) as server:
             while True:
-                await self.finished.wait()
-                self.finished.clear()
+                await self.slot_ended.wait()
+                self.slot_ended.clear()
                 try:
-                    signer = await self._greet(server, signer)
+                    signer = await self._connect(server, signer)
                     reason = await self._send(server, signer)
                 except ServerError as error:
-                    reason, pause_s = str(error), max(pause_s, error.wait_s)
-                except InputError as error:  # keep reading the meter despite the error
-                    reason, pause_s = str(error), LATEST_S
+                    reason, delay_s = str(error), max(delay_s, error.wait_s)
+                except InputError as error:  # The meter is still read meanwhile.
+                    reason, delay_s = str(error), MAX_RETRY_S
                 if not reason:
-                    pause_s = SOONEST_S
+                    self._health.clear("market", "The market is reachable again.")
+                    delay_s = MIN_RETRY_S
                     continue
-                self._tell(f"{reason}; readings wait, next try in {pause_s:.0f} s")
-                await asyncio.sleep(pause_s)
-                pause_s = min(2 * pause_s, LATEST_S)
-                self.finished.set()
+                self._health.report(
+                    "market", f"{reason}. Readings are stored and will be sent later."
+                )
+                await asyncio.sleep(delay_s)
+                delay_s = min(2 * delay_s, MAX_RETRY_S)
+                self.slot_ended.set()
 
-    async def _greet(self, server: Server, known: Signer | None) -> Signer:
+    async def _connect(self, server: Server, known: Signer | None) -> Signer:
         """Fetch the market's genesis hash and time; each demo run starts a new ledger."""
         try:
             market = await server.market()
         finally:
-            self.asked_time.set()
+            self.time_requested.set()
         if known is not None and known.market.genesis == market.genesis:
-            if market.speed == 1:  # in a faster market the response time is already stale
-                self._clock.follow(market)
+            if market.speed == 1:  # In a faster market, the time in a response is already stale.
+                self._clock.synchronize(market)
             return known
-        self._clock.follow(market)
+        self._clock.synchronize(market)
         if market.slot_length_s != self._meter.limits.length_s:
             minutes = market.slot_length_s / 60
-            text = f"slots of {market.name} last {minutes:g} minutes; write that, and a new `keep`"
+            text = (
+                f"{market.name} has slots of {minutes:g} minutes. Set slot_minutes = {minutes:g} "
+                "and name a new file as `keep`"
+            )
             raise InputError([Problem("slot_minutes", text)])
-        self._tell(f"connected with {market.name}")
-        self.currency = market.currency
+        self._log(f"connected with {market.name}")
         return Signer(self._device.device, SigningKey(bytes.fromhex(self._device.key)), market)
 
     async def _send(self, server: Server, signer: Signer) -> str:
         """Send all pending readings; return the reason if some remain, else an empty string."""
-        answers: Counter[str] = Counter()
+        outcomes: Counter[str] = Counter()
         while True:
-            found = await report(self._kept, server, signer, self._device.owner)
-            answers.update(outcome for _, outcome in found.answered)
-            if found.refused is not None or not found.answered:
+            batch = await submit_readings(self._store, server, signer, self._device.owner)
+            outcomes.update(outcome for _, outcome in batch.outcomes)
+            if batch.rejection is not None or not batch.outcomes:
                 break
-        if answers:
-            told = ", ".join(f"{count} {outcome}" for outcome, count in answers.items())
-            self._tell(f"readings: {told}")
-        await self._ask_prices(server, signer)
-        await self._order(server, signer)
-        return f"the market answers {found.refused.name.lower()}" if found.refused else ""
+        self._log_outcomes("readings", outcomes)
+        await self._fetch_prices(server, signer)
+        await self._place_orders(server, signer)
+        if batch.rejection is None:
+            return ""
+        return f"The market rejected a reading: {batch.rejection.name.lower().replace('_', ' ')}"
 
-    async def _order(self, server: Server, signer: Signer) -> None:
+    async def _place_orders(self, server: Server, signer: Signer) -> None:
         """Place orders for the member if the member's key is configured."""
         orders, key = self._meter.settings.orders, self._meter.member_key
         if orders is None or key is None:
             return
         member = Signer(self._device.owner, key, signer.market)
-        now_ms, settings, length_s = (
-            self._clock.now_ms(),
-            self._meter.settings,
-            self._meter.limits[0],
+        meter, now_ms = self._meter, self._clock.now_ms()
+        expected = compute_overview(
+            self._store,
+            meter.settings.prices,
+            meter.zone,
+            meter.limits.length_s,
+            now_ms // MS_PER_S,
+        ).expected
+        verdicts = await place_orders(self._store, server, member, orders, expected, now_ms)
+        self._log_outcomes(
+            "orders", Counter(verdict.name.lower().replace("_", " ") for verdict in verdicts)
         )
-        seen = overview(self._kept, settings.prices, self._meter.zone, length_s, now_ms // 1000)
-        verdicts = await place_orders(self._kept, server, member, orders, seen.expected, now_ms)
-        if verdicts:
-            told = Counter(verdict.name.lower().replace("_", " ") for verdict in verdicts)
-            self._tell(f"orders: {', '.join(f'{n} {outcome}' for outcome, n in told.items())}")
 
-    async def _ask_prices(self, server: Server, signer: Signer) -> None:
+    def _log_outcomes(self, subject: str, outcomes: Counter[str]) -> None:
+        if outcomes:
+            summary = ", ".join(f"{count} {outcome}" for outcome, count in outcomes.items())
+            self._log(f"{subject}: {summary}")
+
+    async def _fetch_prices(self, server: Server, signer: Signer) -> None:
         """Fetch the missing prices of the last two days."""
-        since_s = self._clock.now_ms() // 1000 - 2 * DAY_S
-        known = {price.start_s for price in self._kept.prices(since_s)}
+        since_s = self._clock.now_ms() // MS_PER_S - 2 * SECONDS_PER_DAY
+        known = {price.start_s for price in self._store.prices(since_s)}
         starts: Sequence[int] = [
             slot.energy.start_s
-            for slot in self._kept.since(since_s)
+            for slot in self._store.since(since_s)
             if slot.energy.start_s not in known
         ]
-        if starts:
-            self._kept.keep_prices(await market_prices(server, signer.market, starts[:MOST]))
+        # The newest come first, so that slots whose prices never appear cannot block the others.
+        prices = await fetch_market_prices(server, signer.market, starts[-MAX_BATCH:])
+        if prices:
+            self._store.keep_prices(prices)

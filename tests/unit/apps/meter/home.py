@@ -1,4 +1,4 @@
-"""A home with habits, for tests of what is said about it."""
+"""Invented consumption histories of a household."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ LENGTH_S = 900
 
 
 def slots(days: int, energy: Callable[[datetime], tuple[int, int]]) -> list[SlotEnergy]:
-    """So many days up to noon, from a function of the time to (import, export)."""
+    """Return the slots of the days before `NOON_S`; `energy` maps a time to (import, export)."""
     return [
         SlotEnergy(start_s, *energy(datetime.fromtimestamp(start_s, UTC)), Quality.MEASURED)
         for start_s in range(NOON_S - days * 86_400, NOON_S, LENGTH_S)
@@ -23,5 +23,5 @@ def slots(days: int, energy: Callable[[datetime], tuple[int, int]]) -> list[Slot
 
 
 def history(days: int, energy: Callable[[datetime], tuple[int, int]]) -> History:
-    """The same as a history."""
+    """Return the same slots as a `History`."""
     return History(slots(days, energy), UTC, LENGTH_S)

@@ -1,4 +1,4 @@
-"""Registers in what devices publish."""
+"""Finding registers in the JSON messages of devices."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ import json
 
 import pytest
 
-from gridpact.apps.meter.messages import Finder, Names
+from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
 from gridpact.core.errors import InputError
 
 
-def found(messages, **names):
-    """{direction: Wh} over (topic, message) pairs, the last message of a register counting."""
-    finder, registers = Finder(Names(**names)), {}
+def sum_registers(messages, **names):
+    """Sum the latest value of each register in (topic, message) pairs, in Wh by direction."""
+    finder, registers = RegisterFinder(RegisterNames(**names)), {}
     for topic, message in messages:
         data = message if isinstance(message, bytes) else json.dumps(message).encode()
         registers |= finder.find(data, topic.split("/"))
@@ -58,26 +58,26 @@ PHASE = {"power": 100.5, "total": 1000.4, "total_returned": 20}
         ([("dsmr/json", {"electricity_delivered_1": "1.5"})], {"import": 1500}),
     ],
 )
-def test_known_devices_need_no_names(messages, expected):
-    assert found(messages) == expected
+def test_known_devices_are_recognised_without_settings(messages, expected):
+    assert sum_registers(messages) == expected
 
 
-def test_own_names_are_ends_of_places():
+def test_configured_names_match_path_suffixes():
     messages = [("home/day", b"1000"), ("home/night", b"500"), ("garden/day", b"9")]
-    taken = found(messages, import_=["home/day", "night"], unit="Wh")
-    assert taken == {"import": 1500}
+    totals = sum_registers(messages, import_=["home/day", "night"], unit="Wh")
+    assert totals == {"import": 1500}
 
 
 @pytest.mark.parametrize(
     "message",
     [b"", b"on", b"nan", b"-5", b"1e99", b"{", b"[" * 100_000, b"true", b"null", b'"1"x', b"\xff"],
 )
-def test_what_no_register_can_show_is_left_out(message):
-    assert found([("meter", message)], import_=["meter"]) == {}
+def test_invalid_register_values_are_ignored(message):
+    assert sum_registers([("meter", message)], import_=["meter"]) == {}
 
 
-def test_two_devices_under_one_name_are_refused():
-    """A plug that measures its own energy, beside the meter."""
+def test_ambiguous_register_name_is_rejected():
+    """A smart plug publishes a register with the same name as the meter's."""
     messages = [("tele/plug/SENSOR", {"E_in": 1}), ("tele/meter/SENSOR", {"E_in": 1})]
-    with pytest.raises(InputError, match="'E_in' is in tele/plug/SENSOR/E_in and tele/meter/"):
-        found(messages)
+    with pytest.raises(InputError, match="'E_in' matches both tele/plug/SENSOR/E_in and tele/"):
+        sum_registers(messages)

@@ -13,14 +13,14 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.apps.meter.broker import Broker
-from gridpact.apps.meter.messages import Finder, Names
+from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.source import SourceError
 
 _SEPARATOR = re.compile(r"[;,\t ]+")
 
 
-class File(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
+class File(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """Lines of JSON, or numbers in columns that are named `1`, `2` and so on."""
 
     path: str
@@ -28,35 +28,35 @@ class File(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
 
     async def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
         """Yield the registers of lines appended from now on; see `Source.readings`."""
-        finder, path = Finder(self), Path(self.path)
+        finder, path = RegisterFinder(self), Path(self.path)
         try:
-            with _at_its_end(path) as file:
+            with _open_at_end(path) as file:
                 rest = b""
                 while True:
                     *lines, rest = (rest + file.read()).split(b"\n")
                     for line in lines:
-                        yield finder.find(_as_json(line))
+                        yield finder.find(_convert_to_json(line))
                     await asyncio.sleep(self.every_s)
-                    if _replaced(file, path):
+                    if _is_replaced(file, path):
                         raise SourceError(f"{path} was replaced")
         except OSError as error:
-            raise SourceError(f"{path} cannot be read: {error.strerror}") from error
+            raise SourceError(f"Cannot read {path}: {error.strerror}") from error
 
 
-def _at_its_end(path: Path) -> BinaryIO:
+def _open_at_end(path: Path) -> BinaryIO:
     file = path.open("rb")
     file.seek(0, 2)
     return file
 
 
-def _as_json(line: bytes) -> bytes:
+def _convert_to_json(line: bytes) -> bytes:
     if line.lstrip().startswith(b"{"):
         return line
     columns = _SEPARATOR.split(line.decode("utf-8", "replace").strip())
-    return msgspec.json.encode({str(number): text for number, text in enumerate(columns, 1)})
+    return msgspec.json.encode({str(index): text for index, text in enumerate(columns, 1)})
 
 
-def _replaced(file: BinaryIO, path: Path) -> bool:
+def _is_replaced(file: BinaryIO, path: Path) -> bool:
     """Return whether the file was rotated or truncated."""
-    now = path.stat()
-    return now.st_size < file.tell() or now.st_ino != os.fstat(file.fileno()).st_ino
+    status = path.stat()
+    return status.st_size < file.tell() or status.st_ino != os.fstat(file.fileno()).st_ino

@@ -9,14 +9,14 @@ from typing import Annotated
 from msgspec import Meta
 
 from gridpact.apps.meter.broker import Broker
-from gridpact.apps.meter.messages import Finder, Names
+from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.source import SourceError
 
 TIMEOUT_S = 10.0
 
 
-class Http(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
+class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """A URL that is polled periodically."""
 
     url: Annotated[str, Meta(pattern=r"^https?://[^\s/]+")]
@@ -26,18 +26,20 @@ class Http(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
         """Poll the URL and yield the registers in each response."""
         import httpx
 
-        finder = Finder(self)
+        finder = RegisterFinder(self)
         try:
             async with httpx.AsyncClient(timeout=TIMEOUT_S) as client:
                 while True:
-                    answer = await client.get(self.url)
-                    answer.raise_for_status()
-                    found = finder.find(answer.content)
-                    if not found:
-                        text = f"{self.url} shows no register that is known; name it as `import`"
-                        raise SourceError(text)
-                    yield found
+                    response = await client.get(self.url)
+                    response.raise_for_status()
+                    registers = finder.find(response.content)
+                    if not registers:
+                        raise SourceError(
+                            f"The response of {self.url} contains no known register. "
+                            "Name the registers with `import` and `export` in [source]"
+                        )
+                    yield registers
                     await asyncio.sleep(self.every_s)
         except (httpx.HTTPError, httpx.InvalidURL) as error:
             reason = str(error) or type(error).__name__
-            raise SourceError(f"{self.url} does not answer: {reason}") from error
+            raise SourceError(f"The request to {self.url} failed: {reason}") from error

@@ -8,14 +8,14 @@ from typing import Annotated
 from msgspec import Meta
 
 from gridpact.apps.meter.broker import Broker
-from gridpact.apps.meter.messages import Finder, Names
+from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.source import SourceError
 
 Topic = Annotated[str, Meta(min_length=1, max_length=200)]
 
 
-class Mqtt(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
+class Mqtt(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """Topics with JSON or with plain numbers."""
 
     topic: Topic | list[Topic]
@@ -25,7 +25,7 @@ class Mqtt(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
         """Subscribe to the topics and yield the registers in each new message."""
         from aiomqtt import MqttError
 
-        finder = Finder(self)
+        finder = RegisterFinder(self)
         topics = [self.topic] if isinstance(self.topic, str) else self.topic
         try:
             async with broker.connect() as client:
@@ -38,4 +38,4 @@ class Mqtt(Names, frozen=True, forbid_unknown_fields=True, kw_only=True):
                         continue
                     yield finder.find(message.payload, message.topic.value.split("/"))
         except MqttError as error:
-            raise SourceError(f"the broker {broker} does not answer: {error}") from error
+            raise SourceError(f"Cannot read from the MQTT broker {broker}: {error}") from error
