@@ -78,9 +78,9 @@ class Home:
     def first_slot_s(self) -> int:
         """Return the start of the first slot that the program has read from end to end."""
         meter = read_meter(self._folder / "meter.toml")
-        kept = MeterStore(meter.keep, meter.limits)
-        first_s = min(slot.energy.start_s for slot in kept.since(0))
-        kept.close()
+        store = MeterStore(meter.keep, meter.limits)
+        first_s = min(slot.energy.start_s for slot in store.since(0))
+        store.close()
         return first_s
 
     def kill(self) -> None:

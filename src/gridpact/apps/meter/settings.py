@@ -154,10 +154,8 @@ def _convert(table: dict[str, Any], struct_type: type[StructType], where: str) -
         text, key = str(error), ""
         if location := _ERROR_LOCATION.search(text):
             inner, _, key = location[1].rpartition(".")
-            where, text = (
-                f"{where}{f' [{inner}]' * bool(inner)} {key}",
-                _ERROR_LOCATION.sub("", text),
-            )
+            where = f"{where} [{inner}] {key}" if inner else f"{where} {key}"
+            text = _ERROR_LOCATION.sub("", text)
         if unknown := _UNKNOWN_FIELD.search(text):
             names = (
                 [] if key else [field.encode_name for field in msgspec.structs.fields(struct_type)]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from gridpact.apps.meter.sources.decoding import (
+from gridpact.apps.meter.sources.decoder import (
     UNIT_WH,
     DecodeError,
     Readings,

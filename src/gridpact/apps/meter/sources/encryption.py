@@ -7,7 +7,7 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from gridpact.apps.meter.sources.decoding import DecodeError
+from gridpact.apps.meter.sources.decoder import DecodeError
 
 HexKey = Annotated[str, Meta(pattern=r"^([0-9a-fA-F]{32})?\Z")]
 CIPHERED = b"\xdb\x08"
@@ -31,7 +31,7 @@ class Keys(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True
 
 
 def read_length(data: bytes, offset: int) -> tuple[int, int]:
-    """Decode a variable-length A-XDR length; return it and the offset of what follows."""
+    """Decode a variable-length A-XDR length; return it and the offset after it."""
     first = int.from_bytes(data[offset : offset + 1])
     if first < 0x80:
         return first, offset + 1
@@ -57,7 +57,7 @@ def decrypt(message: bytes, keys: Keys) -> bytes:
     if length < 5 + _TAG_BYTES or len(message) != start + length:
         raise DecodeError("a part of it is missing. Check the cable and the adapter")
     if not keys.key:
-        raise DecodeError("it is encrypted. Ask the grid operator for the key, `key` in [source]")
+        raise DecodeError("it is encrypted. Set `key` in [source] to the grid operator's key")
     security = message[start]
     if not security & _ENCRYPTED:
         raise DecodeError(f"its security mode {security:#04x} is not supported")

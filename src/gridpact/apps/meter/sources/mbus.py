@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Iterator, Mapping
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.data_notification import decode_message
-from gridpact.apps.meter.sources.decoding import (
+from gridpact.apps.meter.sources.decoder import (
     BAD_CHECKSUM,
     MAX_MESSAGE_BYTES,
     DecodeError,

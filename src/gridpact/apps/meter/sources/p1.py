@@ -11,7 +11,7 @@ from itertools import pairwise
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.messages import MILLIWH, to_milliwh
 from gridpact.apps.meter.slots import Register
-from gridpact.apps.meter.sources.decoding import (
+from gridpact.apps.meter.sources.decoder import (
     BAD_CHECKSUM,
     MAX_MESSAGE_BYTES,
     DecodeError,

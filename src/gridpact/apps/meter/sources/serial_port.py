@@ -11,7 +11,7 @@ from typing import Annotated, Literal
 from msgspec import Meta
 
 from gridpact.apps.meter.slots import Register
-from gridpact.apps.meter.sources.decoding import DecodeError, Decoder
+from gridpact.apps.meter.sources.decoder import DecodeError, Decoder
 from gridpact.apps.meter.sources.source import NoReading, SourceError
 
 Baud = Annotated[int, Meta(ge=300, le=1_000_000)]

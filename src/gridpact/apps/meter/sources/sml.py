@@ -10,7 +10,7 @@ import msgspec
 
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.slots import Register
-from gridpact.apps.meter.sources.decoding import (
+from gridpact.apps.meter.sources.decoder import (
     BAD_CHECKSUM,
     MAX_MESSAGE_BYTES,
     UNIT_WH,
