@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 from unicodedata import normalize
@@ -12,14 +12,15 @@ from zoneinfo import available_timezones
 import msgspec
 
 from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.energy.metering.detection.vocabulary import DATA_EXPORT, role_in
 from gridpact.energy.metering.profile import FormatProfile, Role
 from gridpact.energy.tables.toml_file import read_toml
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Collection, Iterable, Iterator, Mapping
 
     from gridpact.energy.metering.types import ReadOptions
-    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.table import Table
 
 BUNDLED = Path(__file__).parents[2] / "data" / "formats"
 _NUMBER = re.compile(r"[+-]?(?:\d[\d.,' ]*|[.,]\d+)(?:[eE][+-]?\d+)?")
@@ -42,6 +43,7 @@ def matches(pattern: str, text: str) -> bool:
     return text[position:].endswith(rest[-1])
 
 
+@lru_cache(maxsize=4096)
 def _fold(text: str) -> str:
     return " ".join(normalize("NFC", text).replace("\ufeff", "").casefold().split())
 
@@ -73,6 +75,8 @@ def _list_faults(profile: FormatProfile) -> Iterator[tuple[str, str]]:
         yield "time.zone", f"{shown(zone)} is not a time zone{hint}"
     if len(profile.time.columns) not in {1, 2}:
         yield "time.columns", "must name one column with timestamps, or a date and a time column"
+    if profile.time.minutes is not None and not 1 <= profile.time.minutes <= 1440:
+        yield "time.minutes", f"{profile.time.minutes} is out of range; allowed: 1 to 1440"
     if all(rule.role is Role.UNUSED for rule in profile.columns):
         yield "columns", "no column is used; give at least one a role such as 'import'"
 
@@ -109,7 +113,7 @@ def find_profile(name: str) -> FormatProfile:
 
 
 def recognise(
-    table: MeterTable, options: ReadOptions
+    table: Table, options: ReadOptions
 ) -> tuple[FormatProfile, Literal["bundled", "confirmed", "chosen"]] | None:
     """Return the profile of a table and the reason for it, or None if its format is unknown.
 
@@ -132,44 +136,66 @@ def recognise(
         if fits(profile, table, assigned):
             return profile, "confirmed"
     for profile in load_bundled_profiles().values():
-        if fits(profile, table, assigned):
+        if fits(profile, table, assigned) and (assigned or not _is_contradicted(profile, table)):
             return profile, "bundled"
     return None
 
 
-def fits(profile: FormatProfile, table: MeterTable, assigned: Iterable[str] = ()) -> bool:
+def fits(profile: FormatProfile, table: Table, assigned: Iterable[str] = ()) -> bool:
     """Test whether a table has the profile's signature, and a rule for each column with numbers.
 
     Args:
         assigned: patterns of the columns to which the user gave a role.
     """
+    files = profile.recognise.files
     return (
-        all(_occurs(pattern, table.header) for pattern in profile.recognise.columns)
-        and all(_occurs(pattern, table.told) for pattern in profile.recognise.above)
+        (not files or any(matches(pattern, table.path.name) for pattern in files))
+        and all(_occurs(pattern, table.header) for pattern in profile.recognise.columns)
+        and all(_occurs(pattern, table.preamble) for pattern in profile.recognise.above)
         and not any(_list_misfits(profile, table, assigned))
     )
 
 
-def _occurs(pattern: str, texts: Iterable[str]) -> bool:
-    return any(matches(pattern, text) for text in texts)
+def _is_contradicted(profile: FormatProfile, table: Table) -> bool:
+    """Test whether a table with a sender's columns is better left to detection.
+
+    This is so if its meter ids were removed; if it has none of the sender's quality codes, and so
+    is probably another sender's; or if its name states an export where the profile assumes import.
+    """
+    quality = profile.quality
+    codes = (*quality.measured, *quality.substitute, *quality.provisional, *quality.missing)
+    for index, name in enumerate(table.header):
+        cells = {row[index] for row in table.sample if index < len(row)} - {""}
+        if not cells and matches(profile.meter.column, name):
+            return True
+        if cells and matches(quality.column, name) and not any(_occurs(c, cells) for c in codes):
+            return True
+    is_assumed = any(rule.assumed and _occurs(rule.name, table.header) for rule in profile.columns)
+    named_role = role_in(DATA_EXPORT.remove(table.path.stem))
+    return is_assumed and named_role in {Role.EXPORT, Role.GENERATION}
 
 
-def _list_misfits(
-    profile: FormatProfile, table: MeterTable, assigned: Iterable[str]
-) -> Iterator[str]:
+def _occurs(pattern: str, texts: Collection[str]) -> bool:
+    return pattern in texts or any(matches(pattern, text) for text in texts)
+
+
+def _list_misfits(profile: FormatProfile, table: Table, assigned: Iterable[str]) -> Iterator[str]:
     """Yield a message for each column that the table lacks or the profile does not explain."""
     used = [rule.name for rule in profile.columns if rule.role is not Role.UNUSED]
-    required = [*profile.time.columns, *filter(None, [profile.meter.column])]
+    required = [*profile.time.columns, *filter(None, [profile.meter.column, profile.time.duration])]
     for pattern in required:
         if not _occurs(pattern, table.header):
             yield f"the column {shown(pattern)} is missing{closest(pattern, table.header)}"
     if not any(_occurs(pattern, table.header) for pattern in used):
         yield f"it has none of the columns {', '.join(map(shown, dict.fromkeys(used)))}"
-    explained = [*required, *assigned, profile.quality.column]
+    explained = {*required, *assigned}
     for rule in profile.columns:
-        explained += [rule.name, rule.quality, *rule.where]
+        # A repeated value column, named "kWh (2)", needs its own rule: it may be a second table.
+        quality = rule.quality or profile.quality.column
+        explained |= {rule.name, *rule.where, quality, f"{quality} (*)"}
     for index, name in enumerate(table.header):
-        if any(matches(pattern, name) for pattern in explained):
+        # Wide files have a rule per column, so the exact name is looked up first.
+        if name in explained or any(matches(pattern, name) for pattern in explained):
             continue
         if any(_NUMBER.fullmatch(row[index].strip()) for row in table.sample if index < len(row)):
             remedy = f"give it a role, or skip it with --set 'columns.{name}=unused'"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from typing import TYPE_CHECKING, Any
 
@@ -84,6 +84,10 @@ class ChannelReader:
         """
         unit = channel.unit or self._inferred_unit or self._infer_unit(channel, track)
         numbers = self._numbers.read(channel.column, track.rows, unit)
+        if channel.quality and self._layout.means_zero:
+            codes = self._layout.rows.text(channel.quality)
+            zero = numbers.blank & codes.test(self._layout.means_zero)[track.rows]
+            numbers = replace(numbers, valid=numbers.valid | zero, blank=numbers.blank & ~zero)
         hours = 1 if unit.endswith("h") else Fraction(self._interval_s, 3600)
         factor = Fraction(_PREFIXES[unit[0]] * hours, numbers.scale)
         amounts, valid = -numbers.scaled if channel.negate else numbers.scaled, numbers.valid

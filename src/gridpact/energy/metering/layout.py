@@ -97,6 +97,8 @@ class Layout:
     tariffs_alternate: bool = False
     """Whether the terms of a series may be tariff registers of which only one has a value at a
     time."""
+    means_zero: Callable[[str], bool] | None = None
+    """Tests whether an empty cell with a quality code is a reading of zero."""
 
     @property
     def channels(self) -> list[Channel]:

@@ -85,6 +85,8 @@ class QualityCodes(_Section, frozen=True):
     substitute: tuple[str, ...] = ()
     provisional: tuple[str, ...] = ()
     missing: tuple[str, ...] = ()
+    zero: tuple[str, ...] = ()
+    """Codes beside which an empty cell is a reading of zero instead of a gap."""
 
 
 class ColumnRule(_Section, frozen=True):

@@ -105,6 +105,7 @@ class ProfileLayouts:
                 partial(_flag_of, profile.quality),
                 "add --set quality.CODE=measured, substitute, provisional or missing",
                 tariffs_alternate=True,
+                means_zero=partial(_means_zero, profile.quality) if profile.quality.zero else None,
             )
             for interval_s, series in by_duration.items()
         ]
@@ -278,6 +279,10 @@ def _clean_id(text: str) -> str:
     ('541400000000000001', '0012')
     """
     return normalize("NFC", text.removeprefix("=").strip('"').removeprefix("'").strip())
+
+
+def _means_zero(codes: QualityCodes, text: str) -> bool:
+    return any(matches(pattern, text) for pattern in codes.zero)
 
 
 def _flag_of(codes: QualityCodes, text: str) -> Flag | None:

@@ -9,6 +9,7 @@ from itertools import accumulate
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.adapters.eda_report import adapt_reports
 from gridpact.energy.metering.catalogue import recognise
 from gridpact.energy.metering.detection.proposal import propose
@@ -36,7 +37,6 @@ from gridpact.energy.tables.calendar import (
     slots_of_days,
 )
 from gridpact.energy.tables.problems import Complaints
-from gridpact.energy.tables.reader import open_tables
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -83,7 +83,7 @@ def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
     problems: list[Problem] = []
     for path in dict.fromkeys(files):
         try:
-            for table in adapt_reports(open_tables(path, delimiter)):
+            for table in adapt_reports(open_meter_tables(path, delimiter)):
                 profile, basis = _choose_profile(table, options)
                 placed.append(_place(table, profile, basis, options, policy))
         except AmbiguousFormatError:

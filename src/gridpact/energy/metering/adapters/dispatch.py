@@ -1,0 +1,69 @@
+"""Entry point that opens a meter file through the adapter that its first bytes call for."""
+
+from __future__ import annotations
+
+import codecs
+from itertools import islice
+from typing import TYPE_CHECKING
+
+from gridpact.energy.metering.adapters import green_button, home_assistant, nem12
+from gridpact.energy.tables.frame_table import FrameTable
+from gridpact.energy.tables.header import number_repeats
+from gridpact.energy.tables.limits import COLUMNS_MAX, check_limit
+from gridpact.energy.tables.problems import unreadable_file
+from gridpact.energy.tables.reader import open_tables
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+    from pathlib import Path
+
+    import polars as pl
+
+    from gridpact.energy.tables.table import Table
+
+BYTES_MAX = 100_000_000
+"""Lower than the limit of plain tables, because parsed XML takes about ten times its size."""
+CELLS_MAX = 30_000_000
+_BATCH_CELLS = 300_000
+_HEAD_BYTES = 8192
+_ADAPTERS = (
+    ("NEM12", nem12.SIGNATURE, nem12.read_rows),
+    ("Green Button XML", green_button.SIGNATURE, green_button.read_rows),
+    ("energy dashboard", home_assistant.ENERGY_SIGNATURE, home_assistant.read_energy_rows),
+    ("state history", home_assistant.HISTORY_SIGNATURE, home_assistant.read_history_rows),
+)
+
+
+def open_meter_tables(
+    path: Path, delimiter: str | None = None, known_columns: Iterable[str] = ()
+) -> list[Table]:
+    """Open a meter file like `open_tables`, converting formats that are not plain tables.
+
+    Raises:
+        InputError: the file cannot be opened, or is too large or malformed.
+    """
+    try:
+        with path.open("rb") as stream:
+            head = stream.read(_HEAD_BYTES).removeprefix(codecs.BOM_UTF8)
+        for form, signature, read_rows in _ADAPTERS:
+            if signature.match(head):
+                check_limit(path.name, path.stat().st_size, BYTES_MAX, "bytes")
+                return [FrameTable(path, _build_frame(path.name, read_rows(path)), form)]
+    except OSError as error:
+        raise unreadable_file(path, error) from error
+    return open_tables(path, delimiter, known_columns)
+
+
+def _build_frame(name: str, rows: Iterator[list[str]]) -> pl.DataFrame:
+    """Collect a header and rows in batches, so that few of them are Python objects at a time."""
+    import polars as pl
+
+    header = next(rows)
+    check_limit(name, len(header), COLUMNS_MAX, "columns")
+    schema = dict.fromkeys(number_repeats(header), pl.String)
+    batches, cells = [pl.DataFrame(schema=schema)], 0
+    while batch := list(islice(rows, _BATCH_CELLS // len(header))):
+        cells += len(batch) * len(header)
+        check_limit(name, cells, CELLS_MAX, "cells or more")
+        batches.append(pl.DataFrame(batch, schema=schema, orient="row"))
+    return pl.concat(batches)
