@@ -20,7 +20,7 @@ def test_licences_of_all_packages_are_allowed_and_copyleft_is_documented() -> No
     licences = {name: licence_of(package) for name, package in found.items()}
     refused = {name: it for name, it in licences.items() if not allowed(it, PERMISSIVE | COPYLEFT)}
     assert refused == {}
-    page = (ROOT / "docs" / "how-to/python.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "how-to/installation.md").read_text(encoding="utf-8")
     copyleft = {name for name, it in licences.items() if not allowed(it, PERMISSIVE)}
     assert copyleft
     assert {name for name in copyleft if name not in page} == set()

@@ -42,7 +42,7 @@ COPYLEFT = frozenset(
         "Mozilla Public License 2.0 (MPL 2.0)",
     }
 )
-"""Allowed since they end at the package itself. `docs/how-to/python.md` names the packages."""
+"""Their terms cover only the package itself. `docs/how-to/installation.md` names the packages."""
 
 
 def required() -> list[str]:

@@ -49,6 +49,7 @@ class Sender(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     post_code: str = ""
     town: str = ""
     register_id: str = ""
+    """Number in the register of associations or companies."""
     tax_number: str = ""
     vat_id: str = ""
     email: str = ""
@@ -56,11 +57,13 @@ class Sender(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     bic: str = ""
     creditor_id: str = ""
 
+    """SEPA creditor identifier, required for direct debits."""
 
 class Mail(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Settings of the e-mail account that sends invoices."""
 
     server: str = ""
+    """Host name of the SMTP server."""
     port: Annotated[int, Meta(ge=1, le=65_535)] = 587
     user: str = ""
     sender: str = ""
@@ -71,23 +74,28 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Contents of `community.toml`."""
 
     name: str
+    """The community's name on invoices and SEPA files."""
     prices: Prices
     sender: Sender = Sender()
     mail: Mail = Mail()
     country: Annotated[str, Meta(pattern="^[A-Z]{2}$")] = "AT"
+    """ISO 3166 code, which selects the tax profile."""
     currency: Annotated[str, Meta(pattern="^[A-Z]{3}$")] = "EUR"
     """ISO 4217 code of every price and amount."""
     time_zone: str = "Europe/Vienna"
+    """IANA time zone in which days begin."""
     language: str = "de"
+    """Language of invoices and other documents."""
     billing: Length | Annotated[dict[date, Length], Meta(min_length=1)] = "month"
     """Length of the billing periods, or lengths by the day from which each holds."""
     due_days: Annotated[int, Meta(ge=0, le=90)] = 14
+    """Days from the invoice date until payment is due."""
     netting: bool = False
     """Whether a member's invoice and credit note of a period are set off against each other."""
     payout_after_collection: bool = False
     """Whether payouts wait until the direct debits that are due no later have been booked."""
     correction_days: Annotated[int, Meta(ge=1, le=1100)] = 90
-    """After its end, a day can be corrected for so long."""
+    """Days for which a day's readings can still be corrected."""
     wait_for_final_values: bool = False
     """Whether a period with provisional values stays open. New communities start with it on."""
     vat: str = "small_business"
@@ -95,7 +103,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     notes: list[str] = []
     """Sentences on every document."""
     grid_co2_g_per_kwh: Annotated[float, Meta(ge=0, le=CO2_MAX)] | None = None
-    """CO2 of a kWh from the grid, for comparison; None if the office gave no figure."""
+    """CO2 of a kWh from the grid, for comparison in the web app; optional."""
     tariffs: dict[str, Cents | Steps] = {}
     """Prices of shared energy by the tariff that the member table names."""
     time_of_day: Annotated[dict[TimePriceKey, TimePrice], Meta(max_length=TIME_PRICES_MAX)] = {}

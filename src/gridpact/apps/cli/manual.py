@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
@@ -31,6 +31,7 @@ _RENAMED = {
 
 
 def manual(
+    context: typer.Context,
     page: Annotated[
         str | None, typer.Argument(help="Name of a page, such as scenario; all names without it.")
     ] = None,
@@ -42,24 +43,25 @@ def manual(
 
     Example: `gridpact manual meter-files`, `gridpact manual --site out/manual`
     """
+    from gridpact.apps.manual.generated.pages import read_markdown
     from gridpact.apps.manual.sources import manual_pages
 
-    pages = manual_pages()
+    pages, cli = manual_pages(), context.find_root().command
     if site is not None:
-        _write_site(pages, site)
+        _write_site(pages, cli, site)
         return
-    known = {path.stem.lower(): path for source, path in pages.items() if _is_listed(source)}
+    known = {path.stem.lower(): source for source, path in pages.items() if _is_listed(source)}
     if page is None:
         width = max(map(len, known))
-        for name, path in known.items():
-            title = path.read_text(encoding="utf-8").partition("\n")[0]
+        for name, source in known.items():
+            title = pages[source].read_text(encoding="utf-8").partition("\n")[0]
             sys.stdout.write(f"{name:{width}}  {title.lstrip('# ').rstrip()}\n")
         return
     name = page.rpartition("/")[2].removesuffix(".md").lower()
     name = _RENAMED.get(name, name)
     if name not in known:
         raise InputError([Problem("manual", f"{page!r} is not one of: {', '.join(known)}")])
-    text = known[name].read_text(encoding="utf-8")
+    text = read_markdown(known[name], pages[known[name]], cli)
     if not sys.stdout.isatty():
         sys.stdout.write(text)
         return
@@ -74,11 +76,11 @@ def _is_listed(source: str) -> bool:
     return source.endswith(".md") and not source.startswith(("docs/adr/", "src/"))
 
 
-def _write_site(pages: Mapping[str, Path], folder: Path) -> None:
+def _write_site(pages: Mapping[str, Path], cli: Any, folder: Path) -> None:
     """Write the site into a folder that is new, empty, or holds only an earlier site."""
     from gridpact.apps.manual.site import site_of
 
-    files = site_of(pages)
+    files = site_of(pages, cli)
     if folder.exists() and not (
         folder.is_dir() and {path.name for path in folder.iterdir()} <= set(files)
     ):

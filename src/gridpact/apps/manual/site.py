@@ -7,11 +7,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from importlib.resources import files
 from pathlib import Path
+from typing import Any
 
 import msgspec
 
+from gridpact.apps.manual.generated.pages import read_markdown
 from gridpact.apps.manual.parser import Page, Section, read_page
-from gridpact.core.files import read_text
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.palette import css_variables
 
@@ -29,11 +30,13 @@ _CONTENTS_FROM = 3
 """Minimum number of headings for a page to get a table of contents."""
 
 
-def site_of(sources: Mapping[str, Path]) -> dict[str, bytes]:
+def site_of(sources: Mapping[str, Path], cli: Any) -> dict[str, bytes]:
     """Render all files of the site.
 
     Args:
         sources: pages and pictures by their path in the repository.
+        cli: the top-level command group, for the command reference.
+
     Returns:
         Content by file name, all in one folder.
     """
@@ -41,7 +44,7 @@ def site_of(sources: Mapping[str, Path]) -> dict[str, bytes]:
     pages, pictures = [], {}
     for source, path in sources.items():
         if source.endswith(".md"):
-            pages.append(read_page(source, read_text(path), names))
+            pages.append(read_page(source, read_markdown(source, path, cli), names))
         else:
             pictures[names[source]] = path.read_bytes()
     start = next(page for page in pages if page.name == _START)

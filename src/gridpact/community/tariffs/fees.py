@@ -24,6 +24,7 @@ class Fee(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     text: Annotated[str, Meta(pattern=r"\S", max_length=100)]
     """Description on the invoice."""
     per: Literal["member-month", "meter-month", "joining", "once"]
+    """What the fee is charged for."""
     amount: DatedAmount
     """Amounts by their first day; a fee that is due once has a single day."""
 

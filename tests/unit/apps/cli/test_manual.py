@@ -1,10 +1,13 @@
 """Reading the manual from the command line, and writing it for a browser."""
 
+import sys
 from pathlib import Path
 
+import pytest
 from tests.unit.apps.cli.small_run import call
 from typer.testing import CliRunner
 
+import gridpact
 from gridpact.apps.cli import app
 
 
@@ -46,3 +49,35 @@ start-community start-member start-research start-validators sweep transactions 
 def test_released_topics_keep_working():
     for topic in RELEASED_TOPICS.split():
         assert call("manual", topic).out.startswith("# "), topic
+
+
+@pytest.mark.parametrize(
+    ("topic", "line"),
+    [
+        ("commands", "### `gridpact community init`"),
+        ("commands", "| `--site` | Write all pages for a browser into this folder. |"),
+        (
+            "community-settings",
+            "| `fees.NAME.text` | Description on the invoice. | text | required",
+        ),
+        ("meter-settings", "| integer (≥ 1, ≤ 65,535) | `1883` |"),
+        ("python-api", "    *,\n    out: str | Path | None = None,\n"),
+        ("python-api", "- `days`: overrides the scenario's number of days."),
+        ("http-api", "| `transactions[].envelope` |"),
+    ],
+)
+def test_reference_is_generated_from_the_code(topic, line):
+    assert line in call("manual", topic).out
+
+
+def test_http_reference_has_every_api_route():
+    """If this fails, add the new route's part to apps/manual/generated/http_api.py."""
+    modules = (Path(gridpact.__file__).parent / "apps" / "web").rglob("*.py")
+    routes = sum(path.read_text("utf-8").count("include_in_schema=True") for path in modules)
+    assert call("manual", "http-api").out.count("\n## ") == routes > 0
+
+
+def test_a_generated_page_names_the_missing_extra(monkeypatch):
+    monkeypatch.delitem(sys.modules, "gridpact.apps.web.api.ledger", raising=False)
+    monkeypatch.setitem(sys.modules, "litestar", None)
+    assert "needs the package litestar; install it" in call("manual", "http-api").out

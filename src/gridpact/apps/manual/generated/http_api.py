@@ -1,0 +1,37 @@
+"""Reference of the HTTP API, from the route handlers that opt in to the OpenAPI description."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from types import SimpleNamespace
+from typing import Any, get_type_hints
+
+from gridpact.apps.manual.generated.fields import format_fields
+from gridpact.apps.manual.generated.markdown import format_docstring
+
+
+def describe_routes() -> Iterator[str]:
+    """Yield the Markdown blocks of all routes."""
+    for handler in _list_handlers():
+        (path,), (method,) = handler.paths, handler.http_methods
+        hints = get_type_hints(handler.fn)
+        yield f"## `{method} {path.replace(':str}', '}')}`"
+        yield format_docstring(handler.fn)
+        for label, name in (("Request body", "data"), ("Response", "return")):
+            if name in hints:
+                yield f"**{label}**"
+                yield format_fields(hints[name])
+        for status, response in (handler.responses or {}).items():
+            yield f"Status {status}: {response.description}"
+
+
+def _list_handlers() -> list[Any]:
+    # Imported here, because the web app needs optional packages.
+    from gridpact.apps.web.api.ledger import ledger_api
+    from gridpact.apps.web.live.market import market_pages
+
+    # The handlers are only inspected, never called, so they need no ledger and no market.
+    absent: Any = SimpleNamespace(running=None)
+    parts = [ledger_api(absent, absent), market_pages(absent)]
+    handlers: list[Any] = [handler for part in parts for handler in part.handlers]
+    return [handler for handler in handlers if handler.include_in_schema is True]

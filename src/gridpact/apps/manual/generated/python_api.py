@@ -1,0 +1,68 @@
+"""Reference of the names in `gridpact.__all__`, from their signatures and docstrings."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Iterator
+from functools import cached_property
+from typing import Any
+
+import gridpact
+from gridpact.apps.manual.generated.markdown import (
+    format_docstring,
+    format_table,
+    read_field_docstrings,
+)
+
+_LINE_LENGTH_MAX = 60
+"""Longer signatures are shown with one parameter per line."""
+
+
+def describe_python_api() -> Iterator[str]:
+    """Yield the Markdown blocks of all public functions, then of all public classes."""
+    for name in sorted(gridpact.__all__, key=lambda name: name[0].isupper()):
+        value = getattr(gridpact, name)
+        if inspect.isfunction(value):
+            yield f"## `gridpact.{name}`"
+            yield from _describe_function(value)
+        elif inspect.isclass(value):
+            yield f"## `gridpact.{name}`"
+            yield from _describe_class(value)
+
+
+def _describe_class(cls: type) -> Iterator[str]:
+    yield format_docstring(cls)
+    docstrings = read_field_docstrings(cls)
+    members = {name: member for name, member in vars(cls).items() if not name.startswith("_")}
+    fields = [
+        (f"`{name}`", docstrings.get(name, ""), f"`{getattr(hint, '__forward_arg__', hint)}`")
+        for name, hint in inspect.get_annotations(cls).items()
+        if not name.startswith("_")
+    ]
+    properties = [
+        (f"`{name}`", format_docstring(member).partition("\n\n")[0], "")
+        for name, member in members.items()
+        if isinstance(member, property | cached_property)
+    ]
+    yield format_table(("Attribute", "Meaning", "Type"), fields + properties)
+    for name, member in members.items():
+        if inspect.isfunction(member):
+            yield f"### `{cls.__name__}.{name}`"
+            yield from _describe_function(member)
+
+
+def _describe_function(function: Callable[..., Any]) -> Iterator[str]:
+    signature = inspect.signature(function)
+    parts: list[str] = []
+    for name, parameter in signature.parameters.items():
+        if parameter.kind is parameter.KEYWORD_ONLY and "*" not in parts:
+            parts.append("*")
+        if name != "self":
+            # Annotations are source text here, which str(parameter) would put in quotes.
+            default = "" if parameter.default is parameter.empty else f" = {parameter.default!r}"
+            parts.append(f"{name}: {parameter.annotation}{default}")
+    parameters = ", ".join(parts)
+    if len(parameters) > _LINE_LENGTH_MAX:
+        parameters = "".join(f"\n    {part}," for part in parts) + "\n"
+    yield f"```python\n{function.__name__}({parameters}) -> {signature.return_annotation}\n```"
+    yield format_docstring(function)
