@@ -127,7 +127,8 @@ def test_docs_explain_every_column(each: object) -> None:
     assert hasattr(each, "columns")
     text = DOCS.read_text(encoding="utf-8")
     part = re.split(r"^### ", text.partition(f"### `{each.name}`\n")[2], flags=re.MULTILINE)[0]
-    rows = re.findall(r"^\| `(\w+)` \| (\w+) \| \S.*|^\| `", part, flags=re.MULTILINE)
+    groups = re.findall(r"^\| (`[^|]+) \| (\w+) \|", part, flags=re.MULTILINE)
+    rows = [(name, kind) for names, kind in groups for name in re.findall(r"`(\w+)`", names)]
     assert rows == [(column.name, column.kind.value) for column in each.columns]
 
 
