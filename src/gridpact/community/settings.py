@@ -59,6 +59,7 @@ class Sender(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
 
     """SEPA creditor identifier, required for direct debits."""
 
+
 class Mail(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Settings of the e-mail account that sends invoices."""
 

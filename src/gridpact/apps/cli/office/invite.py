@@ -17,7 +17,7 @@ def invite(
     ],
     role: Annotated[
         Literal["member", "office", "auditor"],
-        typer.Option(help="An auditor checks the ledger, and needs no membership."),
+        typer.Option(help="member, office or auditor. An auditor needs no membership."),
     ] = "member",
     url: Annotated[
         str, typer.Option(help="What people type to reach the server.")
