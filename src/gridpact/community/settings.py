@@ -56,7 +56,6 @@ class Sender(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     iban: str = ""
     bic: str = ""
     creditor_id: str = ""
-
     """SEPA creditor identifier, required for direct debits."""
 
 
