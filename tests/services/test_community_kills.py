@@ -11,8 +11,10 @@ import os
 import random
 import resource
 import shutil
+import signal
 import time
 from datetime import timedelta
+from itertools import count
 from multiprocessing import get_context
 from pathlib import Path
 
@@ -163,6 +165,39 @@ def test_a_killed_command_is_run_again_and_nothing_is_lost_or_twice(
     chance = random.Random(number)
     for _ in range(number, KILLS, len(COMMANDS)):  # in turns: threads would lose exit codes
         kill(chance.random())
+
+
+def run_until_rename(arguments: list[str], renames: int) -> None:
+    """Run a command, and kill it with SIGKILL once it has renamed this many files."""
+    counter, replace = count(), os.replace
+
+    def replace_or_die(*paths):
+        if next(counter) == renames:
+            os.kill(os.getpid(), signal.SIGKILL)
+        replace(*paths)
+
+    os.replace = replace_or_die
+    run(arguments)
+
+
+@pytest.mark.slow
+def test_the_inbox_loses_and_doubles_nothing_when_killed_between_its_steps(stages) -> None:
+    (before, _), (after, _) = stages[1:3]
+    for renames in count():
+        folder = shutil.copytree(before, before.with_name(f"inbox-{renames}"))
+        shutil.copytree(after / "formats", folder / "formats")
+        (folder / "inbox").mkdir()
+        shutil.copy(before.with_name("november.csv"), folder / "inbox")
+        command = ["inbox", str(folder), "--min-age", "0"]
+        process = FORKS.Process(target=run_until_rename, args=(command, renames))
+        process.start()
+        process.join()
+        in_a_fork(command)
+        assert outcome(folder) == outcome(after)
+        assert [path.parent.name for path in folder.glob("inbox/**/*.csv")] == ["imported"]
+        if process.exitcode != -signal.SIGKILL:
+            break
+    assert (process.exitcode, renames >= 2) == (0, True)
 
 
 def with_room(arguments: list[str], room_bytes: int) -> None:

@@ -1,0 +1,132 @@
+"""`community import`, `formats` and `inbox` as users run them, with and without a terminal."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+from datetime import date, timedelta
+
+import pytest
+from tests.support.community_folder import ADA, SUN, day_file, new_office, take
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.community.ledger_days import energy_of
+from gridpact.community.office import Office
+
+FIRST = date(2025, 6, 1)
+DAY = FIRST + timedelta(7)
+
+
+@pytest.fixture(scope="module")
+def prepared(tmp_path_factory):
+    place = tmp_path_factory.mktemp("import")
+    office = new_office(place)
+    take(office, *(day_file(place, FIRST + timedelta(number)) for number in range(7)))
+    return office.folder
+
+
+@pytest.fixture
+def folder(prepared, tmp_path):
+    return shutil.copytree(prepared, tmp_path / "c")
+
+
+def consumption_wh(folder, day=DAY):
+    energy = energy_of(Office.open(folder), "m1", day)
+    return energy and sum(energy.points[0].taken_wh)
+
+
+def on_a_terminal(*arguments, typed):
+    """Run a command on a pseudo-terminal, and return its exit code."""
+    keyboard, terminal = os.openpty()
+    os.write(keyboard, typed.encode())
+    command = [sys.executable, "-m", "gridpact", "community", *map(str, arguments)]
+    try:
+        result = subprocess.run(
+            command, stdin=terminal, stdout=terminal, stderr=terminal, timeout=300, check=False
+        )
+    finally:
+        os.close(terminal)
+        os.close(keyboard)
+    return result.returncode
+
+
+def test_a_script_is_warned_of_outliers_and_continues(folder, tmp_path):
+    result = call("community", "import", folder, day_file(tmp_path, DAY, sun=20), "--json")
+    assert "Sun GmbH 1 160.0 16.0 !" in " ".join(result.err.split())
+    assert [amount["outlier"] for amount in result.json["amounts"]] == [False, True]
+    assert result.json["outliers"] == result.json["warnings"] != []
+    assert (result.code, consumption_wh(folder)) == (0, 24_000)
+
+
+@pytest.mark.parametrize(("typed", "code", "stored_wh"), [("\n", 2, None), ("y\n", 0, 24_000)])
+def test_a_terminal_asks_before_writing_outliers(folder, tmp_path, typed, code, stored_wh):
+    assert on_a_terminal("import", folder, day_file(tmp_path, DAY, sun=20), typed=typed) == code
+    assert (consumption_wh(folder), (folder / "formats").exists()) == (stored_wh, code == 0)
+
+
+def test_a_dry_run_shows_amounts_and_confirms_no_format(folder, tmp_path):
+    before = sorted(folder.glob("[!.]*"))
+    result = call("community", "import", folder, day_file(tmp_path, DAY), "--dry-run")
+    assert "Ada Moser 1 24.0 24.0" in " ".join(result.out.split())
+    assert sorted(folder.glob("[!.]*")) == before
+
+
+def test_status_names_held_files_until_their_format_is_confirmed(folder):
+    assert call("community", "inbox", folder).out == ""
+    first, second = (day_file(folder / "inbox", DAY + timedelta(number)) for number in (0, 1))
+    assert len(call("community", "inbox", folder, "--json").json["arriving"]) == 2
+    call("community", "inbox", folder, "--min-age", 0)
+    status = call("community", "status", folder).out
+    assert f"{second} waits for you. Its format has not been confirmed yet." in status
+    call("community", "import", folder, first)
+    result = call("community", "inbox", folder, "--min-age", 0, "--json").json
+    assert (result["repeated"], result["imported"][0]["name"]) == ([first.name], second.name)
+    assert "waits for you" not in call("community", "status", folder).out
+
+
+def ambiguous_file(folder, day):
+    """Write a file whose numbers are plausible both in Wh and in kWh."""
+    path = folder / f"{day}.csv"
+    rows = [f"{day} {hour:02}:00;12;{9 * (8 <= hour < 16)}" for hour in range(24)]
+    path.write_text("\n".join([f"time;{ADA};{SUN}", *rows]) + "\n", encoding="utf-8")
+    return path
+
+
+def test_a_decision_about_a_format_is_remembered_backed_up_and_can_be_undone(folder, tmp_path):
+    first, second, third = (ambiguous_file(tmp_path, DAY + timedelta(n)) for n in range(3))
+    result = call("community", "import", folder, first)
+    assert (result.code, consumption_wh(folder)) == (2, None)
+    assert all(f"--set unit={unit}" in result.err for unit in ("wh", "kwh"))
+    assert "--forget confirmed-1" in call("community", "import", folder, first, "--set=unit=wh").out
+    call("community", "import", folder, second)
+    assert consumption_wh(folder, DAY + timedelta(1)) == 288
+
+    call("community", "import", folder, second, "--set=unit=kwh")
+    listing = call("community", "formats", folder).out
+    assert ("confirmed-1" in listing, "confirmed-2" in listing) == (False, True)
+    call("community", "backup", folder, tmp_path / "usb")
+    assert len(list(tmp_path.glob("usb/*/formats/confirmed-2.toml"))) == 1
+
+    assert call("community", "formats", folder, "--forget", "../community").code == 2
+    assert call("community", "formats", folder, "--forget", "confirmed-2").code == 0
+    assert call("community", "import", folder, third).code == 2
+
+
+def test_a_terminal_asks_which_interpretation_is_right(folder, tmp_path):
+    assert on_a_terminal("import", folder, ambiguous_file(tmp_path, DAY), typed="1\ny\n") == 0
+    assert call("community", "import", folder, ambiguous_file(tmp_path, FIRST)).code == 0
+    assert consumption_wh(folder) == consumption_wh(folder, FIRST) in {288, 288_000}
+
+
+def test_a_profile_that_a_user_adds_is_used(folder, tmp_path):
+    (folder / "formats").mkdir()
+    (folder / "formats" / "logger.toml").write_text(
+        'sender = "Our logger"\n[recognise]\ncolumns = ["time"]\n[time]\ncolumns = ["time"]\n'
+        f'[[columns]]\nname = "{ADA}"\nmeter = "{ADA}"\nrole = "import"\nunit = "wh"\n'
+        f'[[columns]]\nname = "{SUN}"\nmeter = "{SUN}"\nrole = "export"\nunit = "wh"\n'
+    )
+    assert "logger: Our logger" in call("community", "formats", folder).out
+    call("community", "import", folder, ambiguous_file(tmp_path, DAY))
+    assert consumption_wh(folder) == 288

@@ -1,0 +1,111 @@
+"""Amounts per member beside the usual ones, and the rules for outliers."""
+
+from __future__ import annotations
+
+import random
+from datetime import timedelta
+
+import pytest
+from tests.support.community_folder import FIRST, SUN, day_file, new_office, take
+
+from gridpact.community.membership.table import read_members
+from gridpact.community.readings.amounts import (
+    CONSUMPTION,
+    FEED_IN,
+    DayTotal,
+    MemberAmount,
+    compare_amounts,
+)
+from gridpact.community.readings.importer import import_of
+
+POINTS = [f"at{number:031}" for number in range(6)]
+
+
+@pytest.fixture(scope="module")
+def members(tmp_path_factory):
+    path = tmp_path_factory.mktemp("table") / "members.csv"
+    rows = [f"Home {point[-1]};{point.upper()};" for point in POINTS]
+    path.write_text("\n".join(["Name;Zählpunkt;Richtung", *rows]), encoding="utf-8")
+    return read_members(path, "AT").members
+
+
+def days(*energies_kwh, start=0, peak_w=2000):
+    return {
+        FIRST + timedelta(start + number): DayTotal(round(kwh * 1000), peak_w)
+        for number, kwh in enumerate(energies_kwh)
+    }
+
+
+def compare(members, new, stored, direction=CONSUMPTION):
+    key = POINTS[0], direction
+    return compare_amounts(members, {key: new}, {key: stored} if stored else {})
+
+
+def test_the_usual_amount_is_the_median_of_the_nearest_days(members):
+    stored = days(*[50] * 60, *[9, 10, 11] * 10)
+    result = compare(members, days(12, 13, start=90), stored)
+    assert result == ([MemberAmount("Home 0", 2, 25_000, 20_000, 0, 0, False)], [], None)
+
+
+def test_too_few_days_give_no_usual_amount(members):
+    amounts, outliers, note = compare(members, days(900, start=3), days(1, 1, 1))
+    assert (amounts[0].usual_consumption_wh, outliers, note) == (None, [], None)
+
+
+def test_a_first_import_is_compared_with_its_own_days_and_says_so(members):
+    new = days(*[10] * 9) | days(40, start=9, peak_w=30_000)
+    amounts, [outlier], note = compare(members, new, {})
+    assert amounts[0].usual_consumption_wh == 100_000
+    assert "reaches 30 kW" in str(outlier)
+    assert "median day of these files" in str(note)
+
+
+@pytest.mark.parametrize(
+    ("direction", "usual_kwh", "new_kwh", "is_outlier"),
+    [
+        (CONSUMPTION, 10, 40, True),  # kW read as kWh
+        (CONSUMPTION, 10, 0.01, True),  # kWh read as Wh
+        (CONSUMPTION, 10, 0, True),
+        (CONSUMPTION, 10, 25, False),
+        (CONSUMPTION, 10, 2, False),  # a holiday
+        (CONSUMPTION, 0.5, 8, False),  # a holiday home in use
+        (FEED_IN, 30, 0, False),  # snow
+        (FEED_IN, 30, 300, True),
+    ],
+)
+def test_energy_far_from_the_usual_is_an_outlier(
+    members, direction, usual_kwh, new_kwh, is_outlier
+):
+    result = compare(members, days(new_kwh, start=14), days(*[usual_kwh] * 14), direction)
+    assert (result.amounts[0].outlier, len(result.outliers)) == (is_outlier, is_outlier)
+
+
+def test_a_doubling_of_all_members_is_an_outlier_but_ordinary_variation_is_not(members):
+    rng = random.Random(1)
+
+    def draw(count, start, factor):
+        return {
+            (point, CONSUMPTION): days(
+                *(factor * rng.uniform(7, 13) for _ in range(count)), start=start
+            )
+            for point in POINTS
+        }
+
+    stored = draw(28, 0, 1)
+    assert not any(compare_amounts(members, draw(1, 28, 1), stored).outliers for _ in range(50))
+    [warning] = compare_amounts(members, draw(30, 28, 2), stored).outliers
+    assert "The typical member consumed 2" in str(warning)
+
+
+def test_an_import_compares_its_new_readings_with_the_ledger(tmp_path):
+    office = new_office(tmp_path)
+    week = [day_file(tmp_path, FIRST + timedelta(number)) for number in range(7)]
+    take(office, *week)
+    files = [week[-1], day_file(tmp_path, FIRST + timedelta(7), sun=20)]
+    result = import_of(office, files, {}, estimates=False)
+    assert result.comparison.amounts == [
+        MemberAmount("Ada Moser", 1, 24_000, 24_000, 0, 0, False),
+        MemberAmount("Sun GmbH", 1, 0, 0, 160_000, 16_000, True),
+    ]
+    [warning] = result.left_out
+    assert " ".join(warning.split()).startswith(f"Sun GmbH, {SUN}: feed-in is 160")
