@@ -160,6 +160,8 @@ def check_layers(module, source, modules):
             problems.append(f"{module}:{line}: {target} is a former path; import the current one")
         elif find_layer(target) > find_layer(module):
             problems.append(f"{module}:{line}: {target} lies in a higher layer")
+        elif matches(module, ("community",)) and matches(target, ("simulation",)):
+            problems.append(f"{module}:{line}: real bills must not depend on {target}")
         elif matches(module, INTEGER_ONLY) and matches(target, ("markets.*.solver",)):
             problems.append(f"{module}:{line}: replicas verify results and never run {target}")
     return problems
@@ -339,6 +341,7 @@ def test_trading_and_auditing_need_nothing_that_only_unix_has():
         ("core.codec", "from gridpact import run", "higher layer"),
         ("energy.carbon", "def f():\n    from gridpact.ledger import kernel", "higher layer"),
         ("node", "if TYPE_CHECKING:\n    from gridpact import apps", "higher layer"),
+        ("community.preview", "import gridpact.simulation.scenario", "real bills"),
         ("node", "from gridpact.codec import encode", "former path"),
         ("markets.blocks.clearing", "import gridpact.markets.blocks.solver.model", "never run"),
     ],

@@ -123,11 +123,11 @@ def preview(  # noqa: PLR0913 (the options of the command)
     if unpriced := sorted(tariffs - prices.tariffs.keys()):
         remedy = f"add --price NAME={profile.currency}"
         findings.append(f"tariffs without a price: {', '.join(unpriced)}; {remedy}")
-    readings, _, about_files, remarks = read_member_readings(
+    readings, _, about_files, skipped = read_member_readings(
         listed(files, besides=table), members, ReadOptions(time_zone, form or {})
     )
     comparison = compare_amounts(members, sum_readings(readings), {})
-    remarks += map(str, member_table.warnings)
+    remarks = [*map(str, skipped), *map(str, member_table.warnings)]
     deviations = list(differences(readings, rules, zone)) if readings.stated else []
     if deviations:
         counts = counted(len(deviations), "reading")

@@ -134,7 +134,8 @@ def test_only_days_of_participation_are_billed(tmp_path: Path) -> None:
     (invoice,) = found.outcomes[2].documents
     assert invoice.lines[0].first_day == invoice.lines[0].last_day == date(2025, 6, 2)
     assert [remark.replace(NO_BREAK, " ") for remark in found.remarks] == [
-        f"{CYD} Bezug kWh took 2.0 kWh and is no metering point that takes part: left out"
+        f"juni.csv, column {CYD} Bezug kWh: consumption of 2 kWh is skipped, because it belongs "
+        "to no member"
     ]
 
 
@@ -143,7 +144,7 @@ def test_a_member_that_takes_what_the_others_do_is_billed(tmp_path: Path) -> Non
     noon = {"Summe": 12, ADA: 6, BEN: 5, CYD: 1, SUN: 12}
     found = look(tmp_path, write_meters(tmp_path, noon))
     assert cents(found) == {"ada": [144], "ben": [120], "cyd": [24], "sun": [288]}
-    assert "juni.csv: 'Summe Bezug kWh' is the sum of other columns: left out" in found.findings
+    assert "not used: Summe Bezug kWh (the sum of other columns)" in "".join(found.findings)
     named = TABLE.replace(ADA, "ada").replace(BEN, "ben").replace(CYD, "cyd")
     noon = {"ada": 6, "ben": 5, "cyd": 1, SUN: 12}
     assert cents(look(tmp_path, write_meters(tmp_path, noon), table=named))["ada"] == [144]
@@ -153,7 +154,7 @@ def test_members_without_readings_are_named(tmp_path: Path) -> None:
     meters = write_meters(tmp_path, {ADA: 6, SUN: 10})
     found = look(tmp_path, meters, table=TABLE + "dan;;;;;\n")
     assert found.remarks == [f"no readings at all: ben, {BEN}; cyd, {CYD}; dan"]
-    with pytest.raises(InputError, match="no series is a member's"):
+    with pytest.raises(InputError, match="No series belongs to a member"):
         look(tmp_path, meters, table="Name\ndan\n")
 
 
@@ -220,7 +221,7 @@ def test_a_corrected_file_beside_the_first_is_refused(tmp_path: Path) -> None:
     """Together they would be billed as twice the energy."""
     first = write_meters(tmp_path, {ADA: 6}).rename(tmp_path / "2025-06.csv")
     second = write_meters(tmp_path, {ADA: 7}).rename(tmp_path / "2025-06 (1).csv")
-    with pytest.raises(InputError, match=f"{ADA}.*have other values for the same times"):
+    with pytest.raises(InputError, match=f"{ADA} differs from 2025-06.csv"):
         look(tmp_path, first, second)
 
 

@@ -72,7 +72,7 @@ class Import(NamedTuple):
     """How the files were read, a line each."""
     gaps: dict[date, list[str]]
     """Names of members whose readings of a day are not taken, as the files lack some."""
-    doubts: list[str]
+    doubts: list[str | Message]
     """Remarks on other readings that were not taken, and on metering points that are in doubt."""
     differences: list[Difference]
     """Intervals in which the grid operator split otherwise than the community's key."""
@@ -94,7 +94,7 @@ class Import(NamedTuple):
         """Write a sentence for all that was not taken or is in doubt."""
         gaps = in_spans(self.gaps, ("lacks some", "lack some"))
         skipped = (f"{text}: not taken; add --estimate to fill gaps" for text in gaps)
-        return [*self.doubts, *map(str, self.comparison.outliers), *skipped]
+        return [*map(str, (*self.doubts, *self.comparison.outliers)), *skipped]
 
     @property
     def estimates(self) -> list[str]:
@@ -141,7 +141,8 @@ def import_of(
     digests = [hash_file(path) for path in files if path.is_file()]
     confirmed = list(load_formats(office.folder).values())
     options = ReadOptions(office.settings.time_zone, form, confirmed)
-    readings, formats, about_files, left_out = read_member_readings(files, members, options)
+    readings, formats, about_files, skipped = read_member_readings(files, members, options)
+    left_out: list[str | Message] = [*skipped]
     differing: list[Difference] = []
     reported = None
     if readings.stated:

@@ -211,12 +211,14 @@ def _examine(
         for file_format in result.formats
         if file_format.basis not in {"bundled", "confirmed"}
     ]
+    issued = office.issued_periods()
+    invoiced = [day for day in result.days if office.settings.period(day) in issued]
     for reason, details in (
         (Reason.FORMAT, unconfirmed),
         (Reason.OUTLIER, list(map(str, result.comparison.outliers))),
-        (Reason.DOUBT, result.doubts),
+        (Reason.DOUBT, list(map(str, result.doubts))),
         (Reason.GAPS, result.left_out if result.gaps else []),
-        (Reason.INVOICED, result.corrections),
+        (Reason.INVOICED, result.corrections or list(map(str, invoiced))),
     ):
         if details:
             return HeldFile(path.name, digest, reason, details)

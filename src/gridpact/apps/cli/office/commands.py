@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.interpretations import read_with_questions
 from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.output import progress_bar
 from gridpact.community import clock
@@ -172,7 +173,10 @@ def import_(
 
     output = JsonOutput(command, as_json)
     office = open_office(folder, command)
-    found = import_of(office, files, profile_keys(settings or []), estimates=estimate)
+    found = read_with_questions(
+        lambda keys: import_of(office, files, keys, estimates=estimate),
+        profile_keys(settings or []),
+    )
     require_past(found, clock.today(office.settings), files)
     for line in found.about_files:
         typer.echo(line)
@@ -227,7 +231,7 @@ def import_(
 
 def _confirm_outliers() -> None:
     """Ask before unusual amounts are written. A script cannot answer, so it only gets warnings."""
-    is_interactive = sys.stdin.isatty() and sys.stdout.isatty()
+    is_interactive = sys.stdin.isatty() and sys.stderr.isatty()
     if is_interactive and not typer.confirm("Import these unusual amounts?", err=True):
         raise InputError([Problem("import", "cancelled; nothing was written")])
 

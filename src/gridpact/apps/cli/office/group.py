@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import typer
 
+from gridpact.apps.cli.interpretations import read_with_questions
 from gridpact.apps.cli.office.amounts import print_amounts
 from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
 from gridpact.apps.cli.office.books import account, books, invoices
@@ -126,7 +128,8 @@ def try_(
     profile = read_profile(tax_profile) if tax_profile else get_shipped_profile("AT")
     parts = (each.rpartition("=") for each in price or ())
     tariffs = {tariff: _price("--price", text, profile) for tariff, _, text in parts}
-    found = preview(
+    read = partial(
+        preview,
         members,
         files,
         Prices(
@@ -142,9 +145,9 @@ def try_(
         community=name,
         language=language,
         time_zone=time_zone,
-        form=profile_keys(settings or []),
         profile=profile,
     )
+    found = read_with_questions(lambda keys: read(form=keys), profile_keys(settings or []))
     with written_aside(out) as aside:
         names = write_pages(found, aside)
     if as_json:

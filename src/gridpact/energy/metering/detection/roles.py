@@ -127,6 +127,10 @@ def find_directions(table: Table, channels: Sequence[Channel], options: ReadOpti
             if role is None and len(groups) == 1:
                 role = _role_around(table.path.stem, group, can_defer=can_defer)
                 from_name = role is not None
+                # Portals call any download an export, so a member table may overrule that word.
+                if can_defer and role is Role.EXPORT and "export" in table.path.stem.lower():
+                    for channel in group:
+                        channel.is_assumed = True
             for channel in group:
                 channel.role = role
     doubtful = [
