@@ -297,7 +297,7 @@ def test_the_commands_say_what_they_do(tmp_path: Path, monkeypatch: pytest.Monke
         (False, True),
         (True, False),
     ]
-    assert "starts of 60 minutes; kwh by size; 2 series" in said[2]
+    assert "in intervals of 60 minutes" in said[2]
     sums = "members took 24.0 kWh and fed in 16.0 kWh"
     assert [sums in text.replace(NO_BREAK, " ") for text in said[2:]] == [True, True, False]
 

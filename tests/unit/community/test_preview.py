@@ -134,8 +134,10 @@ def test_only_days_of_participation_are_billed(tmp_path: Path) -> None:
     (invoice,) = found.outcomes[2].documents
     assert invoice.lines[0].first_day == invoice.lines[0].last_day == date(2025, 6, 2)
     assert [remark.replace(NO_BREAK, " ") for remark in found.remarks] == [
-        f"juni.csv, column {CYD} Bezug kWh: consumption of 2 kWh is skipped, because it belongs "
-        "to no member"
+        (
+            f"juni.csv, column {CYD} Bezug kWh: consumption of 2 kWh is skipped, because it "
+            "belongs to no member"
+        )
     ]
 
 

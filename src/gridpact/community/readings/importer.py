@@ -274,7 +274,7 @@ def _gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[str]]
     found = {}
     for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
         unread = readings.unread[:, first:end]
-        is_partial = (unread.any(axis=1) & ~unread.all(axis=1)).tolist()
+        is_partial = (unread.max(axis=1) & ~unread.min(axis=1)).tolist()
         partly = {point for point, row in rows.items() if is_partial[row]}
         names = [
             one.member.name

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -77,16 +78,24 @@ class Timeline:
         self.repeats = 0
         """Number of rows that were dropped for another row with the same time."""
         rules, labels = layout.time, layout.labels
-        self._clock = Clock(
-            UTC if rules.fixed_day else rules.zone,
-            rules.label,
-            max(3600, slot_s),
+        create_clock = partial(
+            Clock,
+            label=rules.label,
+            reach_s=max(3600, slot_s),
             month_first=has_month_first(labels, rules.month_first, problems.file),
         )
-        self._times = self._clock.times(pl.Series(labels.texts, dtype=pl.String))
+        self._clock = create_clock(UTC if rules.fixed_day else rules.zone)
+        texts = pl.Series(labels.texts, dtype=pl.String)
+        self._times = self._clock.times(texts)
         groups = dict.fromkeys(channel.group for channel in layout.channels)
         self._rows = {group: self._oldest_first(group.rows) for group in groups}
-        self.interval_s = rules.interval_s or self._find_interval_s() or slot_s
+        self.interval_s = (
+            rules.interval_s
+            or self._find_interval_s(self._times)
+            # No time is resolved yet if the file has only the day on which the clocks change.
+            or self._find_interval_s(create_clock(UTC).times(texts))
+            or slot_s
+        )
 
     def place_rows(self) -> dict[RowGroup, Track]:
         """Return the track of each group."""
@@ -107,11 +116,11 @@ class Timeline:
             return np.zeros(max(len(rows) - 1, 0), dtype=np.int64)
         return np.abs(np.diff(np.searchsorted(unread, lines[rows])))
 
-    def _find_interval_s(self) -> int | None:
+    def _find_interval_s(self, label_times: IntArray) -> int | None:
         """Return the most common step between the rows of a group, the shorter one on a tie."""
         counts: Counter[int] = Counter()
         for rows in self._rows.values():
-            times = self._times_of(rows)
+            times = label_times[self.layout.labels.codes[rows]]
             steps = np.diff(times)
             usable = (steps > 0) & (times[:-1] >= 0) & (self._count_unread(rows) == 0)
             lengths, numbers = np.unique(steps[usable], return_counts=True)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from statistics import median
 from typing import TYPE_CHECKING
 
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 
 HOUSEHOLD_WH_A_DAY = (1_000, 100_000)
 """Range of a household's energy. It spans less than a factor of 1000, so one prefix fits."""
+_POINT_ID = re.compile(r"[0-9]{11}")
 _SYMBOLS: dict[words.Unit, str] = {"kwh": "kWh", "wh": "Wh", "mwh": "MWh", "kw": "kW", "w": "W"}
 
 
@@ -85,7 +87,10 @@ def _infer_unit(channels: Sequence[Channel], interval_s: int, *, is_power: bool)
     candidates: list[words.Unit] = ["kw", "w"] if is_power else ["kwh", "wh"]
     if not typical:
         return candidates[0]
-    is_energy = any(c.is_register or c.text in words.ENERGY for c in channels)
+    # Files that name metering points by their ids are for billing, and hold energy.
+    is_energy = any(
+        c.is_register or c.text in words.ENERGY or _POINT_ID.search(c.owner) for c in channels
+    )
     if not is_power and not is_energy and interval_s != 3600:
         candidates += ["kw", "w"]
     daily = median(daily_amount(channel, interval_s) for channel in typical)

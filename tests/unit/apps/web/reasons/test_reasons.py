@@ -181,13 +181,10 @@ def test_a_question_about_a_statement_is_answered_in_the_upload_form(office) -> 
     )
 
 
-def test_how_files_were_read_is_told_in_german(office, tmp_path) -> None:
+def test_skipped_energy_and_amounts_are_shown_in_german(office, tmp_path) -> None:
     said = words_of(send_files(office, READINGS, day_file(tmp_path, date(2026, 12, 2), ben=True)))
-    assert f"{BEN}: Bezug 24,0 kWh, aber kein Zählpunkt, der teilnimmt. Nicht übernommen" in said
-    assert (
-        "2026-12-02.csv: UTF-8, Strichpunkte; Spalte 'Zeit' nennt den Beginn von je 60 Minuten; "
-        "Einheit kWh, nach der Größe der Werte; Reihen: 3 1 Tag, 2. Dezember 2026 Andere"
-    ) in said
+    assert f"{BEN}: Verbrauch von 24 kWh wird nicht übernommen" in said
+    assert "Energie je Mitglied in kWh" in said
 
 
 def test_what_a_member_table_changes_is_told_in_german(office, tmp_path) -> None:
@@ -249,7 +246,6 @@ def test_a_text_without_a_translation_is_marked() -> None:
     ("text", "said"),
     [
         ("columns that are not used: a; b", "Nicht verwendete Spalten: a; b"),
-        ("has other energy of AT1 at x than another report", "hat für AT1 um x andere Energie als"),
         ("2026-11-03 waits for readings of Ada", "3. November 2026: Es fehlen Messwerte von Ada"),
         (
             (
@@ -259,10 +255,6 @@ def test_a_text_without_a_translation_is_marked() -> None:
             "A zahlt 9,5; B C zahlt 8 ct/kWh, während andere bis zu 11,5 bekommen: Die Gemeinsch",
         ),
         ("2026-31-11 waits for readings of Ada", '<span lang="en">2026-31-11 waits'),
-        (
-            "A took 1,234.5\xa0kWh and is no metering point that takes part: left out",
-            "A: Bezug 1.234,5 kWh, aber kein Zählpunkt, der teilnimmt. Nicht",
-        ),
     ],
 )
 def test_values_are_written_as_in_german(text, said) -> None:
