@@ -82,7 +82,8 @@ def describe_columns(profile: FormatProfile) -> list[str]:
     """Return one line for each role and unit, with the first columns that have them."""
     groups: dict[str, list[str]] = {}
     for rule in profile.columns:
-        details = [rule.role.value, rule.unit or "", "register" if rule.values == "total" else ""]
+        role = "direction from the member table" if rule.assumed else rule.role.value
+        details = [role, rule.unit or "", "register" if rule.values == "total" else ""]
         groups.setdefault(", ".join(filter(None, details)), []).append(rule.name)
     return [
         f"{meaning}: {', '.join(names[:3])}{', ...' if names[3:] else ''}"

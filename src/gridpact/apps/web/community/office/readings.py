@@ -250,6 +250,7 @@ def _render_amounts(words: Words, comparison: Comparison) -> Html:
 
 def _preview(visit: Visit, found: Import, what: Html, target: _Target) -> Response[Any]:
     words = visit.words
+    outliers = reasons(words, found.comparison.outliers)
     does = button(words("office.apply"), target.url) if found.tasks else Html()
     other = Html()
     if found.gaps or (found.waiting and not target.estimates):
@@ -259,7 +260,7 @@ def _preview(visit: Visit, found: Import, what: Html, target: _Target) -> Respon
         visit,
         words("office.preview"),
         what,
-        reasons(words, found.comparison.outliers, class_="problem", role="alert"),
+        tag("div", outliers, class_="problem", role="alert") if outliers else Html(),
         told(words, "office.remarks", found.doubts),
         _render_amounts(words, found.comparison),
         does,
