@@ -30,7 +30,9 @@ REPEATED_SHARE = 0.2
 """Share of rows with a repeated key above which a further key must exist. The rest is left to the
 reader, which resolves the repeated hour in autumn and reports true duplicates."""
 COLUMN_KEYS = ("meter_column", "quality_column", "value_column", "import_column", "export_column")
-_NUMBER = re.compile(r"[+-]?[.,]?\d[\d.,' \u00a0\u202f\u2019]*([eE][+-]?\d+)?( ?k?Wh?)?", re.ASCII)
+_NUMBER = re.compile(
+    r"[+-]?[.,]?\d[\d.,' \u00a0\u202f\u2019]*([eE][+-]?\d+)?( ?[kK]?[wW][hH]?)?", re.ASCII
+)
 _FALSE = frozenset({"false", "falsch", "no", "nein"})
 _TRUE = frozenset({"true", "wahr", "yes", "ja", "1", "x"})
 
@@ -68,6 +70,8 @@ def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> La
     }
     unused = {name: "another time" for name in axis.all_columns if name not in axis.columns}
     unused |= _find_second_table(table, axis)
+    points = zip(table.header, table.points, strict=False)
+    unused |= {name: "the sum of all meters" for name, point in points if point == "TOTAL"}
     cells = {
         name: texts
         for name in table.header
@@ -80,7 +84,12 @@ def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> La
     others = [name for name in cells if kinds[name] in {"id", "text"}]
     meter = next((name for name in chosen if chosen[name] == "meter_column"), "")
     # Small whole numbers can be either meters or energy; only repeated times show which.
-    integers = [name for name in values[:-1] if all(map(str.isdecimal, cells[name]))]
+    integers = [
+        name
+        for name in values[:-1]
+        if all(map(str.isdecimal, cells[name]))
+        and not (words.units_in(name) or words.role_in(name))
+    ]
     meter = meter or _find_meter_column(table, axis, selectors, [*others, *integers], cells)
     values = [name for name in values if name != meter]
     if not values:
