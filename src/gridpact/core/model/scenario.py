@@ -369,6 +369,9 @@ class ProfileSource:
     total: bool = False
     """Whether the values are cumulative register readings, whose differences give the energy."""
     policy: DataPolicy = DataPolicy()
+    formats: tuple[str, ...] = ()
+    """Format profiles of the files, as bundled names or paths. If there are any, series are named
+    `METER/ROLE`, and `time_zone` is empty unless it overrides theirs."""
 
 
 @dataclass(frozen=True, slots=True)

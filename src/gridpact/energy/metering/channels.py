@@ -20,10 +20,12 @@ from gridpact.energy.tables.calendar import SECONDS_PER_DAY
 from gridpact.energy.tables.fixed_point import decimal_point
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from numpy.typing import NDArray
 
     from gridpact.core.quantize import IntArray
-    from gridpact.energy.metering.layout import Channel
+    from gridpact.energy.metering.layout import Channel, RowGroup
     from gridpact.energy.metering.numbers import Numbers
     from gridpact.energy.metering.rows import TextColumn
     from gridpact.energy.metering.timeline import Timeline, Track
@@ -56,7 +58,8 @@ class ChannelReader:
         InputError: the decimal mark is ambiguous.
     """
 
-    def __init__(self, timeline: Timeline) -> None:
+    def __init__(self, timeline: Timeline, tracks: Mapping[RowGroup, Track]) -> None:
+        self._tracks = tracks
         layout = self._layout = timeline.layout
         self._policy, self._problems = timeline.policy, timeline.problems
         self._interval_s = timeline.interval_s
@@ -73,16 +76,15 @@ class ChannelReader:
         """Numbers of `empty` and `absurd` cells that the policy tolerates."""
         self.notes: list[str] = []
 
-    def read(
-        self, channel: Channel, track: Track, period: tuple[int, int], *, signed: bool
-    ) -> Intervals:
+    def read(self, channel: Channel, period: tuple[int, int], *, signed: bool) -> Intervals:
         """Return the intervals of a channel.
 
         Args:
             period: the time in which empty cells are gaps, in Unix seconds.
             signed: whether values may be negative.
         """
-        unit = channel.unit or self._inferred_unit or self._infer_unit(channel, track)
+        track = self._tracks[channel.group]
+        unit = channel.unit or self._inferred_unit or self._infer_unit(channel)
         numbers = self._numbers.read(channel.column, track.rows, unit)
         if channel.quality and self._layout.means_zero:
             codes = self._layout.rows.text(channel.quality)
@@ -118,16 +120,18 @@ class ChannelReader:
             amounts = np.where(valid, amounts, 0)
         return Intervals(starts_s, track.repeats_s, amounts, factor, valid, flags)
 
-    def _infer_unit(self, channel: Channel, track: Track) -> str:
-        """Return the unit in which a channel has a household's energy, and use it for the file.
+    def _infer_unit(self, channel: Channel) -> str:
+        """Return the unit in which a column has a household's energy, and use it for the file.
 
         Raises:
             InputError: there is no such unit.
         """
-        numbers = self._numbers.read(channel.column, track.rows, "")
-        values = numbers.scaled[numbers.valid].astype(np.float64) / numbers.scale
-        if channel.total:
-            values = np.diff(values)[np.diff(values) >= 0]
+        by_group = []
+        for track in self._tracks.values():
+            numbers = self._numbers.read(channel.column, track.rows, "")
+            values = numbers.scaled[numbers.valid].astype(np.float64) / numbers.scale
+            by_group.append(np.diff(values)[np.diff(values) >= 0] if channel.total else values)
+        values = np.concatenate(by_group)
         is_power = tells_power(channel.column) and not channel.total
         mean = float(values.mean()) if len(values) else 0.0
         per_day = mean * SECONDS_PER_DAY / (3600 if is_power else self._interval_s)

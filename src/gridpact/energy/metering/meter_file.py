@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import DataPolicy
     from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.layout import Channel, Layout
-    from gridpact.energy.tables.problems import Complaints
+    from gridpact.energy.tables.problems import ProblemLog
 
 INTERVAL_MIN_S = 60
 INTERVAL_MAX_S = 3600
@@ -47,7 +47,7 @@ class MeterFile:
     """
 
     def __init__(
-        self, layout: Layout, policy: DataPolicy, slot_s: int | None, problems: Complaints
+        self, layout: Layout, policy: DataPolicy, slot_s: int | None, problems: ProblemLog
     ) -> None:
         self.layout, self.problems = layout, problems
         self._timeline = Timeline(layout, policy, slot_s or 900, problems)
@@ -78,7 +78,7 @@ class MeterFile:
         Raises:
             InputError: the decimal mark or the unit cannot be inferred.
         """
-        layout, reader = self.layout, ChannelReader(self._timeline)
+        layout, reader = self.layout, ChannelReader(self._timeline, self.tracks)
         first, last = np.searchsorted(edges_s, [self.start_s + 1, self.end_s]).tolist()
         first = min(max(first - 1, 0), len(edges_s) - 2)
         edges_s = edges_s[first : max(last, first + 1) + 1]
@@ -92,8 +92,8 @@ class MeterFile:
         sums: dict[tuple[Channel, int], SlotEnergy] = {}
         for channel in sorted(uses, key=lambda channel: position[channel.column]):
             since, until = zip(*uses[channel].values(), strict=True)
-            track, signed = self.tracks[channel.group], any(uses[channel])
-            intervals = reader.read(channel, track, (min(since), max(until)), signed=signed)
+            signed = any(uses[channel])
+            intervals = reader.read(channel, (min(since), max(until)), signed=signed)
             for sign in uses[channel]:
                 wh, covered_s, flags = sum_intervals(intervals, sign, bins_s, self.interval_s)
                 if np.array_equal(covered_s, lengths_s):

@@ -9,8 +9,9 @@ import numpy as np
 import polars as pl
 
 from gridpact.energy.metering.file_format import NO_VALUE
-from gridpact.energy.metering.rows import split_distinct
+from gridpact.energy.metering.rows import concatenate
 from gridpact.energy.tables import fixed_point
+from gridpact.energy.tables.encoded import split_distinct
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -45,7 +46,7 @@ class _Block:
     def __init__(
         self, columns: Mapping[str, pl.Series], decimal: str, unit: str, blanks: Collection[str]
     ) -> None:
-        texts, codes = split_distinct(pl.concat(list(columns.values())))
+        texts, codes = split_distinct(concatenate(list(columns.values())))
         self.codes = dict(zip(columns, codes.reshape(len(columns), -1), strict=True))
         numbers, irregular = fixed_point.parse(texts, decimal)
         self.blank = np.zeros(len(texts), dtype=np.bool_)
@@ -81,7 +82,7 @@ def _parse_with_unit(text: str, decimal: str, unit: str) -> int | None:
     digits = text.rstrip(_UNIT_LETTERS)
     if "".join(text[len(digits) :].lower().split()) not in {"", unit}:
         return None
-    return fixed_point.parse_odd(digits, decimal)
+    return fixed_point.parse_number(digits, decimal)
 
 
 class NumberReader:

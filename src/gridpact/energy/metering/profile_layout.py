@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.profile import ColumnRule, FormatProfile, QualityCodes
     from gridpact.energy.metering.rows import Rows
-    from gridpact.energy.tables.problems import Complaints
-    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.problems import ProblemLog
+    from gridpact.energy.tables.table import Table
 
 _NUMBER = r"^\s*[+-]?(?:\d[\d.,' ]*|[.,]\d+)(?:[eE][+-]?\d+)?\s*$"
 _REPEATED = re.compile(r" \(\d+\)$")
@@ -57,7 +57,7 @@ class ProfileLayouts:
     """
 
     def __init__(
-        self, table: MeterTable, profile: FormatProfile, zone: tzinfo, problems: Complaints
+        self, table: Table, profile: FormatProfile, zone: tzinfo, problems: ProblemLog
     ) -> None:
         self._table, self._profile, self._problems = table, profile, problems
         self.series: dict[str, SeriesInfo] = {}
@@ -202,7 +202,7 @@ class ProfileLayouts:
             unit = rule.unit or self._find_unit(column, cells.values())
             channel = Channel(group, column, unit, rule.values == "total", rule.negate, quality)
             meter = rule.name_meter(column) or row_meter or self._meter_above()
-            labels = (meter, column, *self._table.told, self._table.path.stem)
+            labels = (meter, column, *self._table.preamble, self._table.path.stem)
             signs = {Role.IMPORT: 1, Role.EXPORT: -1} if rule.role is Role.NET else {rule.role: 0}
             for role, sign in signs.items():
                 key = f"{meter}/{role}"
@@ -232,7 +232,7 @@ class ProfileLayouts:
         return interval_s
 
     def _find_unit(self, column: str, cells: Iterable[str]) -> str:
-        unit = unit_in([column]) or unit_in(cells) or unit_in(self._table.told)
+        unit = unit_in([column]) or unit_in(cells) or unit_in(self._table.preamble)
         if unit is None:
             message = f'the column {shown(column)} has no unit; set profiles.unit = "kwh" or "wh"'
             raise InputError([Problem(self._problems.file, message)])
@@ -240,7 +240,7 @@ class ProfileLayouts:
 
     def _meter_above(self) -> str:
         """Return the meter's id from the cells above the header, or "" if it is not there."""
-        pattern, cells = self._profile.meter.above, [cell for cell in self._table.told if cell]
+        pattern, cells = self._profile.meter.above, [cell for cell in self._table.preamble if cell]
         if not pattern:
             return ""
         pairs = pairwise(cells)

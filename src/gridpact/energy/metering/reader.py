@@ -36,7 +36,7 @@ from gridpact.energy.tables.calendar import (
     parse_zone,
     slots_of_days,
 )
-from gridpact.energy.tables.problems import Complaints
+from gridpact.energy.tables.problems import ProblemLog
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.profile import FormatProfile
     from gridpact.energy.metering.types import Basis, ReadOptions
-    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.table import Table
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +54,7 @@ class _PlacedTable:
     """A table whose rows have been assigned to series and placed in time."""
 
     format: FileFormat
-    problems: Complaints
+    problems: ProblemLog
     layouts: ProfileLayouts
     files: Sequence[MeterFile]
 
@@ -97,7 +97,7 @@ def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
     return _assemble(placed, options, policy)
 
 
-def apply_profile(table: MeterTable, profile: FormatProfile, options: ReadOptions) -> MeterData:
+def apply_profile(table: Table, profile: FormatProfile, options: ReadOptions) -> MeterData:
     """Read one table with a profile, and flag every gap as missing.
 
     Raises:
@@ -107,7 +107,7 @@ def apply_profile(table: MeterTable, profile: FormatProfile, options: ReadOption
     return _assemble([_place(table, profile, "chosen", options, policy)], options, policy)
 
 
-def _choose_profile(table: MeterTable, options: ReadOptions) -> tuple[FormatProfile, Basis]:
+def _choose_profile(table: Table, options: ReadOptions) -> tuple[FormatProfile, Basis]:
     known = recognise(table, options)
     if known is None:
         keys = options.settings.keys() - POLICY_KEYS
@@ -117,13 +117,13 @@ def _choose_profile(table: MeterTable, options: ReadOptions) -> tuple[FormatProf
 
 
 def _place(
-    table: MeterTable,
+    table: Table,
     profile: FormatProfile,
     basis: Basis,
     options: ReadOptions,
     policy: DataPolicy,
 ) -> _PlacedTable:
-    problems = Complaints(table.path.name, table.place)
+    problems = ProblemLog(table.name, table.row_term)
     layouts = ProfileLayouts(table, profile, parse_zone(options.time_zone), problems)
     # Gaps are judged once the files are merged, because another file or register may fill them.
     policy = replace(policy, substitute_gaps=True)
@@ -137,13 +137,13 @@ def _place(
 
 
 def _describe(
-    table: MeterTable, profile: FormatProfile, layouts: ProfileLayouts, files: Sequence[MeterFile]
+    table: Table, profile: FormatProfile, layouts: ProfileLayouts, files: Sequence[MeterFile]
 ) -> str:
     minutes = " and ".join(f"{file.interval_s / 60:g}" for file in files)
     meters = len({info.meter for info in layouts.series.values()})
     roles = ", ".join(dict.fromkeys(info.role for info in layouts.series.values()))
     text = (
-        f"{table.path.name}: {profile.sender}; {meters} {'meter' if meters == 1 else 'meters'} "
+        f"{table.name}: {profile.sender}; {meters} {'meter' if meters == 1 else 'meters'} "
         f"({roles}) in intervals of {minutes} minutes"
     )
     unused = [f"{name} ({why})" if why else name for name, why in layouts.unused.items()]

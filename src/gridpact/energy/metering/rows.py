@@ -9,30 +9,22 @@ from typing import TYPE_CHECKING
 import numpy as np
 import polars as pl
 
+from gridpact.energy.tables.encoded import split_distinct
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from numpy.typing import NDArray
 
     from gridpact.core.quantize import IntArray
-    from gridpact.energy.tables.problems import Complaints
-    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.problems import ProblemLog
+    from gridpact.energy.tables.table import Table
 
     Codes = NDArray[np.uint32]
 
 FOOTER_ROWS = 5
 """Maximum number of rows with totals at the end of a file."""
 _CLOCK = re.compile(r"\d\d?[:.]\d\d.*$")
-
-
-def split_distinct(column: pl.Series) -> tuple[pl.Series, Codes]:
-    """Return the distinct texts of a column, and each cell's index among them."""
-    coded = column.cast(pl.String).fill_null("").cast(pl.Categorical)
-    known = coded.unique()
-    physical = known.to_physical().to_numpy()
-    index = np.zeros(int(physical.max(initial=0)) + 1, dtype=np.uint32)
-    index[physical] = np.arange(len(known))
-    return known.cast(pl.String), index[coded.to_physical().to_numpy()]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -64,6 +56,13 @@ class TextColumn:
             combine(self.texts[pair // width], other.texts[pair % width]) for pair in pairs.tolist()
         ]
         return TextColumn(texts, codes)
+
+
+def concatenate(columns: Sequence[pl.Series]) -> pl.Series:
+    """Concatenate columns of text, of which some may be encoded and some plain."""
+    if any(column.dtype != columns[0].dtype for column in columns):
+        columns = [column.cast(pl.String) for column in columns]
+    return pl.concat(columns)
 
 
 def factorize(keys: IntArray) -> tuple[IntArray, Codes]:
@@ -129,17 +128,15 @@ class Rows:
         kept = {key: column for key, column in self.columns.items() if key not in columns}
         repeated = Rows(self.lines, kept).take(np.repeat(np.arange(count), width))
         order = np.arange(count * width).reshape(width, count).T.ravel()
-        values = pl.concat([self.columns[column] for column in columns]).gather(order)
+        values = concatenate([self.columns[column] for column in columns]).gather(order)
         unread = [line for line in self.unread for _ in columns]
         return Rows(repeated.lines, {**repeated.columns, name: values}, unread, self.footer)
 
 
-def load_rows(
-    table: MeterTable, columns: Sequence[str], time_column: str, problems: Complaints
-) -> Rows:
+def load_rows(table: Table, columns: Sequence[str], time_column: str, problems: ProblemLog) -> Rows:
     """Read columns of a table, without blank rows and without a footer such as `Total`."""
     names = list(dict.fromkeys([time_column, *columns]))
-    frame, unread = table.rows(names, problems)
+    frame, unread = table.compact_rows(names, problems)
     blank = np.flatnonzero(TextColumn.encode(frame["0"]).test(lambda text: not text))
     if len(blank):
         filled = pl.exclude("line").cast(pl.String).str.strip_chars().fill_null("") != ""

@@ -1,4 +1,4 @@
-"""What scenarios call a series: a column, the import or export half of one, a sum, a file."""
+"""Names of series in scenarios: a column, its import or export half, a sum, or a file."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ if TYPE_CHECKING:
     import polars as pl
 
 SUM = " + "
-"""Between the columns that are added up."""
+"""Separator of the terms of a sum."""
 IMPORT, EXPORT = "/import", "/export"
-"""Behind a meter or a column with a sign: what was taken from the grid, and what was given."""
+"""Suffixes that select one direction of a meter, or of a column with signed values."""
 HALVES = {IMPORT: 1, EXPORT: -1}
 
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """A column, or what of it is above or below zero."""
+    """A column, or its positive or negative half."""
 
     column: str
     sign: int = 0
-    """1: what is above zero; -1: what is below, as a positive number; 0: nothing is below."""
+    """1 takes the positive values, -1 the negative ones, and 0 rejects negative values."""
 
     def of(self, numbers: pl.Series) -> pl.Series:
         """Take this part of a column's numbers."""
@@ -36,29 +36,31 @@ class Part:
         return (numbers if self.sign > 0 else nothing - numbers).clip(lower_bound=0)
 
 
-def parts_of(series: str, place_of: Callable[[str], int]) -> tuple[Part, ...]:
-    """Find the columns that make up a series; `place_of` returns -1 for unknown columns.
+def parts_of(series: str, index_of: Callable[[str], int]) -> tuple[Part, ...]:
+    """Return the columns that make up a series; `index_of` returns -1 for unknown columns.
 
     >>> header = ["day", "night", "grid"]
-    >>> place = lambda name: header.index(name) if name in header else -1
-    >>> parts_of("day + night", place)
+    >>> index = lambda name: header.index(name) if name in header else -1
+    >>> parts_of("day + night", index)
     (Part(column='day', sign=0), Part(column='night', sign=0))
-    >>> parts_of("grid/export", place)
+    >>> parts_of("grid/export", index)
     (Part(column='grid', sign=-1),)
     """
-    if place_of(series) >= 0:
+    if index_of(series) >= 0:
         return (Part(series),)
     if SUM in series:
-        return tuple(part for one in series.split(SUM) for part in parts_of(one.strip(), place_of))
+        return tuple(
+            part for term in series.split(SUM) for part in parts_of(term.strip(), index_of)
+        )
     for suffix, sign in HALVES.items():
         column = series.removesuffix(suffix)
-        if column != series and place_of(column) >= 0:
+        if column != series and index_of(column) >= 0:
             return (Part(column, sign),)
     return (Part(series),)
 
 
 def within_file(series: str, stem: str) -> str | None:
-    """Return what a series is called in one of its files; None when it is not of that file.
+    """Return a series' name within a file, or None if it belongs to another file.
 
     `ada/kWh` is the column `kWh` of `ada.csv`, `ada` its only column; patterns join months.
 
@@ -68,7 +70,7 @@ def within_file(series: str, stem: str) -> str | None:
     'T1 + T2'
     """
     if SUM in series:
-        columns = [within_file(one.strip(), stem) for one in series.split(SUM)]
+        columns = [within_file(term.strip(), stem) for term in series.split(SUM)]
         return SUM.join(filter(None, columns)) if all(columns) else None
     if fnmatchcase(stem, series):
         return ""

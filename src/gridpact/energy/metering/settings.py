@@ -18,6 +18,7 @@ from gridpact.energy.tables.calendar import parse_zone
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from gridpact.core.model import ProfileSource
     from gridpact.energy.metering.profile import FormatProfile
 
 DELIMITERS = {",": ",", ";": ";", "|": "|", "tab": "\t"}
@@ -125,6 +126,25 @@ def _assign_role(rules: list[ColumnRule], pattern: str, role: Role) -> list[Colu
         return [ColumnRule(pattern, role), *rules]
     meter = general.name_meter(pattern)
     return [replace(general, name=pattern, role=role, meter=meter, assumed=False), *rules]
+
+
+def list_settings(source: ProfileSource) -> dict[str, str]:
+    """Return the settings that correspond to a scenario's [profiles] table, except `gaps`."""
+    policy = source.policy
+    settings = {
+        "time_zone": source.time_zone,
+        "unit": source.unit and source.unit.name.lower(),
+        "label": source.label and source.label.name.lower(),
+        "delimiter": "tab" if source.delimiter == "\t" else source.delimiter,
+        "decimal": source.decimal,
+        "dates": {None: None, False: "day_first", True: "month_first"}[source.month_first],
+        "values": "total" if source.total else None,
+        "split": "even" if policy.split_evenly else "refuse",
+        "absurd": "substitute" if policy.substitute_absurd else None,
+        "duplicates": policy.repeats.name.lower(),
+        "highest_w": None if policy.highest_w is None else str(policy.highest_w),
+    }
+    return {key: value for key, value in settings.items() if value}
 
 
 def advise_options(message: str) -> str:

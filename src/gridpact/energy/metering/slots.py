@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -38,6 +38,10 @@ class SlotEnergy:
     def slots(self) -> slice:
         """Position of the S slots among all slots that are read."""
         return slice(self.first, self.first + len(self.wh))
+
+    def copy(self) -> SlotEnergy:
+        """Return a copy whose energy and flags can be modified."""
+        return replace(self, wh=self.wh.copy(), flags=self.flags.copy())
 
 
 def round_half_even(amounts: NDArray[Any], factor: Fraction) -> IntArray:

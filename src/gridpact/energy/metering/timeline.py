@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.energy.metering.layout import Layout, RowGroup
     from gridpact.energy.metering.rows import TextColumn
-    from gridpact.energy.tables.problems import Complaints
+    from gridpact.energy.tables.problems import ProblemLog
 
 NEW_INTERVAL_ROWS = 8
 """Number of equal steps in a row that indicate another interval length rather than gaps."""
@@ -70,7 +70,7 @@ class Timeline:
     """
 
     def __init__(
-        self, layout: Layout, policy: DataPolicy, slot_s: int, problems: Complaints
+        self, layout: Layout, policy: DataPolicy, slot_s: int, problems: ProblemLog
     ) -> None:
         self.layout, self.policy, self.problems = layout, policy, problems
         self.gaps = 0

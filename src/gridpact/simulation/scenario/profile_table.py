@@ -18,13 +18,14 @@ from gridpact.core.model import (
     ProfileLayout,
     ProfileSource,
     ProfileUnit,
-    Repeats,
 )
 from gridpact.core.units import QUANTITY_MAX
+from gridpact.energy.metering.catalogue import find_profile
 from gridpact.energy.metering.file_format import UNITS
 from gridpact.energy.metering.folders import files_in
-from gridpact.energy.metering.series import landmarks_of
+from gridpact.energy.metering.series import list_known_columns
 from gridpact.energy.metering.series_names import EXPORT, IMPORT, SUM
+from gridpact.energy.metering.settings import DELIMITERS, REPEATS
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.reader import missing_columns, open_table
 
@@ -74,13 +75,11 @@ TEXT_KEYS = ("delimiter", "decimal")
 FORM_KEYS = ("time_column", "dates", "unit", "values", "label", *TEXT_KEYS, *COLUMN_KEYS)
 """Keys that describe a file's format, for layouts that do not fix it."""
 POLICY_KEYS = ("split", "gaps", "duplicates", "absurd", "highest_w")
-FILE_KEYS = ("file", "format", "time_zone", *FORM_KEYS, *POLICY_KEYS)
-DELIMITERS = {",": ",", ";": ";", "|": "|", "tab": "\t"}
+FILE_KEYS = ("file", "profile", "format", "time_zone", *FORM_KEYS, *POLICY_KEYS)
 DECIMALS = {".": ".", ",": ","}
 LABELS = {"start": IntervalLabel.START, "end": IntervalLabel.END}
 DATES = {"day_first": False, "month_first": True}
 VALUES = {"interval": False, "total": True}
-REPEATS = {"refuse": Repeats.REFUSE, "first": Repeats.FIRST, "last": Repeats.LAST}
 GAPS = ("refuse", "substitute", "leave")
 REFUSE_OR_SUBSTITUTE = {"refuse": False, "substitute": True}
 DEFAULT_VALUE, DEFAULT_IMPORT, DEFAULT_EXPORT = "energy_wh", "import_wh", "export_wh"
@@ -122,6 +121,10 @@ def read_profile_source(
         table.finish()
         return ProfileSource((), "", "", ProfileUnit.RELATIVE), None
     files = _expand_files(table, folder)
+    if table.has("profile"):
+        source = _read_source_with_profiles(table, files, folder)
+        table.finish()
+        return source, None
     layouts = LAYOUTS if kind == CSV else {word: LAYOUTS[word] for word in ("wide", "long")}
     layout = table.choice("format", layouts, default="wide")
     if layout in PUBLISHED:
@@ -139,7 +142,7 @@ def read_profile_source(
         )
     tables = []
     try:
-        tables = [open_table(file, source.delimiter, landmarks_of(source)) for file in files]
+        tables = [open_table(file, source.delimiter, list_known_columns(source)) for file in files]
     except InputError as error:
         for problem in error.problems:
             table.problem("file", str(problem))
@@ -176,6 +179,26 @@ def _expand_files(table: TableReader, folder: Path) -> tuple[Path, ...]:
     return tuple(files)
 
 
+def _read_source_with_profiles(
+    table: TableReader, files: tuple[Path, ...], folder: Path
+) -> ProfileSource:
+    """Read a source whose files are described by format profiles, which other keys override."""
+    table.refuse(("format", "time_column", *COLUMN_KEYS), "the profile describes the columns")
+    allowed = "the name of a bundled format profile, the path of a .toml file, or a list of these"
+    names = table.text("profile", allowed, joined="\0").split("\0")
+    formats = tuple(str(folder / n) if n.lower().endswith(".toml") else n for n in names)
+    for name in () if table.faulty("profile") else formats:
+        try:
+            find_profile(name)
+        except InputError as error:
+            for problem in error.problems:
+                table.problem(
+                    "profile", problem.message if problem.where == "profile" else str(problem)
+                )
+    zone = read_zone(table, None) if table.has("time_zone") else ""
+    return _read_notation(table, ProfileSource(files, "", zone, None, formats=formats))
+
+
 def _read_custom_source(
     table: TableReader,
     files: tuple[Path, ...],
@@ -195,7 +218,7 @@ def _read_custom_source(
         files=files,
         time_column=table.text("time_column", a_column, default="", joined=SUM),
         time_zone=read_zone(table, time_zone),
-        unit=table.choice("unit", UNITS, default="kwh") if table.has("unit") else None,
+        unit=None,
         layout=layout,
         long=LongColumns(
             meter=table.text("meter_column", a_column, default="meter"),
@@ -204,6 +227,15 @@ def _read_custom_source(
         )
         if long
         else None,
+    )
+    return _read_notation(table, source)
+
+
+def _read_notation(table: TableReader, source: ProfileSource) -> ProfileSource:
+    """Add the keys that say how times and numbers are written, and the policy for faulty data."""
+    source = replace(
+        source,
+        unit=table.choice("unit", UNITS, default="kwh") if table.has("unit") else None,
         label=table.choice("label", LABELS, default="start") if table.has("label") else None,
         delimiter=_explicit_separator(
             table, "delimiter", table.choice("delimiter", DELIMITERS, default=",")

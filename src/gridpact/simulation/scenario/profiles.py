@@ -39,7 +39,6 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Scenario, Slot
     from gridpact.core.quantize import IntArray
-    from gridpact.energy.metering.readings import ByteArray
 
 
 def load_profiles(scenario: Scenario) -> Profiles:
@@ -233,7 +232,7 @@ def _from_files(scenario: Scenario, source: ProfileSource) -> Profiles:
     zone = parse_zone(scenario.time_zone)
     series, problems = read_series(
         source,
-        parse_zone(source.time_zone),
+        scenario.time_zone,
         _periods(scenario),
         Window(edges_s(days), wall_clock(days, zone), scenario.slot_length_s, lead),
     )
@@ -248,7 +247,9 @@ def _from_files(scenario: Scenario, source: ProfileSource) -> Profiles:
     )
     load_wh, pv_wh = (_rows(series.wh, columns, 0, slots) for columns in (loads, plants))
     # An explicit unit is trusted, so skip the check for implausibly small values.
-    small = "" if source.unit is not None else thousandth(load_wh, pv_wh, len(days))
+    small = (
+        "" if source.unit is not None or source.formats else thousandth(load_wh, pv_wh, len(days))
+    )
     profiles = _profiles(
         scenario,
         days,
@@ -295,7 +296,7 @@ def _profiles(
     days: Sequence[Sequence[Slot]],
     load_wh: IntArray,
     pv_wh: IntArray,
-    quality: ByteArray,
+    quality: NDArray[np.uint8],
     sources: tuple[str, ...],
     remarks: tuple[str, ...] = (),
 ) -> Profiles:

@@ -158,7 +158,7 @@ def test_long_tells_quality(tmp_path: Path) -> None:
     assert village.load().quality[0, 3] == Quality.ESTIMATED
     lines[5] = lines[5].replace("measured", "guessed")
     (found,) = village.refusal("\n".join(lines))
-    assert found.startswith("meters.csv:6: column how: 'guessed' is no quality; allowed: measured")
+    assert found.startswith("meters.csv:6: column how: 'guessed' is not a known quality code; all")
 
 
 # Intervals that are not slots

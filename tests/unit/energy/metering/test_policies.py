@@ -260,7 +260,8 @@ def test_policies_of_gaps_and_of_absurd_values_are_apart(tmp_path: Path) -> None
     assert len(refused) == 3, "'nan' is a gap"
     profiles = village(tmp_path, gaps="substitute", absurd="substitute").load()
     assert profiles.remarks[0] == (
-        "meters.csv: 1 reading is missing; 4 readings cannot be right and were set aside"
+        "meters.csv: 1 reading is missing; 1 reading is empty; 3 readings cannot be right and were "
+        "set aside"
     )
 
 
