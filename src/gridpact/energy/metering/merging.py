@@ -164,7 +164,11 @@ class SeriesMerger:
                 f"the {part.info.role} of {meter} differs from {other.file} in {len(slots)} slots, "
                 f"first at {local_text(int(self._edges_s[slots[0]]), self._zone)}"
             )
-            if self._repeats is Repeats.REFUSE:
+            if part.path == other.path and part.file != other.file and not part.info.meter:
+                # The sheets may belong to different meters, so none of them may be dropped.
+                remedy = "if the sheets are different meters, save each as a separate file"
+                self._problems.append(Problem(part.file, f"{fault}; {remedy}"))
+            elif self._repeats is Repeats.REFUSE:
                 remedy = 'give only the right file, or set profiles.duplicates = "first" or "last"'
                 self._problems.append(Problem(part.file, f"{fault}; {remedy}"))
             else:

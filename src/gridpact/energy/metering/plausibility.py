@@ -6,14 +6,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.core.model import ProfileUnit
-from gridpact.energy.tables.fixed_point import ONE, above
-
 if TYPE_CHECKING:
-    from fractions import Fraction
-
-    import polars as pl
-
     from gridpact.core.quantize import FloatArray, IntArray
 
 HIGHEST_W = 400_000
@@ -24,62 +17,6 @@ RISING_W = 20
 """Least mean power that a register has counted; less is too little for a connection."""
 LEAST_WH_A_DAY = 100
 """What one member at least has on average; a home with an empty refrigerator has more."""
-_SMALLER = {ProfileUnit.KWH: ("kWh", "wh"), ProfileUnit.KW: ("kW", "w")}
-
-
-def thousandfold(numbers: pl.Series, limit: int, unit: ProfileUnit, interval_s: int) -> str:
-    """Say that values are too high by a factor of thousand; empty when they are not."""
-    high = numbers.filter(above(numbers, limit))
-    some = numbers.filter(numbers != 0).len()
-    if unit not in _SMALLER or len(high) < 3 or len(high) * 20 < some:
-        return ""
-    name, smaller = _SMALLER[unit]
-    value = int(high[0]) / ONE
-    kw = value * 3600 / interval_s if unit is ProfileUnit.KWH else value
-    return (
-        f"{value:g} {name} is {kw:g} kW on average, and {len(high)} of {some} values are above "
-        f'{HIGHEST_W // 1000} kW; they look like {name[1:]}: set profiles.unit = "{smaller}", or '
-        "profiles.highest_w if the meter is that large"
-    )
-
-
-def running_total(
-    numbers: pl.Series, meters: IntArray, factor: Fraction, interval_s: int
-) -> tuple[int, str] | None:
-    """Find a meter whose values never fall and rise far above any load: a register.
-
-    Args:
-        numbers: in the order of time, meter by meter.
-        factor: Wh in one unit.
-    Returns:
-        the index of its first reading, or of the first one after it was reset, and what is wrong,
-        with `{time}` for the time of that reading.
-    """
-    import polars as pl
-
-    wh = numbers.cast(pl.Float64).to_numpy() / ONE * float(factor)
-    firsts = np.flatnonzero(np.diff(meters, prepend=-1))
-    for first, end in zip(firsts.tolist(), [*firsts[1:].tolist(), len(wh)], strict=True):
-        held = np.flatnonzero(~np.isnan(wh[first:end])) + first
-        part = wh[held]
-        reset = register_in(part)
-        if reset is None:
-            continue
-        steps = np.diff(part)
-        counted_wh = float(steps[steps > 0].sum())
-        if counted_wh * 3600 / (len(steps) * interval_s) < RISING_W:
-            continue
-        remedy = f'set profiles.values = "total", which counts {counted_wh / 1000:g} kWh in all'
-        if reset:
-            return int(held[reset]), (
-                f"this is a register that was reset at {{time}} (meter replaced?): {remedy}"
-            )
-        return first, (
-            f"never falls, from {part[0] / 1000:g} to {part[-1] / 1000:g} kWh: this is a register, "
-            f"not the energy of each interval; {remedy}; where the reading at the end of the last "
-            'day lacks, set profiles.gaps = "substitute" too'
-        )
-    return None
 
 
 def register_in(numbers: FloatArray) -> int | None:

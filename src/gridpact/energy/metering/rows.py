@@ -42,7 +42,7 @@ class TextColumn:
 
     def __getitem__(self, row: int) -> str:
         """Return the text of one cell."""
-        return self.texts[self.codes[row]]
+        return self.texts[int(self.codes[row])]
 
     def test(self, predicate: Callable[[str], object]) -> NDArray[np.bool_]:
         """Return a mask of the cells whose text satisfies the predicate."""

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    import polars as pl
 
 SUM = " + "
 """Separator of the terms of a sum."""
@@ -25,15 +24,6 @@ class Part:
     column: str
     sign: int = 0
     """1 takes the positive values, -1 the negative ones, and 0 rejects negative values."""
-
-    def of(self, numbers: pl.Series) -> pl.Series:
-        """Take this part of a column's numbers."""
-        if self.sign == 0:
-            return numbers
-        import polars as pl
-
-        nothing = pl.Series([0], dtype=pl.Int128)
-        return (numbers if self.sign > 0 else nothing - numbers).clip(lower_bound=0)
 
 
 def parts_of(series: str, index_of: Callable[[str], int]) -> tuple[Part, ...]:

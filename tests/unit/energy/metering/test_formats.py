@@ -19,7 +19,7 @@ from tests.unit.energy.metering.meter_files import HOUR, Village, instants, stam
 
 from gridpact.core.model import Profiles, Quality
 from gridpact.core.units import split_by_largest_remainder
-from gridpact.energy.metering.slot_sums import divide_evenly
+from gridpact.energy.metering.slots import divide_evenly
 
 START = "2020-04-30 23:00"
 NAMES = ("load_a", "pv_a", "load_b")

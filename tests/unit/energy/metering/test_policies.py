@@ -308,3 +308,13 @@ def test_mending_never_looks_ahead() -> None:
     left = mend(wh, quality, missing, WallClock.even(20, 12 * HOUR))
     assert np.flatnonzero(left).tolist() == [0, 1]
     assert (wh[5], wh[15]) == (3, 13)
+
+
+def test_successive_meters_are_joined_unless_one_is_also_used_alone(tmp_path):
+    lines = [f"{'ab'[i >= TRADED]},{LABELS[i]},{VALUES[i]}" for i in range(HOURS)]
+    made = village(tmp_path, format="long")
+    made.members = [("a + b", "")]
+    profiles = made.load("\n".join(["meter,start,energy_wh", *lines]))
+    assert profiles.load_wh[0].tolist() == expected({})
+    made.members = [("a + b", ""), ("a", "")]
+    assert "48 slots" in made.refusal()[0]

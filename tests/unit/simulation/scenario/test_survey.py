@@ -14,10 +14,6 @@ import pytest
 from tests.support.exchange_report import GIVEN, SURPLUS_PART, TAKEN, TAKEN_PART, write_report
 
 from gridpact.core.errors import InputError
-from gridpact.core.model import LongColumns
-from gridpact.energy.metering.readings import long_readings
-from gridpact.energy.tables.problems import Complaints
-from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.toml_file import read_toml
 from gridpact.simulation.scenario import load_scenario
 from gridpact.simulation.scenario.survey import Survey, survey
@@ -309,20 +305,6 @@ def test_a_row_for_each_register_of_which_one_counts_by_day_and_one_by_night(
     result = look(tmp_path, tmp_path / "huber.csv")
     assert sums(result) == {"huber": (kwh(home), kwh(sun))}
     assert 'import = ["Afname Dag", "Afname Nacht"]' in result.scenario
-
-
-def test_registers_that_take_turns_are_not_joined_where_one_is_somebody_elses(
-    tmp_path: Path,
-) -> None:
-    rows = [f"2025-06-0{day} {hour:02}:00,{'_ab'[day]},1" for day in (1, 2) for hour in range(24)]
-    (tmp_path / "long.csv").write_text("\n".join(["time,meter,kwh", *rows]))
-    table = open_table(tmp_path / "long.csv")
-    columns = LongColumns(meter="meter", values=(("", "kwh"),), quality="")
-    together, alone = "a + b", "a"
-    for series, meters in (((together,), 1), ((together, alone), 2)):
-        complaints = Complaints("long.csv", table.place)
-        found, _ = long_readings(table, "time", columns, series, complaints)
-        assert len(set(found.meters.tolist())) == meters
 
 
 def test_kwh_under_a_heading_of_wh_are_asked_about(tmp_path: Path) -> None:
