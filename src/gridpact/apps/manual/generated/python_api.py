@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 from functools import cached_property
 from typing import Any
 
-import gridpact
 from gridpact.apps.manual.generated.markdown import (
     format_docstring,
     format_table,
@@ -20,8 +19,12 @@ _LINE_LENGTH_MAX = 60
 
 def describe_python_api() -> Iterator[str]:
     """Yield the Markdown blocks of all public functions, then of all public classes."""
-    for name in sorted(gridpact.__all__, key=lambda name: name[0].isupper()):
-        value = getattr(gridpact, name)
+    from gridpact.apps import api  # needs optional packages
+
+    # The top-level package re-exports all of these but `choose_scenario`.
+    names = (name for name in api.__all__ if name != "choose_scenario")
+    for name in sorted(names, key=lambda name: name[0].isupper()):
+        value = getattr(api, name)
         if inspect.isfunction(value):
             yield f"## `gridpact.{name}`"
             yield from _describe_function(value)
