@@ -15,7 +15,7 @@ from gridpact.core.spreadsheets import cell_text
 from gridpact.core.text.html_page import still_document
 from gridpact.core.text.markup import joined, tag
 from gridpact.core.text.translation import Energy, Message, list_languages
-from gridpact.energy.metering.member_detection import id_of
+from gridpact.energy.metering.detection.vocabulary import id_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping

@@ -10,7 +10,8 @@ from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_pro
 from gridpact.core.model import IntervalLabel
 from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide
-from gridpact.energy.metering.directions import role_in
+from gridpact.energy.metering.detection.vocabulary import TWO_SIDED, role_in
+from gridpact.energy.metering.profile import Role
 from gridpact.energy.tables import fixed_point
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.energy.tables.fixed_point import ONE
@@ -32,10 +33,14 @@ def parse_point(text: str) -> str | None:
 
 def parse_directions(text: str) -> Directions | None:
     """Read a direction: consumption, generation or both."""
-    roles = {role_in(word) for word in re.split(r"[\W_]+", text)} - {""}
+    # A member table speaks for the member, so a "Lieferung" is the member's export.
+    roles = {
+        role_in(word) or (Role.EXPORT if word in TWO_SIDED else None)
+        for word in re.split(r"[\W_]+", text)
+    } - {None}
     if not roles:
         return (True, True) if text.casefold() in {"prosumer", "beides", "both"} else None
-    return not roles.isdisjoint({"import", "load"}), not roles.isdisjoint({"export", "pv"})
+    return bool(roles & {Role.IMPORT, Role.LOAD}), bool(roles & {Role.EXPORT, Role.GENERATION})
 
 
 @lru_cache(maxsize=4096)  # a table repeats few dates, and parsing one takes milliseconds

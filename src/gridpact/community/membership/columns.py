@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from gridpact.community.membership.cells import parse_business_role, parse_directions
-from gridpact.energy.metering.directions import role_in
+from gridpact.energy.metering.detection.vocabulary import role_in
 
 if TYPE_CHECKING:
     from gridpact.community.membership.cells import Directions

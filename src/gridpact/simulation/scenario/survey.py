@@ -1,257 +1,215 @@
-"""Inspection of unknown meter files, producing a validated scenario and a list of findings.
-
-The user is asked for anything that the files do not reveal; no policy for faulty data is chosen
-here.
-"""
+"""Generation of a validated scenario from meter files, with a report of how they were read."""
 
 from __future__ import annotations
 
-import re
 import tempfile
-from dataclasses import dataclass, replace
-from datetime import date, datetime, timedelta
+from collections import defaultdict
+from dataclasses import dataclass
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import numpy as np
+from msgspec.structs import replace
+
 from gridpact.core.errors import InputError, Problem
-from gridpact.energy.metering.file_detection import look, unnamed
-from gridpact.energy.metering.file_groups import disagreements, groups_of, without_copies
+from gridpact.energy.metering.catalogue import dump_profile, load_bundled_profiles
+from gridpact.energy.metering.detection.channels import is_solar, local_hours
+from gridpact.energy.metering.detection.vocabulary import ID_LENGTH_MAX, id_of
 from gridpact.energy.metering.import_warnings import number_of
-from gridpact.energy.metering.member_detection import members_of
-from gridpact.energy.metering.plausibility import register_in, thousandth
-from gridpact.energy.tables.calendar import midnight_s, parse_zone
+from gridpact.energy.metering.profile import Role
+from gridpact.energy.metering.reader import read_meter_files
+from gridpact.energy.metering.settings import POLICY_KEYS, advise_options
+from gridpact.energy.metering.types import Flag, ReadOptions
+from gridpact.energy.tables.calendar import parse_zone
+from gridpact.simulation.scenario import survey_report as report
 from gridpact.simulation.scenario.loader import DAYS_MAX, load_scenario
 from gridpact.simulation.scenario.profiles import load_profiles
-from gridpact.simulation.scenario.scenario_draft import TARIFF, Draft
-from gridpact.simulation.scenario.survey_report import (
-    describe_assumptions,
-    describe_file,
-    describe_joined_files,
-    describe_partial_members,
-    describe_totals,
-    truncate_lines,
-)
+from gridpact.simulation.scenario.scenario_draft import TARIFF, Draft, Participant
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
-    from datetime import tzinfo
+    from collections.abc import Iterable, Mapping, Sequence
 
     from gridpact.core.model import Profiles
-    from gridpact.energy.metering.file_detection import FoundFile
-    from gridpact.energy.metering.member_detection import Members
+    from gridpact.energy.metering.profile import FormatProfile
+    from gridpact.energy.metering.types import FileFormat, MeterData, MeterSeries
 
-_SET = re.compile(r'\b(?:set )?profiles\.(\w+) = "([^"]+)"(?: or "([^"]+)")?')
+SCENARIO = "scenario.toml"
 
 
 @dataclass(frozen=True, slots=True)
 class Survey:
-    """The result of inspecting a set of meter files."""
+    """A scenario for some meter files."""
 
-    scenario: str
-    """Text of the generated scenario file."""
+    contents: Mapping[str, str]
+    """Text of each file to write: the format profiles, and last the scenario."""
     findings: tuple[str, ...]
-    """The findings, one per line."""
-    about_files: tuple[str, ...]
-    """The leading findings, which describe the files rather than the members."""
+    """The report, line by line."""
     profiles: Profiles
-    """The profiles that the scenario loads."""
+    """The energy that the scenario loads."""
 
 
 def survey(
     files: Sequence[Path],
     folder: Path,
     time_zone: str,
-    keys: Mapping[str, str],
-    meter_of: Callable[[str], str] = unnamed,
+    settings: Mapping[str, str],
+    *,
+    prefer_sender_zone: bool = False,
 ) -> Survey:
-    """Inspect meter files and generate a scenario that is verified to load them.
+    """Read meter files and generate a scenario that is verified to load them.
 
     Args:
         folder: future location of the scenario, to which its paths are relative.
-        keys: keys of [profiles] for settings that cannot be detected.
-        meter_of: maps a column name to a known meter, or to "" if there is none.
+        settings: the user's `--set` options.
+        prefer_sender_zone: whether a region's zone in the files' profiles replaces `time_zone`.
 
     Raises:
         InputError: a file is not a meter file, or the user must supply a setting.
     """
-    zone = parse_zone(time_zone)
-    file_zone = parse_zone(keys.get("time_zone", time_zone))
-    detected, copies = without_copies(_inspect_files(files, file_zone, meter_of))
-    groups = groups_of(detected)
-    if "duplicates" not in keys and (problems := disagreements(groups, file_zone)):
-        raise InputError(problems)
-    members = members_of(groups, zone)
-    form, reasons = dict(keys), []
-    if "values" not in keys and _only_rises(members):
-        form["values"] = "total"
-        reasons.append("I chose: values = total, because the numbers never fall: registers")
-    total = form.get("values") == "total"
-    # A register reading marks the end of an interval, so the last reading starts no new one.
-    total = total and form.get("gaps") not in {"substitute", "leave"}
-    end_s = max(file.end_s - file.interval_s * total for file in detected)
-    if _whole_days(0, end_s, time_zone) != _whole_days(
-        0, max(f.end_s for f in detected), time_zone
-    ):
-        reasons.append(
-            "The last day is left out, as the registers' reading at its end is missing; to have it "
-            "estimated add --set gaps=substitute"
-        )
-    first, after = _whole_days(min(file.start_s for file in detected), end_s, time_zone)
-    days = min((after - first).days, DAYS_MAX)
-    if days < 1:
-        message = f"hold no whole day in {time_zone}; give files that go from midnight to midnight"
-        raise InputError([Problem("--from", message)])
-    after = first + timedelta(days=days)
-    stays = _find_membership_periods(members, first, after, time_zone)
-    draft = Draft(detected, members, form, time_zone, first, days, stays)
-    draft, profiles, clock = _try_draft(draft)
-    if "unit" not in keys:
-        _check_unit(draft, profiles)
-    about_files = (
-        *truncate_lines([describe_file(file, profiles.remarks) for file in detected]),
-        *copies,
-        *truncate_lines([line for file in detected for line in file.left_out]),
-        f"{number_of(days, 'day', 'days')}, {first} to {after - timedelta(days=1)}, in {time_zone}",
-        *describe_joined_files(groups),
-        *reasons,
-        *clock,
+    data = read_meter_files(files, ReadOptions(time_zone, settings))
+    zone, *other_zones = {file_format.profile.time.zone for file_format in data.formats}
+    is_regional = "/" in zone and not zone.startswith("Etc/") and not other_zones
+    if prefer_sender_zone and is_regional and zone != time_zone and "time_zone" not in settings:
+        return survey(files, folder, zone, settings)
+    days, day_notes = _choose_days(data, time_zone, settings.get("gaps", "refuse"))
+    names, contents = _store_profiles(data.formats)
+    policy = {key: settings[key] for key in POLICY_KEYS if key in settings}
+    is_split = any((series.flags == Flag.SPLIT).any() for series in data.series)
+    draft = Draft(
+        files=files,
+        participants=_list_participants(data, days, time_zone),
+        settings={
+            "profile": names[0] if len(names) == 1 else names,
+            **({"split": "even"} if is_split else {}),
+            **{key: int(value) if value.isdecimal() else value for key, value in policy.items()},
+        },
+        time_zone=time_zone,
+        days=[data.days[day] for day in days],
+        slot_length_s=data.slot_length_s,
     )
+    profiles = _load({**contents, SCENARIO: draft.to_toml(None)})
     findings = (
-        *about_files,
-        *describe_totals(members, profiles),
-        *describe_partial_members(members, stays),
-        *describe_assumptions(members, profiles, zone),
-        *map(asked, profiles.remarks),
+        *report.truncate_lines([file_format.description for file_format in data.formats]),
+        *report.truncate_lines(data.notes),
+        *day_notes,
+        *report.describe_totals(draft.participants, profiles),
+        *report.describe_partial_members(draft.participants),
+        *report.describe_assumptions(draft.participants),
+        *(advise_options(remark) for remark in profiles.remarks if remark not in data.notes),
         (
-            f"I chose: {', '.join(TARIFF)} EUR per kWh, as meter files tell no prices; "
-            f"put in yours under [tariff] in {folder / 'scenario.toml'}. Energy among members "
-            "costs the middle between feed_in and retail less network_fee"
+            f"Meter files hold no prices, so the scenario has {', '.join(TARIFF)} EUR per kWh; "
+            f"enter yours under [tariff] in {folder / SCENARIO}. Members trade at the midpoint "
+            "between feed_in and retail less network_fee"
         ),
     )
-    idle = {id_ for id_, pv_wh in zip(members, profiles.pv_wh, strict=True) if not pv_wh.any()}
-    return Survey(replace(draft, idle=idle).toml(folder), findings, about_files, profiles)
+    return Survey({**contents, SCENARIO: draft.to_toml(folder)}, findings, profiles)
 
 
-def asked(message: str) -> str:
-    """Rewrite a message's advice on scenario keys as `--set` options, for use before one exists.
-
-    >>> asked('add them, or set profiles.gaps = "substitute"')
-    'add them, or add --set gaps=substitute'
-    >>> asked('set profiles.unit = "kwh" or "wh"')
-    'add --set unit=kwh or --set unit=wh'
-    """
-
-    def option(found: re.Match[str]) -> str:
-        words = filter(None, found.groups()[1:])
-        return "add " + " or ".join(f"--set {found[1]}={word}" for word in words)
-
-    message = re.sub(r"\bset profiles\.(\w+) to\b", r"add --set \1=... with", message)
-    return re.sub(r"\bprofiles\.(\w+)", r"--set \1=...", _SET.sub(option, message))
-
-
-def _inspect_files(
-    files: Sequence[Path], zone: tzinfo, meter_of: Callable[[str], str]
-) -> list[FoundFile]:
-    """Inspect all files, collecting the problems of all of them before raising."""
-    detected, problems = [], []
-    for path in files:
+def _load(contents: Mapping[str, str]) -> Profiles:
+    """Load the energy of a scenario from a temporary folder."""
+    with tempfile.TemporaryDirectory() as folder:
+        for name, text in contents.items():
+            Path(folder, name).write_text(text, encoding="utf-8")
         try:
-            detected.append(look(path, zone, meter_of))
+            return load_profiles(load_scenario(Path(folder, SCENARIO)))
         except InputError as error:
-            problems += [
-                Problem(problem.where, asked(problem.message)) for problem in error.problems
-            ]
-    if problems:
-        raise InputError(problems)
-    return detected
-
-
-def _try_draft(draft: Draft) -> tuple[Draft, Profiles, list[str]]:
-    """Load the files with a draft; if the times do not fit, retry with standard time all year.
-
-    Returns:
-        The draft that worked, its profiles, and the reason if it differs from the given one.
-    """
-    try:
-        return draft, _read(draft), []
-    except InputError as error:
-        problems = [Problem(each.where, asked(each.message)) for each in error.problems]
-    if "time_zone" not in draft.form:
-        zone = parse_zone(draft.time_zone)
-        winter = datetime.fromtimestamp(midnight_s(date(draft.first.year, 1, 1), zone), zone)
-        offset = winter.strftime("%z")
-        standard = f"{offset[:3]}:{offset[3:]}"
-        other = replace(draft, form={**draft.form, "time_zone": standard})
-        try:
-            profiles = _read(other)
-        except InputError:
+            problems = [Problem(p.where, advise_options(p.message)) for p in error.problems]
             raise InputError(problems) from None
-        reason = str(problems[0]).split(";")[0]
-        return other, profiles, [f"I chose: time_zone = {standard} of the files, because {reason}"]
-    raise InputError(problems)
 
 
-def _check_unit(draft: Draft, profiles: Profiles) -> None:
-    """Ask for the unit if the detected one gives every home an implausibly small consumption."""
-    message = thousandth(profiles.load_wh, profiles.pv_wh, draft.days)
-    curves = (
-        series.curve
-        for keys in draft.members.values()
-        for group in keys.values()
-        for series in group
+def _find_whole_days(data: MeterData, series: Iterable[MeterSeries]) -> range:
+    """Return the indices of the days that lie wholly between the first and the last reading."""
+    slots = np.flatnonzero(np.any([s.flags != Flag.MISSING for s in series], axis=0))
+    if not len(slots):
+        return range(0)
+    edges = [*data.first_slots, len(data.starts_s)]
+    return range(
+        np.searchsorted(edges, slots[0]), np.searchsorted(edges, slots[-1] + 1, "right") - 1
     )
-    if not message or not any(curve.numbers.any() for curve in curves):
-        return
-    larger = replace(draft, form={**draft.form, "unit": "kwh"})
-    sums = "; ".join(describe_totals(draft.members, _read(larger)))
-    message = f"{asked(message)}, which makes it: {sums}. Else add --set unit=wh"
-    raise InputError([Problem("--from", message)])
 
 
-def _read(draft: Draft) -> Profiles:
-    """Load the profiles of a draft through a temporary scenario file."""
-    with tempfile.TemporaryDirectory() as aside:
-        path = Path(aside) / "scenario.toml"
-        path.write_text(draft.toml(None), encoding="utf-8")
-        return load_profiles(load_scenario(path))
-
-
-def _only_rises(members: Members) -> bool:
-    """Return whether all non-constant series are cumulative registers without a reset."""
-    curves = [
-        series.curve.numbers
-        for keys in members.values()
-        for group in keys.values()
-        for series in group
+def _choose_days(data: MeterData, time_zone: str, gaps: str) -> tuple[range, list[str]]:
+    """Return the indices of the scenario's days, and a report that names all omitted days."""
+    whole = _find_whole_days(data, data.series)
+    # A register lacks the reading that ends its last slot, which the policy can substitute.
+    if whole and gaps != "refuse" and any(s.flags[-2:][0] != Flag.MISSING for s in data.series):
+        whole = range(whole.start, len(data.days))
+    if not whole:
+        message = f"hold no whole day in {time_zone}; give files that go from midnight to midnight"
+        raise InputError([Problem("--from", message)])
+    days = whole[:DAYS_MAX]
+    first, last = data.days[days[0]], data.days[days[-1]]
+    notes = [f"{number_of(len(days), 'day', 'days')}, {first} to {last}, in {time_zone}"]
+    notes += [
+        f"{day} is omitted, because its readings are incomplete"
+        for index, day in enumerate(data.days)
+        if index not in whole
     ]
-    counting = [numbers for numbers in curves if len(numbers) and numbers.max() > numbers.min()]
-    return bool(counting) and all(register_in(numbers) == 0 for numbers in counting)
-
-
-def _whole_days(start_s: int, end_s: int, time_zone: str) -> tuple[date, date]:
-    """Find the first whole day, and the one after the last."""
-    zone = parse_zone(time_zone)
-    first = datetime.fromtimestamp(start_s, zone).date()
-    if midnight_s(first, zone) < start_s:
-        first += timedelta(days=1)
-    return first, datetime.fromtimestamp(end_s, zone).date()
-
-
-def _find_membership_periods(
-    members: Members, first: date, after: date, time_zone: str
-) -> dict[str, tuple[date | None, date | None]]:
-    """Find members whose readings begin or end a day or more inside the days of the others."""
-    stays = {}
-    for id_, keys in members.items():
-        series = [entry for group in keys.values() for entry in group if len(entry.curve.times_s)]
-        if not series:
-            continue
-        start_s, end_s = (
-            min(entry.start_s for entry in series),
-            max(entry.end_s for entry in series),
+    if later := whole[DAYS_MAX:]:
+        notes.append(
+            f"! A scenario has at most {DAYS_MAX} days, so {data.days[later[0]]} to "
+            f"{data.days[later[-1]]} is omitted here and in the sums below. For those days, write "
+            f"first_day = {data.days[later[0]]} and days = {len(later[:DAYS_MAX])} in a copy"
         )
-        joined, left = _whole_days(start_s, end_s, time_zone)
-        late, early = joined > first + timedelta(days=1), left < after - timedelta(days=1)
-        if (late or early) and joined < left:
-            stays[id_] = joined if late else None, left - timedelta(days=1) if early else None
-    return stays
+    return days, notes
+
+
+def _store_profiles(formats: Sequence[FileFormat]) -> tuple[list[str], dict[str, str]]:
+    """Return the values of the key `profile`, and the text of each profile that is not bundled."""
+    bundled = load_bundled_profiles()
+    distinct: list[FormatProfile] = []
+    for file_format in formats:
+        if file_format.profile not in distinct:
+            distinct.append(file_format.profile)
+    names, contents = [], {}
+    for profile in distinct:
+        name = next((name for name in bundled if bundled[name] == profile), "")
+        if not name:
+            name = f"format-{len(contents) + 1}.toml" if len(distinct) > 1 else "format.toml"
+            # Files with equal columns can differ in unit or direction, so each keeps its profile.
+            files = tuple(f.path.name for f in formats if f.profile == profile)
+            pinned = replace(profile, recognise=replace(profile.recognise, files=files))
+            contents[name] = dump_profile(pinned if len(distinct) > 1 else profile)
+        names.append(name)
+    # The first profile that fits applies, and those with file names are the more specific.
+    return sorted(names, key=lambda name: name not in contents), contents
+
+
+def _list_participants(data: MeterData, days: range, time_zone: str) -> list[Participant]:
+    by_meter: dict[str, dict[Role, MeterSeries]] = defaultdict(dict)
+    for series in data.series:
+        by_meter[series.meter][series.role] = series
+    hours = local_hours(data.starts_s, parse_zone(time_zone))
+    participants: dict[str, Participant] = {}
+    for meter, by_role in by_meter.items():
+        keys = _assign_keys(by_role)
+        whole = _find_whole_days(data, keys.values())
+        if whole and whole[0] > days[-1]:
+            continue  # The report names the days beyond the scenario's limit.
+        unique_id, numbers = id_of(meter), count(2)
+        while unique_id in participants:
+            unique_id = f"{id_of(meter)[: ID_LENGTH_MAX - 3]}-{next(numbers)}"
+        # Readings that are missing within the first or last day are a gap, not a late entry.
+        participants[unique_id] = Participant(
+            id=unique_id,
+            name=meter,
+            series=keys,
+            is_solar="export" in keys and is_solar(hours, keys["export"].energy_wh),
+            first_day=data.days[whole[0]] if whole and whole[0] > days[0] + 1 else None,
+            last_day=data.days[whole[-1]] if whole and whole[-1] < days[-1] - 1 else None,
+        )
+    return list(participants.values())
+
+
+def _assign_keys(by_role: Mapping[Role, MeterSeries]) -> dict[str, MeterSeries]:
+    """Choose between the registers of the connection and gross energy behind the meter."""
+    imported, load = by_role.get(Role.IMPORT), by_role.get(Role.LOAD)
+    export, generation = by_role.get(Role.EXPORT), by_role.get(Role.GENERATION)
+    if export:
+        keys = {"import": imported or load, "export": export, "pv": generation}
+    elif generation or not imported:
+        keys = {"load": load or imported, "pv": generation}
+    else:
+        keys = {"import": imported}
+    return {key: series for key, series in keys.items() if series}

@@ -1,24 +1,26 @@
 """`init` assigns each member its meter and the correct direction, or asks the user.
 
-Method: the smallest files for each mistake, as portals and meters write them; what a member took
-and fed in is compared with what the file holds.
+Each test writes the smallest file for one mistake, and compares the members' energy with it.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 from tests.support.exchange_report import GIVEN, SURPLUS_PART, TAKEN, TAKEN_PART, write_report
 
 from gridpact.core.errors import InputError
+from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.energy.tables.toml_file import read_toml
 from gridpact.simulation.scenario import load_scenario
 from gridpact.simulation.scenario.survey import Survey, survey
 
 HOURS = 48
+NOTHING = "0.0 kWh"
 
 
 def home(hour: int) -> float:
@@ -66,15 +68,15 @@ def write(
     return path
 
 
-def look(folder: Path, *files: Path, **keys: str) -> Survey:
+def run_survey(folder: Path, *files: Path, **keys: str) -> Survey:
     return survey(files, folder / "new", "Europe/Vienna", keys)
 
 
-def sums(found: Survey) -> dict[str, tuple[str, str]]:
+def sums(result: Survey) -> dict[str, tuple[str, str]]:
     """Return each member's import and export, as printed."""
     lines = [
-        re.fullmatch(r"(\S+): (?:took|used) (.+), (?:fed in|generated) (.+)", line)
-        for line in found.findings
+        re.fullmatch(r"(\S+): (?:import|consumption) (.+), (?:export|generation) (.+)", line)
+        for line in result.findings
     ]
     return {line[1]: (line[2], line[3]) for line in lines if line}
 
@@ -91,13 +93,13 @@ def test_each_home_has_its_own_file(tmp_path: Path) -> None:
         write(tmp_path, "maier.csv", {"import_kwh": small, "export_kwh": sun}),
         write(tmp_path, "wagner.csv", {"import_kwh": lambda hour: 2 * home(hour)}),
     ]
-    result = look(tmp_path, *files)
+    result = run_survey(tmp_path, *files)
     assert sums(result) == {
-        "ada": (kwh(home), "nothing"),
+        "ada": (kwh(home), NOTHING),
         "maier": (kwh(small), kwh(sun)),
-        "wagner": (kwh(home, home), "nothing"),
+        "wagner": (kwh(home, home), NOTHING),
     }
-    assert "duplicates" not in result.scenario
+    assert "duplicates" not in result.contents["scenario.toml"]
 
 
 def test_an_empty_column_does_not_join_homes(tmp_path: Path) -> None:
@@ -106,8 +108,8 @@ def test_an_empty_column_does_not_join_homes(tmp_path: Path) -> None:
         write(tmp_path, "ada.csv", dict(zip(columns, (home, nothing), strict=True))),
         write(tmp_path, "ben.csv", dict(zip(columns, (small, sun), strict=True))),
     ]
-    assert sums(look(tmp_path, *files)) == {
-        "ada": (kwh(home), "nothing"),
+    assert sums(run_survey(tmp_path, *files)) == {
+        "ada": (kwh(home), NOTHING),
         "ben": (kwh(small), kwh(sun)),
     }
 
@@ -123,9 +125,11 @@ def test_a_column_counts_that_is_empty_in_the_first_rows(
         return f"{small(hour):.3f}" if hour >= empty else cell
 
     columns = {"Ada kWh": home, "Lea kWh": late, "Ben kWh": nothing}
-    result = look(tmp_path, write(tmp_path, "all.csv", columns, hours=range(144)), gaps="leave")
+    result = run_survey(
+        tmp_path, write(tmp_path, "all.csv", columns, hours=range(144)), gaps="leave"
+    )
     wh = sum(round(1000 * small(hour)) for hour in range(empty, 144))
-    assert sums(result)["lea"] == (f"{wh / 1000:.1f} kWh", "nothing")
+    assert sums(result)["lea"] == (f"{wh / 1000:.1f} kWh", NOTHING)
     assert sorted(sums(result)) == ["ada", "lea"]
 
 
@@ -134,7 +138,7 @@ def test_a_file_without_the_time_of_day_is_refused(tmp_path: Path, days: int) ->
     path = write(tmp_path, "all.csv", {"Ada kWh": home, "Ben kWh": small}, hours=range(24 * days))
     path.write_text(re.sub(r" \d\d:00;", ";", path.read_text()))
     with pytest.raises(InputError, match="no column tells their time of day; add it"):
-        look(tmp_path, path)
+        run_survey(tmp_path, path)
 
 
 @pytest.mark.parametrize(
@@ -153,7 +157,7 @@ def test_a_file_without_the_time_of_day_is_refused(tmp_path: Path, days: int) ->
 )
 def test_pairs_of_columns_are_one_home(tmp_path: Path, taken: str, given: str) -> None:
     file = write(tmp_path, "maier.csv", {taken: home, given: sun})
-    assert sums(look(tmp_path, file)) == {"maier": (kwh(home), kwh(sun))}
+    assert sums(run_survey(tmp_path, file)) == {"maier": (kwh(home), kwh(sun))}
 
 
 def test_lines_above_the_header_tell_the_direction(tmp_path: Path) -> None:
@@ -161,7 +165,7 @@ def test_lines_above_the_header_tell_the_direction(tmp_path: Path) -> None:
         write(tmp_path, f"maier_{end}.csv", {"Valeur kWh": curve}, above=f"Energie active {word}")
         for end, curve, word in (("conso", home, "soutirée"), ("prod", sun, "injectée"))
     ]
-    assert sums(look(tmp_path, *files)) == {"maier": (kwh(home), kwh(sun))}
+    assert sums(run_survey(tmp_path, *files)) == {"maier": (kwh(home), kwh(sun))}
 
 
 def test_only_members_with_feed_in_are_asked_for_their_technology(tmp_path: Path) -> None:
@@ -169,7 +173,7 @@ def test_only_members_with_feed_in_are_asked_for_their_technology(tmp_path: Path
         write(tmp_path, "ada.csv", {"Bezug": home, "Einspeisung": lambda _: 0}),
         write(tmp_path, "ben.csv", {"Bezug": small, "Einspeisung": home}),
     ]
-    ada, ben = look(tmp_path, *files).scenario.split("[[participant]]")[1:]
+    ada, ben = run_survey(tmp_path, *files).contents["scenario.toml"].split("[[participant]]")[1:]
     assert "technology" not in ada
     assert "# technology = " in ben
 
@@ -179,30 +183,29 @@ def test_pv_shaped_load_prompts_a_question(tmp_path: Path) -> None:
         write(tmp_path, "maier.csv", {"kWh": home}),
         write(tmp_path, "maier-b.csv", {"kWh": sun}),
     ]
-    findings = "\n".join(look(tmp_path, *files).findings)
-    assert (
-        'Nobody feeds in. Is maier-b what a plant fed in? Then write export = "maier-b/kWh"'
-        in findings
-    )
+    with pytest.raises(AmbiguousFormatError, match=r"maier-b\.csv: 'kWh' has energy only by day"):
+        run_survey(tmp_path, *files)
+    files[1] = files[1].rename(tmp_path / "maier-export.csv")
+    assert sums(run_survey(tmp_path, *files)) == {"maier": (kwh(home), kwh(sun))}
 
 
 def test_a_file_that_was_saved_twice_counts_once(tmp_path: Path) -> None:
     write(tmp_path, "huber.csv", {"kWh": home})
     write(tmp_path, "huber (1).csv", {"kWh": home})
     write(tmp_path, "wagner.csv", {"kWh": small})
-    result = look(tmp_path, *sorted(tmp_path.glob("*.csv")))
-    assert "huber (1).csv has the same readings as huber.csv: left out" in result.findings
-    assert sums(result) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
+    result = run_survey(tmp_path, *sorted(tmp_path.glob("*.csv")))
+    assert "huber (1).csv has the same readings as huber.csv and was skipped" in result.findings
+    assert sums(result) == {"huber": (kwh(home), NOTHING), "wagner": (kwh(small), NOTHING)}
     both = {"huber kWh": home, "wagner kWh": small}
     files = [write(tmp_path, name, both) for name in ("juni.csv", "juni - Kopie.csv")]
-    assert sums(look(tmp_path, *files)) == sums(result)
+    assert sums(run_survey(tmp_path, *files)) == sums(result)
 
 
 def test_the_same_readings_under_another_name_are_asked_about(tmp_path: Path) -> None:
     files = [write(tmp_path, name, {"kWh": home}) for name in ("ada.csv", "ben.csv")]
-    result = look(tmp_path, *files)
+    result = run_survey(tmp_path, *files)
     assert sums(result).keys() == {"ada", "ben"}
-    assert "is it one home twice?" in "\n".join(result.findings)
+    assert "if both are the same household" in "\n".join(result.findings)
 
 
 def test_downloads_that_overlap_are_one_table(tmp_path: Path) -> None:
@@ -211,8 +214,8 @@ def test_downloads_that_overlap_are_one_table(tmp_path: Path) -> None:
         write(tmp_path, "part1.csv", columns, hours=range(30)),
         write(tmp_path, "part2.csv", columns, hours=range(20, HOURS)),
     ]
-    result = look(tmp_path, *files)
-    assert sums(result) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
+    result = run_survey(tmp_path, *files)
+    assert sums(result) == {"huber": (kwh(home), NOTHING), "wagner": (kwh(small), NOTHING)}
 
 
 def register(
@@ -243,12 +246,12 @@ def test_tariffs_are_added_up_in_each_of_several_files(tmp_path: Path) -> None:
         )
         for name, day in (("ada", small), ("ben", home))
     ]
-    result = look(tmp_path, *files)
+    result = run_survey(tmp_path, *files)
     assert sums(result) == {
-        "ada": (kwh(small, home), "nothing"),
-        "ben": (kwh(home, home), "nothing"),
+        "ada": (kwh(small, home), NOTHING),
+        "ben": (kwh(home, home), NOTHING),
     }
-    assert any(line.startswith("I chose: values = total, because") for line in result.findings)
+    assert 'values = "total"' in result.contents["format.toml"]
 
 
 def test_a_register_that_was_reset_is_asked_about(tmp_path: Path) -> None:
@@ -258,13 +261,11 @@ def test_a_register_that_was_reset_is_asked_about(tmp_path: Path) -> None:
         {"Import kWh": register(8000, home, reset=30)},
         hours=range(HOURS + 1),
     )
-    with pytest.raises(
-        InputError, match=r"reset at 2025-06-02 06:00 \(meter replaced\?\): add --set values=total"
-    ):
-        look(tmp_path, file)
-    result = look(tmp_path, file, values="total")
+    with pytest.raises(AmbiguousFormatError, match=r"was replaced .*--set values=total"):
+        run_survey(tmp_path, file)
+    result = run_survey(tmp_path, file, values="total")
     known = sum(round(home(hour), 3) for hour in range(HOURS) if hour != 29)
-    assert sums(result) == {"huber": (f"{known:.1f} kWh", "nothing")}
+    assert sums(result) == {"huber": (f"{known:.1f} kWh", NOTHING)}
     assert "begins anew at 2025-06-02 06:00 (meter replaced?)" in "\n".join(result.findings)
 
 
@@ -285,7 +286,7 @@ def test_registers_of_two_tariffs_are_one_home_also_when_one_stands_still(tmp_pa
         "returned_high": given,
     }
     file = write(tmp_path, "huber.csv", columns)
-    ((took, gave),) = sums(look(tmp_path, file, unit="kwh")).values()
+    ((took, gave),) = sums(run_survey(tmp_path, file, unit="kwh")).values()
     assert float(took.split()[0]) == pytest.approx(sum(map(home, range(24))), abs=0.1)
     assert float(gave.split()[0]) == pytest.approx(sum(map(sun, range(24))), abs=0.1)
 
@@ -302,18 +303,17 @@ def test_a_row_for_each_register_of_which_one_counts_by_day_and_one_by_night(
             number = f"{energy:.3f}".replace(".", ",")
             rows.append(f"{start};{end};541448860012345678;{register} {tariff};{number};kWh")
     (tmp_path / "huber.csv").write_text("\n".join(rows))
-    result = look(tmp_path, tmp_path / "huber.csv")
-    assert sums(result) == {"huber": (kwh(home), kwh(sun))}
-    assert 'import = ["Afname Dag", "Afname Nacht"]' in result.scenario
+    result = run_survey(tmp_path, tmp_path / "huber.csv")
+    assert sums(result) == {"541448860012345678": (kwh(home), kwh(sun))}
 
 
 def test_kwh_under_a_heading_of_wh_are_asked_about(tmp_path: Path) -> None:
     columns = {"huber Wh": home, "wagner Wh": small, "maier Wh": lambda hour: 4 * home(hour)}
     file = write(tmp_path, "meters.csv", columns)  # the most in both days is 134 Wh
     with pytest.raises(InputError) as caught:
-        look(tmp_path, file)
-    assert f"add --set unit=kwh, which makes it: huber: took {kwh(home)}" in str(caught.value)
-    assert sums(look(tmp_path, file, unit="kwh"))["huber"][0] == kwh(home)
+        run_survey(tmp_path, file)
+    assert "export 0.0 kWh): --set unit=kwh" in str(caught.value)
+    assert sums(run_survey(tmp_path, file, unit="kwh"))["huber"][0] == kwh(home)
 
 
 def test_a_row_for_each_day_is_named(tmp_path: Path) -> None:
@@ -321,7 +321,7 @@ def test_a_row_for_each_day_is_named(tmp_path: Path) -> None:
     clocks = [f"{hour:02}:00-{hour:02}:59" for hour in range(24)]
     file.write_text(";".join(["Giorno", *clocks]) + "\n01/06/2025" + ";0,2" * 24 + "\n")
     with pytest.raises(InputError, match="has a row for each day"):
-        look(tmp_path, file)
+        run_survey(tmp_path, file)
 
 
 def test_readings_at_odd_times_are_named(tmp_path: Path) -> None:
@@ -330,14 +330,14 @@ def test_readings_at_odd_times_are_named(tmp_path: Path) -> None:
         "last_changed,state\n2025-06-01 00:00:07,1\n2025-06-01 00:15:44,2\n2025-06-01 00:31:21,3\n"
     )
     with pytest.raises(InputError, match="has readings at odd times, most of them 937 s apart"):
-        look(tmp_path, file)
+        run_survey(tmp_path, file)
 
 
 def test_gaps_are_asked_about(tmp_path: Path) -> None:
     file = write(tmp_path, "a.csv", {"kWh": home}, hours=[h for h in range(HOURS) if h != 30])
     with pytest.raises(InputError, match="add --set gaps=substitute"):
-        look(tmp_path, file)
-    assert sums(look(tmp_path, file, gaps="substitute"))
+        run_survey(tmp_path, file)
+    assert sums(run_survey(tmp_path, file, gaps="substitute"))
 
 
 def test_missing_first_hour_does_not_mean_a_later_join(tmp_path: Path) -> None:
@@ -346,21 +346,22 @@ def test_missing_first_hour_does_not_mean_a_later_join(tmp_path: Path) -> None:
         write(tmp_path, "ben.csv", {"kWh": small}, hours=range(1, HOURS)),
     ]
     with pytest.raises(InputError, match=r"from 2025-06-01 00:00 .*add --set gaps=substitute"):
-        look(tmp_path, *files)
+        run_survey(tmp_path, *files, label="start")
 
 
 def test_every_day_of_the_files_is_billed(tmp_path: Path) -> None:
-    result = look(tmp_path, write(tmp_path, "a.csv", {"kWh": home}, hours=range(24)))
+    result = run_survey(tmp_path, write(tmp_path, "a.csv", {"kWh": home}, hours=range(24)))
     (tmp_path / "new").mkdir()
     path = tmp_path / "new" / "scenario.toml"
-    path.write_text(result.scenario)
+    for name, text in result.contents.items():
+        path.with_name(name).write_text(text)
     scenario = load_scenario(path)
     assert (scenario.mechanism, str(scenario.first_day), scenario.days) == (
         "sharing",
         "2025-06-01",
         1,
     )
-    assert read_toml(path)["participant"] == [{"id": "a", "load": "kWh"}]
+    assert read_toml(path)["participant"] == [{"id": "a", "import": "a/import"}]
 
 
 def test_files_of_months_and_of_a_new_meter_go_on(tmp_path: Path) -> None:
@@ -369,9 +370,9 @@ def test_files_of_months_and_of_a_new_meter_go_on(tmp_path: Path) -> None:
             write(tmp_path, name, {"kWh": home}, hours=hours)
             for name, hours in zip(names, (range(24), range(24, HOURS)), strict=True)
         ]
-        result = look(tmp_path, *files)
-        assert sums(result) == {"huber": (kwh(home), "nothing")}
-        joined = "huber-neu.csv goes on after huber-alt.csv: I took both for one home"
+        result = run_survey(tmp_path, *files)
+        assert sums(result) == {"huber": (kwh(home), NOTHING)}
+        joined = "huber-neu.csv continues huber-alt.csv, so both count as one meter"
         assert (joined in result.findings) == (names[0] == "huber-alt.csv")
 
 
@@ -383,10 +384,10 @@ def test_member_starting_where_another_ends_prompts_a_question(tmp_path: Path) -
         for hour in hours
     ]
     (tmp_path / "long.csv").write_text("\n".join(["meter;time;kWh", *rows]))
-    result = look(tmp_path, tmp_path / "long.csv")
-    assert "steiner-neu begins where steiner-alt ends. Same home?" in "\n".join(result.findings)
-    assert "to = 2025-06-03" in result.scenario
-    assert "from = 2025-06-04" in result.scenario
+    result = run_survey(tmp_path, tmp_path / "long.csv")
+    assert "steiner-neu begins where steiner-alt ends." in "\n".join(result.findings)
+    assert "to = 2025-06-03" in result.contents["scenario.toml"]
+    assert "from = 2025-06-04" in result.contents["scenario.toml"]
 
 
 def test_the_report_of_the_austrian_portal_is_read(tmp_path: Path) -> None:
@@ -408,7 +409,7 @@ def test_the_report_of_the_austrian_portal_is_read(tmp_path: Path) -> None:
         day, clock = 1 + hour // 24, hour % 24
         rows.append(f"{day:02d}.06.2025 {clock:02d}:00:00;{cells.replace('.', ',')}")
     (tmp_path / "report.csv").write_text("\n".join([*header, *rows]))
-    assert sums(look(tmp_path, tmp_path / "report.csv")) == {"ada": (kwh(home), kwh(sun))}
+    assert sums(run_survey(tmp_path, tmp_path / "report.csv")) == {"ada": (kwh(home), kwh(sun))}
 
 
 def test_the_workbook_of_the_portal_has_more_than_energies(tmp_path: Path) -> None:
@@ -421,9 +422,9 @@ def test_the_workbook_of_the_portal_has_more_than_energies(tmp_path: Path) -> No
         ("AT3", "ada", SURPLUS_PART): [sun(hour) / 2 for hour in range(HOURS)],
     }
     path = write_report(tmp_path / "report.xlsx", columns, minutes=60)
-    assert sums(look(tmp_path, path)) == {
+    assert sums(run_survey(tmp_path, path)) == {
         "ada": (kwh(home), kwh(sun)),
-        "ben": (kwh(small), "nothing"),
+        "ben": (kwh(small), NOTHING),
     }
 
 
@@ -434,21 +435,21 @@ def test_files_called_by_long_numbers_are_told_apart(tmp_path: Path) -> None:
         write(tmp_path, f"{name}.csv", {"kWh": of})
         for name, of in zip(names, (home, small), strict=True)
     )
-    assert sums(look(tmp_path, one, other)) == {
-        "viertelstundenwerte-a-00000000000007": (kwh(home), "nothing"),
-        "viertelstundenwerte-a-00000000000008": (kwh(small), "nothing"),
+    assert sums(run_survey(tmp_path, one, other)) == {
+        "viertelstundenwerte-a-00000000000007": (kwh(home), NOTHING),
+        "viertelstundenwerte-a-00000000000008": (kwh(small), NOTHING),
     }
 
 
 def test_energy_that_two_columns_hold_counts_once(tmp_path: Path) -> None:
     """Portals add a sum of all meters, or the register beside the energy of each interval."""
     columns = {"huber kWh": home, "wagner kWh": small, "Summe kWh": lambda h: home(h) + small(h)}
-    result = look(tmp_path, write(tmp_path, "juni.csv", columns))
-    assert sums(result) == {"huber": (kwh(home), "nothing"), "wagner": (kwh(small), "nothing")}
-    assert "juni.csv: 'Summe kWh' is the sum of other columns: left out" in result.findings
+    result = run_survey(tmp_path, write(tmp_path, "juni.csv", columns))
+    assert sums(result) == {"huber": (kwh(home), NOTHING), "wagner": (kwh(small), NOTHING)}
+    assert "not used: Summe kWh (the sum of other columns)" in result.findings[0]
     shown = {"Zählerstand kWh": register(8000, home), "Verbrauch kWh": home}
-    result = look(tmp_path, write(tmp_path, "huber.csv", shown))
-    assert sums(result) == {"huber": (kwh(home), "nothing")}
+    result = run_survey(tmp_path, write(tmp_path, "huber.csv", shown))
+    assert sums(result) == {"huber": (kwh(home), NOTHING)}
 
 
 def test_a_corrected_file_is_asked_about(tmp_path: Path) -> None:
@@ -456,13 +457,22 @@ def test_a_corrected_file_is_asked_about(tmp_path: Path) -> None:
         write(tmp_path, "ada.csv", {"kWh": home}),
         write(tmp_path, "ada-new.csv", {"kWh": lambda hour: 9 if hour == 40 else home(hour)}),
     ]
-    with pytest.raises(InputError, match=r"other values than in ada.csv at 1 of 48 common times"):
-        look(tmp_path, *files)
+    with pytest.raises(InputError, match=r"differs from ada.csv in 1 slot"):
+        run_survey(tmp_path, *files)
 
 
 def test_a_last_day_without_its_last_reading_is_named(tmp_path: Path) -> None:
     file = write(tmp_path, "huber.csv", {"kWh": register(8000, home)})
-    result = look(tmp_path, file)
-    assert "days = 1" in result.scenario
-    assert "The last day is left out" in "\n".join(result.findings)
-    assert "days = 2" in look(tmp_path, file, gaps="substitute").scenario
+    result = run_survey(tmp_path, file)
+    assert "days = 1" in result.contents["scenario.toml"]
+    assert "2025-06-02 is omitted" in "\n".join(result.findings)
+    assert "days = 2" in run_survey(tmp_path, file, gaps="substitute").contents["scenario.toml"]
+
+
+def test_days_beyond_the_limit_of_a_scenario_are_named(tmp_path: Path) -> None:
+    start = datetime(2024, 1, 1, tzinfo=UTC)
+    rows = [f"{start + timedelta(hours=hour):%FT%R}Z,0.3" for hour in range(370 * 24)]
+    (tmp_path / "a.csv").write_text("\n".join(["start,kWh", *rows]))
+    result = survey([tmp_path / "a.csv"], tmp_path / "new", "UTC", {})
+    assert sums(result) == {"a": (f"{366 * 7.2:,.1f} kWh", NOTHING)}
+    assert "2025-01-01 to 2025-01-04 is omitted" in "\n".join(result.findings)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import shutil
+from functools import partial
 from importlib import resources
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -51,22 +52,29 @@ def init(
     _check(folder)
     findings: tuple[str, ...] = ()
     if source:
+        from gridpact.apps.cli.interpretations import read_with_questions
         from gridpact.energy.metering.folders import listed
         from gridpact.simulation.scenario.survey import survey
 
         files = listed([*source, *more])
-        found = survey(files, folder, time_zone, profile_keys(settings or []))
-        contents, findings = {SCENARIO: found.scenario.encode()}, found.findings
-        if not found.profiles.pv_wh.any():
+        zone_source = context.get_parameter_source("time_zone")
+        is_default = zone_source is not None and zone_source.name == "DEFAULT"
+        result = read_with_questions(
+            partial(survey, files, folder, time_zone, prefer_sender_zone=is_default),
+            profile_keys(settings or []),
+        )
+        contents = {name: text.encode() for name, text in result.contents.items()}
+        findings = result.findings
+        if not result.profiles.pv_wh.any():
             findings = (*findings, _nothing_to_share(files))
     else:
         contents = example()
     fill(folder, contents)
     scenario = folder / SCENARIO
     if as_json:
-        told = {"findings": findings} if source else {}
+        report = {"findings": findings} if source else {}
         names = sorted(contents)
-        print_json({"folder": str(folder), "files": names, "scenario": str(scenario), **told})
+        print_json({"folder": str(folder), "files": names, "scenario": str(scenario), **report})
         return
     for line in findings:
         typer.echo(line)

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import os
 import random
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -202,17 +205,17 @@ def test_a_scenario_from_meter_files_runs(tmp_path: Path) -> None:
     files = [hourly(meters, "Müller 2024.csv"), hourly(meters, "ben.csv", factor=2)]
     made = call("init", tmp_path / "street", "--from", *files)
     assert made.code == 0, made.err
-    assert "ben.csv: utf-16, semicolons; times in 'Zeitstempel' are the starts of 60" in made.out
+    assert "ben.csv: detected format; 1 meter (import, export) in intervals of 60" in made.out
     assert "3 days, 2024-06-01 to 2024-06-03, in Europe/Berlin" in made.out
-    assert "mueller: took " in made.out
+    assert "mueller: import " in made.out
     path = tmp_path / "street" / "scenario.toml"
     assert 'file = "../meters/*.csv"' in path.read_text()
     mueller, ben = load_scenario(path).members
     assert mueller.registers
     assert (mueller.label, ben.label) == ("Müller", "")
-    assert ben.pv_column == "ben/Einspeisung (kWh)"
-    assert "I chose: retail = 0.32, feed_in = 0.08, network_fee = 0.05 EUR per kWh" in made.out
-    assert f"put in yours under [tariff] in {path}" in made.out
+    assert ben.pv_column == "ben/export"
+    assert "has retail = 0.32, feed_in = 0.08, network_fee = 0.05 EUR per kWh" in made.out
+    assert f"enter yours under [tariff] in {path}" in made.out
     assert call("validate", path.parent).code == 0
     done = call("run", path.parent, "--days", 1, "--out", tmp_path / "out")
     assert done.code == 0, done.err
@@ -231,7 +234,7 @@ def test_files_that_are_no_meter_files_leave_nothing(tmp_path: Path) -> None:
     (tmp_path / "days.csv").write_text("time,kwh\n45810,1\n45810.0416,1\n")
     both = call("init", tmp_path / "street", "--from", tmp_path / "list.csv", tmp_path / "days.csv")
     assert "list.csv: no column holds times" in both.err
-    assert "a spreadsheet's numbers, such as 45810.0416, in the place of times" in both.err
+    assert "days.csv: no column holds times" in both.err
     (tmp_path / "x.csv").write_text("time,kwh\n2024-06-01 00:00,1\n2024-06-01 01:00,1\n")
     short = call("init", tmp_path / "street", "--from", tmp_path / "x.csv")
     assert "hold no whole day in Europe/Berlin" in short.err
@@ -244,7 +247,7 @@ def test_what_files_do_not_tell_is_set(tmp_path: Path) -> None:
     (tmp_path / "a.csv").write_text("\n".join(["time,load", *hours]))
     made = call("init", tmp_path / "a", "--from", tmp_path / "a.csv", "--set", "unit=wh")
     assert made.code == 0, made.err
-    assert 'unit = "wh"' in (tmp_path / "a" / "scenario.toml").read_text()
+    assert 'unit = "wh"' in (tmp_path / "a" / "format.toml").read_text()
     assert "write unit=wh" in call("init", tmp_path / "b", "--set", "unit", "--from", "x").err
 
 
@@ -275,3 +278,23 @@ def test_says_that_nobody_feeds_in_and_which_files_were_left_out(tmp_path: Path)
     hourly(tmp_path, "sun.txt")
     made = call("init", tmp_path / "b", "--from", tmp_path / "ada.csv")
     assert "no home with a plant is in the files that you left out (sun.txt), and" in made.out
+
+
+def test_an_ambiguous_file_is_settled_on_a_terminal_or_by_an_option(tmp_path: Path) -> None:
+    rows = [f"2024-06-01 {hour:02d}:00,{max(0, 6 - abs(hour - 12))}.0" for hour in range(24)]
+    roof = tmp_path / "a.csv"
+    roof.write_text("\n".join(["time,kWh", *rows]))
+    rejected = call("init", tmp_path / "script", "--from", roof)
+    assert rejected.code == 2
+    assert "(import 0.0 kWh, export 36.0 kWh): --set columns.kWh=export" in rejected.err
+    chosen = call("init", tmp_path / "script", "--from", roof, "--set", "columns.kWh=export")
+    assert "a: import 0.0 kWh, export 36.0 kWh" in chosen.out
+    keyboard, terminal = os.openpty()
+    os.write(keyboard, b"7\n2\n")
+    command = [sys.executable, "-m", "gridpact", "init", tmp_path / "asked", "--from", roof]
+    asked = subprocess.run(
+        command, stdin=terminal, stderr=terminal, stdout=subprocess.PIPE, text=True, check=True
+    )
+    os.close(keyboard)
+    os.close(terminal)
+    assert "a: import 36.0 kWh, export 0.0 kWh" in asked.stdout

@@ -26,7 +26,7 @@ from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.markup import tag
 from gridpact.core.text.translation import Message
-from gridpact.simulation.scenario.survey import asked
+from gridpact.energy.metering.settings import advise_options
 
 GERMAN = Words("de", "AT")
 CATALOGUE = tomllib.loads(Path(reasons.__file__).with_name("de.toml").read_text(encoding="utf-8"))
@@ -35,7 +35,7 @@ SOURCES = (
     "core/errors.py",
     "core/files.py",
     "community/**/*.py",
-    "energy/metering/*.py",
+    "energy/metering/**/*.py",
     "energy/tables/*.py",
     "simulation/scenario/*.py",
     "markets/sharing/*.py",
@@ -54,7 +54,7 @@ def source_texts() -> frozenset[str]:
         for scope in (module, *scopes):
             found.update(texts_in(scope))
     found |= {text.replace("{}{}", "{}") for text in found}  # values may be empty
-    found |= set(map(asked, found))
+    found |= set(map(advise_options, found))
     return frozenset(found.union(*(text.split(BETWEEN) for text in found)))
 
 
