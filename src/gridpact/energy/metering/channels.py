@@ -12,7 +12,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.energy.metering.file_format import tells_power, unit_by_size
+from gridpact.energy.metering.file_format import holds_power, unit_by_size
 from gridpact.energy.metering.numbers import NumberReader
 from gridpact.energy.metering.plausibility import HIGHEST_W, RISING_W, register_in
 from gridpact.energy.metering.types import Flag
@@ -132,7 +132,7 @@ class ChannelReader:
             values = numbers.scaled[numbers.valid].astype(np.float64) / numbers.scale
             by_group.append(np.diff(values)[np.diff(values) >= 0] if channel.total else values)
         values = np.concatenate(by_group)
-        is_power = tells_power(channel.column) and not channel.total
+        is_power = holds_power(channel.column) and not channel.total
         mean = float(values.mean()) if len(values) else 0.0
         per_day = mean * SECONDS_PER_DAY / (3600 if is_power else self._interval_s)
         large, small = ("kW", "W") if is_power else ("kWh", "Wh")

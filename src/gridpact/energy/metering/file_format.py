@@ -1,134 +1,58 @@
-"""How a file is written, where the scenario leaves that to the file: times, label, unit."""
+"""Defaults for the [profiles] keys that a scenario omits: time column, label and unit."""
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel, ProfileUnit
+from gridpact.energy.metering.detection import vocabulary as words
+from gridpact.energy.metering.detection.layout import NUMBER
+from gridpact.energy.metering.detection.time_axis import (
+    find_stated_label,
+    find_time_columns,
+    list_time_columns,
+)
+from gridpact.energy.metering.detection.units import HOUSEHOLD_WH_A_DAY
+from gridpact.energy.metering.rows import load_rows
 from gridpact.energy.metering.series_names import SUM
 from gridpact.energy.tables.calendar import SECONDS_PER_DAY
-from gridpact.energy.tables.problems import Complaints
-from gridpact.energy.tables.reader import HEAD_ROWS
-from gridpact.energy.tables.timestamps import (
-    Clock,
-    looks_like_a_clock,
-    looks_like_a_time,
-    looks_like_seconds,
-)
+from gridpact.energy.tables.problems import ProblemLog
+from gridpact.energy.tables.timestamps import Clock
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable
     from datetime import tzinfo
 
     import polars as pl
 
     from gridpact.core.model import ProfileSource
-    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.table import Table
 
-_UNIT = re.compile(
-    r"[\[(](k?wh?)[\])]|(?<![a-z])(k ?wh|wh|kw)(?![a-z])|(?:^|[_0-9]|in )(w)$", re.IGNORECASE
-)
-UNITS = {
-    "wh": ProfileUnit.WH,
-    "kwh": ProfileUnit.KWH,
-    "w": ProfileUnit.W,
-    "kw": ProfileUnit.KW,
-}
-_POWER = re.compile(r"leistung|power|puissance|potencia|potenza", re.IGNORECASE)
-_FROM = re.compile(
-    r"\b(from|start|begin|von|ab|beginn|d[eé]but|desde|inicio|inizio)\b", re.IGNORECASE
-)
-_TO = re.compile(r"\b(to|until|end|bis|ende|fin|hasta|fine)\b", re.IGNORECASE)
-_VALUE = re.compile(r"[+-]?\d[\d.,' \u00a0\u202f\u2019]*([eE][+-]?\d+)?( ?k?Wh?)?", re.ASCII)
-_MIDNIGHT = re.compile(r"\b00:00(:00)?$")
-_SERIAL = re.compile(r"[34]\d{4}([.,]\d+)?", re.ASCII)
-"""Days since 1899, as spreadsheets count them, of the years 1982 to 2036."""
-_NO_ENERGY = re.compile(
-    r"temp|°|preis|price|prix|precio|cost|\beur|%|volt|amp|postcode|plz|hora\b|hour|capacity|\bmax"
-    r"|\bstatus|\bflag|qualit",
-    re.IGNORECASE,
-)
-"""Names of columns with numbers that are no energy."""
-NO_VALUE = frozenset({"", "nan", "na", "n/a", "#n/a", "#nv", "null", "none", "-", "--"})
-"""What programs write where there is no reading, in any case."""
-_OF_ENERGY = frozenset({ProfileUnit.WH, ProfileUnit.KWH})
-_OF_POWER = frozenset({ProfileUnit.W, ProfileUnit.KW})
-HOME_KWH_A_DAY = (1, 100)
-"""What a home uses; a thousandth or a thousand times of it is no home's."""
+UNITS = {"wh": ProfileUnit.WH, "kwh": ProfileUnit.KWH, "w": ProfileUnit.W, "kw": ProfileUnit.KW}
 
 
-def completed(table: MeterTable, source: ProfileSource) -> ProfileSource:
-    """Complete a source with the file's time column, where the scenario does not name one.
+def add_time_column(table: Table, source: ProfileSource) -> ProfileSource:
+    """Return the source with the table's time column, unless the scenario names one.
 
     Raises:
-        InputError: no column of the file holds times.
+        InputError: no column holds times.
     """
     if source.time_column:
         return source
-    column, label = time_column_of(table)
-    if not column:
-        raise InputError([Problem(table.path.name, why_no_times(table))])
-    return replace(source, time_column=column, label=source.label or label)
-
-
-def why_no_times(table: MeterTable) -> str:
-    """Say what a file without a time column has instead."""
-    if not table.sample:
-        return "has no rows after the header; add the intervals"
-    for place, name in enumerate(table.header):
-        texts = _cells(table, place)
-        if len(set(texts)) > 1 and all(map(_SERIAL.fullmatch, texts)):
-            return (
-                f"column {name} has a spreadsheet's numbers, such as {max(texts, key=len)}, in the "
-                "place of times; show it as date and time there, and save the file again"
-            )
-    return (
-        f"no column holds times; its columns: {shown(', '.join(table.header))}; name it with "
-        "profiles.time_column, and write times such as 2024-06-01 00:15 or 01.06.2024 00:15"
-    )
-
-
-def time_column_of(table: MeterTable) -> tuple[str, IntervalLabel | None]:
-    """Find the column with the times, or those with date and time of day; empty without one.
-
-    Of two times, from and to, the first counts.
-    """
-    cells = {name: _cells(table, place) for place, name in enumerate(table.header) if name}
-    times = [name for name, texts in cells.items() if _mostly(looks_like_a_time, texts)]
-    clocks = [name for name, texts in cells.items() if _mostly(looks_like_a_clock, texts)]
-    whole = [name for name in times if any(":" in text for text in cells[name])]
-    if whole and not (clocks and all(map(_MIDNIGHT.search, cells[whole[0]]))):
-        names, column = whole, whole[0]
-    elif times and clocks:
-        names, column = clocks, times[0] + SUM + clocks[0]
-    else:
-        seconds = [
-            name
-            for name, texts in cells.items()
-            if len(set(texts)) > 1 and all(map(looks_like_seconds, texts))
-        ]
-        return next(iter(times or seconds), ""), None
-    if len(names) > 1 or _FROM.search(names[0].replace("_", " ")):
-        return column, IntervalLabel.START
-    return column, IntervalLabel.END if _TO.search(names[0].replace("_", " ")) else None
-
-
-def _cells(table: MeterTable, place: int) -> list[str]:
-    return [row[place].strip() for row in table.sample if place < len(row) and row[place].strip()]
-
-
-def _mostly(test: object, texts: Sequence[str]) -> bool:
-    return bool(texts) and callable(test) and sum(map(test, texts)) * 2 > len(texts)
+    columns = find_time_columns(table)
+    # Of two time columns without telling names, the first is the start.
+    has_end = len(list_time_columns(table)) >= 2 * len(columns)
+    stated = find_stated_label(table, columns) or ("start" if has_end else None)
+    label = source.label or (IntervalLabel[stated.upper()] if stated else None)
+    return replace(source, time_column=SUM.join(columns), label=label)
 
 
 def label_of(labels: pl.Series, zone: tzinfo) -> IntervalLabel:
-    """Whether times name starts or ends: whole days of ends go from 00:15 to 00:00."""
+    """Infer whether times are starts or ends. Whole days of ends run from 00:15 to 00:00."""
     if labels.str.contains("24:00", literal=True).any():
         return IntervalLabel.END
     times = np.unique(Clock(zone, IntervalLabel.START, 0).times(labels))
@@ -138,59 +62,52 @@ def label_of(labels: pl.Series, zone: tzinfo) -> IntervalLabel:
     steps, counts = np.unique(np.diff(times), return_counts=True)
     first, last = (datetime.fromtimestamp(int(time), zone) for time in (times[0], times[-1]))
     first_s = first.hour * 3600 + first.minute * 60 + first.second
-    ends = first_s == steps[counts.argmax()] < SECONDS_PER_DAY and (last.hour, last.minute) == (
-        0,
-        0,
-    )
-    return IntervalLabel.END if ends else IntervalLabel.START
+    begins_late = first_s == steps[counts.argmax()] < SECONDS_PER_DAY
+    ends_at_midnight = (last.hour, last.minute) == (0, 0)
+    return IntervalLabel.END if begins_late and ends_at_midnight else IntervalLabel.START
 
 
 def unit_in(texts: Iterable[str]) -> ProfileUnit | None:
-    """Find the unit that names of columns or cells tell, if it is one."""
-    matches = [match for text in texts if (match := _UNIT.search(text.strip()))]
-    found = {(m[1] or m[2] or m[3]).lower().replace(" ", "") for m in matches}
-    return UNITS[found.pop()] if len(found) == 1 else None
+    """Return the unit that some column names or cells state, if it is exactly one."""
+    units = words.units_in(*texts)
+    return UNITS.get(units.pop()) if len(units) == 1 else None
 
 
-def tells_power(name: str) -> bool:
-    """Whether a column's name says that it holds power, be it in W or kW.
+def holds_power(name: str) -> bool:
+    """Test whether a column's name says that it holds power.
 
-    >>> tells_power("Wirkleistung"), tells_power("Power (kWh)"), tells_power("Verbrauch")
+    >>> holds_power("Wirkleistung"), holds_power("Power (kWh)"), holds_power("Verbrauch")
     (True, False, False)
     """
-    unit = unit_in([name])
-    return unit in _OF_POWER or (unit is None and _POWER.search(name) is not None)
+    units = words.units_in(name)
+    return units <= {"w", "kw"} if units else name in words.POWER
 
 
-def unit_by_size(a_day: float) -> ProfileUnit | None:
-    """Find the unit in which a meter has the energy of a home; None when it is none's."""
-    low, high = HOME_KWH_A_DAY
-    if low <= a_day < high:
+def unit_by_size(daily_sum: float) -> ProfileUnit | None:
+    """Return the unit in which a day's sum is a household's energy, or None."""
+    low, high = HOUSEHOLD_WH_A_DAY
+    if low <= daily_sum * 1000 < high:
         return ProfileUnit.KWH
-    return ProfileUnit.WH if low * 1000 <= a_day < high * 1000 else None
+    return ProfileUnit.WH if low <= daily_sum < high else None
 
 
-def value_columns(table: MeterTable, time_column: str) -> list[str]:
-    """Find the columns that hold energy or power, as far as their names and cells tell."""
-    times = {time_column, *time_column.split(SUM)}
-    cells = {
-        name: [text for text in _cells(table, place) if text.casefold() not in NO_VALUE]
-        for place, name in enumerate(table.header)
-        if name not in times and not _NO_ENERGY.search(name)
-    }
-    # Somebody who joins later has no readings in the first rows.
-    if late := [name for name, texts in cells.items() if not texts]:
-        frame, _ = table.rows(late, Complaints(table.path.name, table.place))
-        for place, name in enumerate(late):
-            texts = frame[str(place)].drop_nulls().str.strip_chars()
-            held = texts.filter(~texts.str.to_lowercase().is_in(NO_VALUE))
-            cells[name] = held.head(HEAD_ROWS).to_list()
-    found = [name for name, texts in cells.items() if _mostly(_is_value, texts)]
-    energies = [name for name in found if unit_in([name]) in _OF_ENERGY]
-    # Beside energies a power is the same once more, or a highest value.
-    return [name for name in found if not energies or not tells_power(name)]
+def value_columns(table: Table, time_column: str) -> list[str]:
+    """Return the columns that hold energy or power, judging by their names and cells."""
+    times = {time_column, *time_column.split(SUM), *list_time_columns(table)}
+    names = [
+        name
+        for name in table.header
+        if name not in times and name not in words.OTHER_QUANTITY and name not in words.STATUS
+    ]
+    rows = load_rows(table, names, time_column.split(SUM, maxsplit=1)[0], ProblemLog(table.name))
+    values = [name for name in names if _has_values(rows.text(name).texts)]
+    energies = [name for name in values if words.units_in(name) & {"wh", "kwh"}]
+    # Beside energy, power is the same quantity again, or a peak.
+    return [name for name in values if not energies or not holds_power(name)]
 
 
-def _is_value(text: str) -> bool:
-    """Whether a cell is a number, and not the long one of a meter."""
-    return _VALUE.fullmatch(text) is not None and not (text.isdecimal() and len(text) > 9)
+def _has_values(texts: Iterable[str]) -> bool:
+    """Test whether most cells are numbers, other than long ones such as a meter's."""
+    cells = [text for text in texts if text.casefold() not in words.NO_VALUE]
+    numbers = [c for c in cells if NUMBER.fullmatch(c) and not (c.isdecimal() and len(c) > 9)]
+    return len(numbers) * 2 > len(cells)

@@ -1,10 +1,10 @@
-"""Sentences about what a reader mended or left out, for people who only know their own files."""
+"""Warnings about input data that was repaired, skipped or is implausible."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.core.model import SUN, ProfileUnit, Quality, Repeats
+from gridpact.core.model import SUN, Quality, Repeats
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -16,14 +16,8 @@ if TYPE_CHECKING:
 
 OTHER = "other"
 """Technology of a plant that gets no certificates anywhere."""
-UNITS = {
-    ProfileUnit.WH: "Wh",
-    ProfileUnit.KWH: "kWh",
-    ProfileUnit.W: "W",
-    ProfileUnit.KW: "kW",
-}
 NAMES_MAX = 5
-"""Members that a remark names."""
+"""Maximum number of members named in a warning."""
 
 
 def number_of(count: int, one: str, many: str) -> str:
@@ -35,15 +29,10 @@ def number_of(count: int, one: str, many: str) -> str:
     return f"{count:,} {one if count == 1 else many}"
 
 
-def taken_as(file: str, unit: ProfileUnit) -> str:
-    """Say which unit a file's numbers have by their size, as it does not tell."""
-    return f"{file}: its numbers are taken as {UNITS[unit]}"
-
-
 def file_remarks(
     file: str, *, missing: int, empty: int, absurd: int, repeated: int, repeats: Repeats
 ) -> tuple[str, ...]:
-    """Say how many readings a policy let pass in one file; nothing when it was clean."""
+    """Report how many faulty readings of a file the policy accepted."""
     kept = "first" if repeats is Repeats.FIRST else "last"
     said = (
         (missing, "reading is missing", "readings are missing"),
@@ -64,7 +53,7 @@ def file_remarks(
 
 
 def quality_remarks(quality: IntArray) -> tuple[str, ...]:
-    """Say how many of the readings of slots are not measured, from the `Quality` of each."""
+    """Report how many slots are estimated or substituted, given the `Quality` of each."""
     words = {
         Quality.ESTIMATED: ("is an estimate", "are estimates"),
         Quality.SUBSTITUTED: ("stands in for a missing one", "stand in for missing ones"),
@@ -96,14 +85,14 @@ def more_fed_in(
 def uncertified_remarks(members: Iterable[Member], scheme: Scheme) -> tuple[str, ...]:
     """Name members whose plants get no certificates for want of a technology, and the remedy.
 
-    Who states `other` knows it.
+    A member with the technology `other` has opted out, and is not named.
     """
     plants = [member for member in members if member.pv_column]
-    unknown = [one.participant_id for one in plants if not one.technology]
+    unknown = [plant.participant_id for plant in plants if not plant.technology]
     foreign = {
-        one.participant_id: one.technology
-        for one in plants
-        if one.technology not in {"", OTHER, *scheme.technologies}
+        plant.participant_id: plant.technology
+        for plant in plants
+        if plant.technology not in {"", OTHER, *scheme.technologies}
     }
     remarks = [
         f"{name} gets no certificates: {scheme.scheme} has none for {technology}"
@@ -122,5 +111,5 @@ def uncertified_remarks(members: Iterable[Member], scheme: Scheme) -> tuple[str,
 def network_remarks(
     reference: str, unsupported: Sequence[str], unsupplied: Sequence[str]
 ) -> tuple[str, ...]:
-    """Say what of a network was left out, and what of it is connected to nothing."""
+    """Report the unsupported and the disconnected elements of a network."""
     return (*unsupplied, *(f"{reference}: left out: {what}" for what in unsupported))

@@ -11,7 +11,7 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.model import IntervalLabel, ProfileLayout
-from gridpact.energy.metering.file_format import completed, label_of, unit_in
+from gridpact.energy.metering.file_format import add_time_column, label_of, unit_in
 from gridpact.energy.metering.layout import Channel, Layout, RowGroup, Term, TimeRules
 from gridpact.energy.metering.rows import load_rows, split_rows
 from gridpact.energy.metering.series_names import HALVES, SUM, Part, parts_of
@@ -45,7 +45,7 @@ def lay_out_series(
     Raises:
         InputError: a column is missing.
     """
-    source = completed(table, source)
+    source = add_time_column(table, source)
     long, times = source.long, [source.time_column]
     if table.column_index(source.time_column) < 0:
         times = source.time_column.split(SUM)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import polars as pl
 
-from gridpact.energy.metering.file_format import NO_VALUE
+from gridpact.energy.metering.detection.vocabulary import NO_VALUE
 from gridpact.energy.metering.rows import concatenate
 from gridpact.energy.tables import fixed_point
 from gridpact.energy.tables.encoded import split_distinct

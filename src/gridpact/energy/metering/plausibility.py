@@ -1,4 +1,4 @@
-"""Mistakes that numbers betray: a unit a thousand times too large, a register read as energy."""
+"""Bounds and tests that reveal a wrong unit, or a register that is read as interval energy."""
 
 from __future__ import annotations
 
@@ -10,21 +10,20 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray, IntArray
 
 HIGHEST_W = 400_000
-"""What the transformer of a village can carry: no meter behind it takes or gives more."""
+"""Rating of a village transformer, which no meter behind it can exceed."""
 RISING_ROWS = 24
-"""Readings of a meter after which one that never falls is no load: no home has such a day."""
+"""Number of readings from which a series that never falls cannot be a load."""
 RISING_W = 20
-"""Least mean power that a register has counted; less is too little for a connection."""
+"""Minimum mean power that the register of a connection counts."""
 LEAST_WH_A_DAY = 100
-"""What one member at least has on average; a home with an empty refrigerator has more."""
+"""Minimum daily energy of the largest member. A refrigerator alone uses more."""
 
 
 def register_in(numbers: FloatArray) -> int | None:
-    """Tell whether readings of a meter are a register's, which only rises until it is replaced.
+    """Test whether readings come from a register, which only rises until it is replaced.
 
     Returns:
-        the place of the first reading after it was reset, 0 when it never was; None for no
-        register.
+        The index of the first reading after a reset, 0 without a reset, or None for no register.
     """
     if len(numbers) < RISING_ROWS:
         return None
@@ -40,7 +39,7 @@ def register_in(numbers: FloatArray) -> int | None:
 
 
 def thousandth(load_wh: IntArray, pv_wh: IntArray, days: int) -> str:
-    """Say that all members have too little energy for homes; empty when they have enough.
+    """Return a warning if every member has too little energy for a household, or else "".
 
     Energies have the shape (members, slots).
     """

@@ -171,7 +171,10 @@ class ProfileLayouts:
                 continue
             if any(_matches_column(pattern, name) for pattern in patterns):
                 continue
-            has_number = rows.text(name).test(re.compile(_NUMBER).match)
+            cells = rows.text(name)
+            if not any(cells.texts):
+                self.unused[name] = "empty"
+            has_number = cells.test(re.compile(_NUMBER).match)
             if has_number.any():
                 self._problems.note(
                     int(rows.lines[has_number.argmax()]),

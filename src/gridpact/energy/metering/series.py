@@ -11,7 +11,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.model import ProfileLayout, Quality, Repeats
 from gridpact.energy.metering.catalogue import find_profile
-from gridpact.energy.metering.file_format import completed, value_columns
+from gridpact.energy.metering.file_format import add_time_column, value_columns
 from gridpact.energy.metering.merging import merge_parts
 from gridpact.energy.metering.meter_file import MeterFile
 from gridpact.energy.metering.named_layout import lay_out_series
@@ -278,7 +278,7 @@ def _find_only_column(table: Table, source: ProfileSource) -> str:
     Raises:
         InputError: there are several, or none.
     """
-    values = value_columns(table, completed(table, source).time_column)
+    values = value_columns(table, add_time_column(table, source).time_column)
     if len(values) != 1:
         message = (
             f"has {len(values)} columns with energy: {shown(', '.join(values))}; name one as "

@@ -162,7 +162,8 @@ def _store_profiles(formats: Sequence[FileFormat]) -> tuple[list[str], dict[str,
     for file_format in formats:
         if file_format.profile not in distinct:
             distinct.append(file_format.profile)
-    names, contents = [], {}
+    names: list[str] = []
+    contents: dict[str, str] = {}
     for profile in distinct:
         name = next((name for name in bundled if bundled[name] == profile), "")
         if not name:

@@ -350,8 +350,7 @@ def test_a_file_without_times_is_told_why(tmp_path: Path) -> None:
     ]
     days = [f"{45443 + i / 24:.9f}".rstrip("0").rstrip(".") for i in range(72)]
     rows = [f"{day},{kwh(wh, '.')}" for day, wh in zip(days, WH, strict=True)]
-    (found,) = made.refusal("\n".join(["time,load", *rows]))
-    assert "column time has a spreadsheet's numbers, such as 45443." in found
+    assert made.load("\n".join(["time,load", *rows])).load_wh[0].tolist() == WH, "serial dates"
     (found,) = made.refusal("name,load\nada,1\nben,2\n")
     assert "no column holds times; its columns: 'name, load'" in found
 

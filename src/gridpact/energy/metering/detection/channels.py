@@ -114,7 +114,7 @@ def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]
             steps = np.diff(values, prepend=values[0])
             steps[np.diff(meters[rows], prepend=-1) != 0] = 0
             text = " ".join([column, *where.values()])
-            trend = _find_trend(values, steps, text, several_meters=np.ptp(meters[rows]) > 0)
+            trend = _find_trend(values, steps, text, several_meters=bool(np.ptp(meters[rows])))
             energies = steps if trend == "register" else values
             parts = [column] if len(layout.values) > 1 or not varying else []
             channels.append(

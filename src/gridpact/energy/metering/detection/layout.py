@@ -30,7 +30,7 @@ REPEATED_SHARE = 0.2
 """Share of rows with a repeated key above which a further key must exist. The rest is left to the
 reader, which resolves the repeated hour in autumn and reports true duplicates."""
 COLUMN_KEYS = ("meter_column", "quality_column", "value_column", "import_column", "export_column")
-_NUMBER = re.compile(
+NUMBER = re.compile(
     r"[+-]?[.,]?\d[\d.,' \u00a0\u202f\u2019]*([eE][+-]?\d+)?( ?[kK]?[wW][hH]?)?", re.ASCII
 )
 _FALSE = frozenset({"false", "falsch", "no", "nein"})
@@ -116,7 +116,7 @@ def _classify(name: str, texts: list[str], key: str | None, settings: Mapping[st
     """Return the kind of a column: `value`, `selector`, `quality`, `id` or `text`."""
     if key:
         return {"meter_column": "id", "quality_column": "quality"}.get(key, "value")
-    is_numeric = sum(_NUMBER.fullmatch(text) is not None for text in texts) * 2 >= len(texts)
+    is_numeric = sum(NUMBER.fullmatch(text) is not None for text in texts) * 2 >= len(texts)
     is_whole = all(map(str.isdecimal, texts))
     if f"columns.{name}" in settings:
         return "value" if is_numeric else "text"

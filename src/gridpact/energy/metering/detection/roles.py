@@ -98,7 +98,7 @@ def _column_settings(settings: Mapping[str, str]) -> dict[str, Role]:
 
 def _is_identifier(channel: Channel) -> bool:
     mean = channel.positive / channel.readings
-    is_energy = words.role_in(channel.column) or words.units_in(channel.column)
+    is_energy = bool(words.role_in(channel.column) or words.units_in(channel.column))
     is_energy = is_energy or channel.column in words.ENERGY or channel.column in words.TARIFF
     return channel.trend == "constant" and mean >= 10_000 and mean.is_integer() and not is_energy
 

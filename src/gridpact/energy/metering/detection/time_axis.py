@@ -103,6 +103,11 @@ def find_time_columns(table: Table) -> tuple[str, ...]:
     )
 
 
+def list_time_columns(table: Table) -> list[str]:
+    """Return all columns with dates or times of day."""
+    return _columns_where(table, lambda cell: _is_date(cell) or _is_clock(cell))
+
+
 def _is_date(cell: str) -> bool:
     return not cell.isdecimal() and timestamps.looks_like_a_time(cell)
 
@@ -145,7 +150,7 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     instants_s = np.unique(times_s[times_s >= 0])
     rows = np.where(times_s >= 0, np.searchsorted(instants_s, times_s), -1)[codes]
     is_unix = any(map(timestamps.looks_like_seconds, labels[:3]))
-    others = _columns_where(table, lambda c: _is_date(c) or _is_clock(c))
+    others = list_time_columns(table)
     return TimeAxis(
         data=data,
         columns=columns,
@@ -232,7 +237,7 @@ def choose_time_format(
     if "label" in settings:
         label = "end" if settings["label"] == "end" else "start"
     elif axis.kind != "numbered" and not registers and axis.interval_s < SECONDS_PER_DAY:
-        label = _find_stated_label(table, axis) or _compare_with_second_column(table, axis)
+        label = find_stated_label(table, axis.columns) or _compare_with_second_column(table, axis)
         label = label or _infer_label(axis, parse_zone(user_zone))
     if label is None:
         raise UndecidedError(
@@ -243,17 +248,17 @@ def choose_time_format(
     return TimeFormat(axis.columns, axis.kind, label, zone, axis.dates)
 
 
-def _find_stated_label(table: Table, axis: TimeAxis) -> Label | None:
-    """Return the label that a column's name, a span or the time 24:00 states."""
-    name = " ".join(axis.columns)
+def find_stated_label(table: Table, columns: Sequence[str]) -> Label | None:
+    """Return the label that a column's name or a span of two times states."""
+    name = " ".join(columns)
     if (name in _START) != (name in _END):
         return "start" if name in _START else "end"
-    cells = sample_cells(table, axis.columns[-1])
+    cells = sample_cells(table, columns[-1])
     if any(
         re.search(r":\d\d(?: [-\u2013] |[-\u2013]\d\d:\d\d$)", c) and "T" not in c for c in cells
     ):
         return "start"
-    return "end" if any(re.search(r"[ T]24:00", label) for label in axis.labels) else None
+    return None
 
 
 def _compare_with_second_column(table: Table, axis: TimeAxis) -> Label | None:
@@ -282,6 +287,8 @@ def _infer_label(axis: TimeAxis, user_zone: tzinfo) -> Label | None:
     """
     import polars as pl
 
+    if any(re.search(r"[ T]24:00", label) for label in axis.labels):
+        return "end"
     clock = timestamps.Clock(UTC, IntervalLabel.END, 0, month_first=axis.dates == "month_first")
     wall_s = clock.times(pl.Series([_OFFSET.sub("", label) for label in axis.labels]))
     wall_s = wall_s[wall_s >= 0]
@@ -293,7 +300,9 @@ def _infer_label(axis: TimeAxis, user_zone: tzinfo) -> Label | None:
             edges_s = first_s - shift_s, last_s - shift_s + step_s
             at_midnight = sum(edge_s % SECONDS_PER_DAY == 0 for edge_s in edges_s)
             votes[label] = max(votes[label], at_midnight)
-    return None if votes["start"] == votes["end"] else max(votes, key=votes.__getitem__)
+    if votes["start"] == votes["end"]:
+        return None
+    return "start" if votes["start"] > votes["end"] else "end"
 
 
 def _wall_seconds(instant_s: int, zone: tzinfo) -> int:

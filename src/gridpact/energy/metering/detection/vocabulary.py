@@ -108,15 +108,12 @@ _NOT_OWNER = (
 )
 _OBIS_PREFIX = re.compile(r"\b\d-\d:|\bP\.01\b|\bG\.0\d\b| \(\d+\)$")
 """Parts of OBIS codes, and the number that tells columns of the same name apart."""
-_UNITS: dict[Unit, re.Pattern[str]] = {
-    unit: re.compile(pattern, re.IGNORECASE)
-    for unit, pattern in dict[Unit, str](
-        kwh=r"(?<![a-z])k ?wh(?![a-z])|(?-i:[a-z]Kwh|[a-z]KWh|[a-z]kWh)",
-        mwh=r"(?<![a-z])(?-i:M[Ww][Hh]|mwh)(?![a-z])",
-        wh=r"(?<![a-z])(?<!\bk )wh(?![a-z])",
-        kw=r"(?<![a-z])kw(?![a-z])",
-        w=r"[\[(]w[\])]|(?:^|[_0-9]|in )w$",
-    ).items()
+_UNITS: dict[Unit, str] = {
+    "kwh": r"(?i)(?<![a-z])k ?wh(?![a-z])|(?-i:[a-z]Kwh|[a-z]KWh|[a-z]kWh)",
+    "mwh": r"(?<![A-Za-z])(?:M[Ww][Hh]|mwh)(?![A-Za-z])",
+    "wh": r"(?i)(?<![a-z])(?<!\bk )wh(?![a-z])",
+    "kw": r"(?i)(?<![a-z])kw(?![a-z])",
+    "w": r"(?i)[\[(]w[\])]|(?:^|[_0-9]|in )w$",
 }
 _QUALITIES: dict[Quality, str] = {
     "measured": "|0|l1|ok|a|r|val|valid|validated|read|real|réelle|actual|measured|gemessen|gültig"
@@ -170,7 +167,10 @@ def owner_in(name: str) -> str:
 def units_in(*texts: str) -> set[Unit]:
     """Return the units that the texts mention."""
     return {
-        unit for text in texts for unit, pattern in _UNITS.items() if pattern.search(text.strip())
+        unit
+        for text in texts
+        for unit, pattern in _UNITS.items()
+        if re.search(pattern, text.strip())
     }
 
 
