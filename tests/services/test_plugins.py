@@ -67,5 +67,5 @@ def test_meter_files_in_a_format_of_others(installed: dict[str, str], tmp_path: 
     ]
     (tmp_path / "meters.jsonl").write_text("\n".join(lines))
     said = call(installed, "init", tmp_path / "street", "--from", tmp_path / "meters.jsonl")
-    assert "meters.jsonl: jsonl; times in" in said
-    assert "huber: took 6.0 kWh" in said
+    assert "meters.jsonl: detected format; 1 meter" in said
+    assert "huber: import 6.0 kWh" in said

@@ -12,6 +12,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.adapters.eda_report import adapt_reports
 from gridpact.energy.metering.catalogue import recognise
+from gridpact.energy.metering.channels import UNIT_NAMES
 from gridpact.energy.metering.detection.proposal import propose
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.merging import Part, SeriesMerger
@@ -142,9 +143,10 @@ def _describe(
     minutes = " and ".join(f"{file.interval_s / 60:g}" for file in files)
     meters = len({info.meter for info in layouts.series.values()})
     roles = ", ".join(dict.fromkeys(info.role for info in layouts.series.values()))
+    units = {UNIT_NAMES[c.unit] for file in files for c in file.layout.channels if c.unit}
     text = (
         f"{table.name}: {profile.sender}; {meters} {'meter' if meters == 1 else 'meters'} "
-        f"({roles}) in intervals of {minutes} minutes"
+        f"({roles}) in intervals of {minutes} minutes, in {' and '.join(sorted(units))}"
     )
     unused = [f"{name} ({why})" if why else name for name, why in layouts.unused.items()]
     if len(unused) > 10:
