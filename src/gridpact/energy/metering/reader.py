@@ -72,7 +72,11 @@ def read_meter_files(files: Sequence[Path], options: ReadOptions) -> MeterData:
     except AmbiguousFormatError:
         raise
     except InputError as error:
-        problems = [Problem(p.where, advise_options(p.message)) for p in error.problems]
+        # A `Message` names no scenario keys, and would lose its translation as a string.
+        problems = [
+            Problem(p.where, advise_options(p.message)) if isinstance(p.message_source, str) else p
+            for p in error.problems
+        ]
         raise InputError(problems) from None
 
 

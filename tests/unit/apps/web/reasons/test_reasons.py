@@ -16,6 +16,8 @@ import pytest
 from litestar.testing import TestClient
 from tests.support.community_folder import ADA, BEN, SUN, TABLE, day_file, join
 from tests.unit.apps.web.office_client import clicking, ended, send_files, words_of
+from tests.unit.energy.metering.test_senders import EXPECTED, find_sample
+from xlsxwriter import Workbook
 
 import gridpact
 from gridpact.apps.web import reasons
@@ -26,10 +28,17 @@ from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.markup import tag
 from gridpact.core.text.translation import Message
+from gridpact.energy.metering.catalogue import load_bundled_profiles
+from gridpact.energy.metering.reader import read_meter_files
 from gridpact.energy.metering.settings import advise_options
+from gridpact.energy.metering.types import ReadOptions
+from gridpact.energy.tables import limits
 
 GERMAN = Words("de", "AT")
 CATALOGUE = tomllib.loads(Path(reasons.__file__).with_name("de.toml").read_text(encoding="utf-8"))
+PROFILE_REASONS = sorted(
+    {rule.reason for profile in load_bundled_profiles().values() for rule in profile.columns} - {""}
+)
 VALUE = re.compile(r"\{\w*\}")
 SOURCES = (
     "core/errors.py",
@@ -98,7 +107,7 @@ def test_each_text_is_in_the_source() -> None:
     known = source_texts()
     gone = [one for one in CATALOGUE["texts"] if VALUE.sub("{}", one) not in known]
     assert gone == [], "reword these in de.toml, too"
-    names = {one.strip().replace("_", " ") for one in known}
+    names = {one.strip().replace("_", " ") for one in known} | set(PROFILE_REASONS)
     assert [one for some in CATALOGUE["terms"].values() for one in some if one not in names] == []
 
 
@@ -185,6 +194,7 @@ def test_skipped_energy_and_amounts_are_shown_in_german(office, tmp_path) -> Non
     said = words_of(send_files(office, READINGS, day_file(tmp_path, date(2026, 12, 2), ben=True)))
     assert f"{BEN}: Verbrauch von 24 kWh wird nicht übernommen" in said
     assert "Energie je Mitglied in kWh" in said
+    assert "Format automatisch erkannt; 3 Zähler (Bezug" in said
 
 
 def test_what_a_member_table_changes_is_told_in_german(office, tmp_path) -> None:
@@ -234,6 +244,26 @@ def test_settings_are_refused_in_german(folder, tmp_path, before, after, said) -
     found = reason(GERMAN, refused.value.problems[0])
     assert found.startswith(SETTINGS)
     assert said in found
+
+
+def test_the_description_of_each_bundled_format_is_translated() -> None:
+    assert set(PROFILE_REASONS) <= CATALOGUE["terms"]["why"].keys()
+    for name, expected in EXPECTED.items():
+        data = read_meter_files([find_sample(name)], ReadOptions(expected["zone"]))
+        for text in (data.formats[0].description, *data.notes):
+            german = reason(GERMAN, text)
+            assert "<span" not in german
+            assert not any(f"({why})" in german for why in PROFILE_REASONS)
+
+
+def test_the_reader_keeps_size_limits_translatable(tmp_path, monkeypatch) -> None:
+    with Workbook(tmp_path / "x.xlsx") as book:
+        book.add_worksheet().write("XFD1000000", 1)
+    for bytes_max, expected in ((10**6, "Zelle XFD1000000"), (100, "Bytes, möglich sind 100;")):
+        monkeypatch.setattr(limits, "BYTES_MAX", bytes_max)
+        with pytest.raises(InputError) as caught:
+            read_meter_files([tmp_path / "x.xlsx"], ReadOptions("UTC"))
+        assert expected in reason(GERMAN, caught.value.problems[0])
 
 
 def test_a_text_without_a_translation_is_marked() -> None:
