@@ -261,7 +261,7 @@ def test_voting(
 
 
 def test_what_a_country_needs(capsys: pytest.CaptureFixture[str]) -> None:
-    (code,) = examples("explanation/national-scale.md", "## In numbers")
+    (code,) = examples("explanation/national-scale.md", "## Capacity and cost estimate")
     exec(code, {})  # noqa: S102
     page = (ROOT / "docs" / "explanation/national-scale.md").read_text(encoding="utf-8")
     assert f"```\n{capsys.readouterr().out}```\n" in page
