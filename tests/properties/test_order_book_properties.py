@@ -21,9 +21,9 @@ from tests.support.order_books import (
     Book,
     Match,
     books,
-    filled,
+    filled_energy_wh,
     intersection_wh,
-    reordered,
+    select_rows,
     ties,
 )
 
@@ -50,7 +50,7 @@ def check_volumes(book: Book, result: Matching, tie: TieRule) -> list[str]:
     """What is traded and what is left make up what was submitted, on both sides."""
     found = ["a trade of nothing"] if (result.trades.energy_wh < 1).any() else []
     left = result.remaining_bid_wh, result.remaining_offer_wh
-    for orders, traded, rest in zip(book, filled(book, result), left, strict=True):
+    for orders, traded, rest in zip(book, filled_energy_wh(book, result), left, strict=True):
         if (rest < 0).any():
             found.append("traded more than submitted")
         if (orders.energy_wh != np.array(traded, np.int64) + rest).any():
@@ -60,7 +60,7 @@ def check_volumes(book: Book, result: Matching, tie: TieRule) -> list[str]:
 
 def check_no_crossing_pair(book: Book, result: Matching, tie: TieRule) -> list[str]:
     """After stage 1 no offer that has something left asks what a bid with something left pays."""
-    sides = zip(book, filled(book, result, stage=1), strict=True)
+    sides = zip(book, filled_energy_wh(book, result, stage=1), strict=True)
     bids, offers = (
         orders.price_micro_per_kwh[orders.energy_wh > np.array(traded, np.int64)]
         for orders, traded in sides
@@ -71,7 +71,7 @@ def check_no_crossing_pair(book: Book, result: Matching, tie: TieRule) -> list[s
 
 
 def check_intersection(book: Book, result: Matching, tie: TieRule) -> list[str]:
-    bought, sold = filled(book, result, stage=1)
+    bought, sold = filled_energy_wh(book, result, stage=1)
     if sum(bought) == sum(sold) == intersection_wh(book):
         return []
     return ["the volume of stage 1 is not where the curves meet"]
@@ -114,7 +114,9 @@ def check_money(book: Book, result: Matching, tie: TieRule) -> list[str]:
 def check_ties(book: Book, result: Matching, tie: TieRule) -> list[str]:
     """Better prices are served first; within a price, the rule says who."""
     found = []
-    for orders, traded, sign in zip(book, filled(book, result, stage=1), (-1, 1), strict=True):
+    for orders, traded, sign in zip(
+        book, filled_energy_wh(book, result, stage=1), (-1, 1), strict=True
+    ):
         levels: dict[int, list[int]] = {}
         for row in range(len(orders)):
             levels.setdefault(sign * int(orders.price_micro_per_kwh[row]), []).append(row)
@@ -207,7 +209,7 @@ def test_rows_in_another_order_give_the_same_trades(
     random.shuffle(new_bids)
     random.shuffle(new_offers)
     before = MATCH[market](bids, offers, tie)
-    after = MATCH[market](reordered(bids, new_bids), reordered(offers, new_offers), tie)
+    after = MATCH[market](select_rows(bids, new_bids), select_rows(offers, new_offers), tie)
     trades = after.trades
     assert before.trades == replace(
         trades,
@@ -223,7 +225,7 @@ def halved(book: Book, side: int, row: int, data: st.DataObject) -> Book:
     """The same book with one order in two parts, the second at the end under a new id."""
     energy = int(book[side].energy_wh[row])
     part = data.draw(st.integers(1, energy - 1), label="part")
-    halves = reordered(book[side], [*range(len(book[side])), row])
+    halves = select_rows(book[side], [*range(len(book[side])), row])
     halves.energy_wh[row], halves.energy_wh[-1] = energy - part, part
     halves.rank[-1] = 2**30
     return (halves, book[1]) if side == 0 else (book[0], halves)
@@ -237,7 +239,7 @@ def test_splitting_an_order_off_the_margin_changes_nobody_else(
     """Of an order whose price level is filled whole or not at all, two halves get what it got."""
     side = data.draw(st.sampled_from([0, 1]), label="side")
     orders = book[side]
-    before = filled(book, MATCH[market](*book, tie), stage=1)
+    before = filled_energy_wh(book, MATCH[market](*book, tie), stage=1)
     same_price = [orders.price_micro_per_kwh == price for price in orders.price_micro_per_kwh]
     level_filled = [np.array(before[side], np.int64)[level].sum() for level in same_price]
     level_total = [orders.energy_wh[level].sum() for level in same_price]
@@ -250,7 +252,7 @@ def test_splitting_an_order_off_the_margin_changes_nobody_else(
         return
     row = data.draw(st.sampled_from(candidates), label="row")
     split_book = halved(book, side, row, data)
-    after = filled(split_book, MATCH[market](*split_book, tie), stage=1)
+    after = filled_energy_wh(split_book, MATCH[market](*split_book, tie), stage=1)
     after[side][row] += after[side].pop()
     assert after == before
 
@@ -267,8 +269,8 @@ def test_splitting_an_order_at_the_margin_moves_others_by_one_wh_at_most(
         return
     row = data.draw(st.sampled_from(rows), label="row")
     split_book = halved(book, side, row, data)
-    before = filled(book, MATCH[market](*book, TieRule.PRO_RATA), stage=1)
-    after = filled(split_book, MATCH[market](*split_book, TieRule.PRO_RATA), stage=1)
+    before = filled_energy_wh(book, MATCH[market](*book, TieRule.PRO_RATA), stage=1)
+    after = filled_energy_wh(split_book, MATCH[market](*split_book, TieRule.PRO_RATA), stage=1)
     after[side][row] += after[side].pop()
     assert sum(after[side]) == sum(before[side])
     assert after[1 - side] == before[1 - side]
@@ -286,11 +288,11 @@ def test_a_higher_bid_never_gets_less_in_stage_1(
     if not len(bids):
         return
     row = data.draw(st.integers(0, len(bids) - 1), label="row")
-    raised = reordered(bids, list(range(len(bids))))
+    raised = select_rows(bids, list(range(len(bids))))
     raised.price_micro_per_kwh[row] += data.draw(st.integers(1, 5), label="raise")
     raised.limit_micro_per_kwh[row] = QUANTITY_MAX
-    before = filled(book, MATCH[market](bids, offers, tie), stage=1)[0][row]
-    after = filled((raised, offers), MATCH[market](raised, offers, tie), stage=1)[0][row]
+    before = filled_energy_wh(book, MATCH[market](bids, offers, tie), stage=1)[0][row]
+    after = filled_energy_wh((raised, offers), MATCH[market](raised, offers, tie), stage=1)[0][row]
     assert after >= before
 
 
@@ -303,12 +305,12 @@ def test_a_lower_offer_never_gets_less_in_stage_1(
     if not len(offers):
         return
     row = data.draw(st.integers(0, len(offers) - 1), label="row")
-    lower = reordered(offers, list(range(len(offers))))
+    lower = select_rows(offers, list(range(len(offers))))
     cut = data.draw(st.integers(1, 5), label="cut")
     lower.price_micro_per_kwh[row] = max(int(lower.price_micro_per_kwh[row]) - cut, 0)
     lower.limit_micro_per_kwh[row] = 0
-    before = filled(book, MATCH[market](bids, offers, tie), stage=1)[1][row]
-    after = filled((bids, lower), MATCH[market](bids, lower, tie), stage=1)[1][row]
+    before = filled_energy_wh(book, MATCH[market](bids, offers, tie), stage=1)[1][row]
+    after = filled_energy_wh((bids, lower), MATCH[market](bids, lower, tie), stage=1)[1][row]
     assert after >= before
 
 
@@ -332,7 +334,7 @@ def test_equal_orders_at_the_margin_differ_by_one_wh(
         rank=ranks,
     )
     bids = Orders.of(price_micro_per_kwh=[60], energy_wh=[wanted])
-    _, sold = filled((bids, offers), MATCH[market](bids, offers, TieRule.PRO_RATA))
+    _, sold = filled_energy_wh((bids, offers), MATCH[market](bids, offers, TieRule.PRO_RATA))
     assert sum(sold) == min(wanted, count * energy)
     assert max(sold) - min(sold) <= 1
 

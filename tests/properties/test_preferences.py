@@ -12,7 +12,7 @@ from random import Random
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.support.order_books import Book, books, filled, ties
+from tests.support.order_books import Book, books, filled_energy_wh, ties
 
 from gridpact.core.model import TieRule
 from gridpact.core.model.preferences import NO_CHOICE, Preference, SellerChoice
@@ -114,9 +114,9 @@ def test_no_market_trades_more_or_beyond_its_quotes(
     )
     before, after = MATCH[market](*plain, tie), MATCH[market](*wishing, tie)
     if market != "auction":  # its second stage follows prices that partners change
-        assert filled(book, after) == filled(book, before)
+        assert filled_energy_wh(book, after) == filled_energy_wh(book, before)
     elif len(after.trades):
-        assert filled(book, after, stage=1) == filled(book, before, stage=1)
+        assert filled_energy_wh(book, after, stage=1) == filled_energy_wh(book, before, stage=1)
     trades, (bids, offers) = after.trades, book
     first = trades.stage == 1
     quotes = bids.price_micro_per_kwh[trades.bid], offers.price_micro_per_kwh[trades.offer]

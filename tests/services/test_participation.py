@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from tests.support.participation_day import DAYS, HOMES, credited, scenario_in, took_part
+from tests.support.participation_day import DAYS, HOMES, expected_scores, scenario_in, took_part
 
 from gridpact.node import audit_ledger
 from gridpact.simulation.runner.run import run_scenario
@@ -27,6 +27,6 @@ def test_a_run_credits_those_whom_the_leader_waited_for(tmp_path: Path, voting: 
         names = {name for name, _ in one.acknowledged}
         assert names
         assert names <= {*HOMES} - {one.leader}
-    assert part_micro == credited(reports)
+    assert part_micro == expected_scores(reports)
     assert audit_ledger(ledger).violations == []
     assert result.receipts.keys() == {"ACCEPTED"}

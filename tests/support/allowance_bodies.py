@@ -1,4 +1,4 @@
-"""One good transaction of each kind about allowances and goods."""
+"""One valid transaction of each allowance and instrument kind."""
 
 from __future__ import annotations
 
@@ -55,4 +55,4 @@ ALLOWANCE_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.GOODS_CANCEL: (CancelGoodsOrder(REGISTER, SCHEME, 12), None),
     Kind.GOODS_MATCHING: (MatchGoods(REGISTER, SCHEME, 1), None),
 }
-"""By kind: body and payload."""
+"""Body and payload for each transaction kind."""

@@ -1,7 +1,7 @@
-"""What transactions about allowances are told, fault by fault, in the world of the verdict table.
+"""Verdict table rows for allowance transactions.
 
-Schemes by where their first cycle is. Ann and Dan hold ten allowances in each that has had one; in
-`verified` they emitted four.
+Each scheme is named after the state of its first cycle. Ann and Dan hold ten allowances in every
+scheme that has opened a cycle; in `verified` their emissions amount to four allowances.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ from gridpact.ledger.rules.transactions import Kind
 MINISTRY = "ministry"
 IDLE, OPEN, TRACED, VERIFIED, CLOSED = "idle", "open", "traced", "verified", "closed"
 RULES = SchemeRules(10**9, Emissions.STATED, 0, 1, 0, 0, 1000, 2**40, 0, 0)
-"""An allowance permits a kilogram."""
+"""Scheme rules under which one allowance covers one kilogram."""
 FIRST, LAST = "2023-11-01", "2023-11-30"
 EARLIER = "2023-10-01"
 SHARED = Allocation(Basis.STATED, 20, 0, FIRST, FIRST)
@@ -54,10 +54,10 @@ Make = Callable[..., object]
 
 
 def open_schemes(bench: Bench, barrier: Callable[[Bench], None]) -> None:
-    """All that the rows are about."""
+    """Set up the schemes, cycles and orders that the rows refer to."""
 
-    def send(*written: tuple[Kind, Wire, Wire | None]) -> None:
-        bench.accept(*(bench.write(MINISTRY, *each) for each in written))
+    def send(*transactions: tuple[Kind, Wire, Wire | None]) -> None:
+        bench.accept(*(bench.write(MINISTRY, *transaction) for transaction in transactions))
 
     bench.accept(bench.register(MINISTRY), bench.grant(MINISTRY, Role.ALLOWANCE_AUTHORITY))
     barrier(bench)
@@ -161,7 +161,7 @@ def statements(make: Make, odd: Wire, auditor: str) -> list[object]:
 def endings(
     make: Make, auditor: str, body: type[VerifyCycle | CloseCycle], waits: str
 ) -> list[object]:
-    """Rows of `verify_cycle` and `close_cycle`, which wait for different states."""
+    """Rows of `verify_cycle` and `close_cycle`; `waits` names the scheme that is ready for it."""
     return [
         make("expired, no role, no scheme", auditor, body("none", 9, 0), None, 0),
         make("no role, no scheme", auditor, body("none", 9, 0)),
@@ -262,7 +262,7 @@ def matchings(make: Make, auditor: str) -> list[object]:
 
 
 def allowances_at_the_barrier() -> list[object]:
-    """What only a barrier can tell."""
+    """Return rows whose verdict is only known at the next barrier."""
 
     def by(sender: str, kind: Kind, body: Wire, payload: Wire | None = None) -> object:
         return lambda bench: bench.write(sender, kind, body, payload)
@@ -294,14 +294,14 @@ def allowances_at_the_barrier() -> list[object]:
 def table(
     row: Callable[[Kind], Make], odd: Wire, negative: Wire, auditor: str, guest: str
 ) -> list[tuple[str, list[object]]]:
-    """All blocks, by kind.
+    """Return the rows of every transaction kind.
 
     Args:
-        row: makes rows of one kind.
-        odd: a payload that no kind has.
-        negative: the same with a number below 0, where a payload is one number.
-        auditor: a party whose role allows none of this.
-        guest: a member without an account.
+        row: Returns the row factory of a kind.
+        odd: A payload that is invalid for every kind.
+        negative: An invalid payload with a negative number, for single-number payloads.
+        auditor: A party whose role permits none of these kinds.
+        guest: A member without an account.
     """
 
     def gift(scheme: str) -> TransferAllowances:

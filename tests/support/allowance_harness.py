@@ -1,6 +1,7 @@
-"""A chain in memory with an allowance authority, a final slot as a barrier, and a small scheme.
+"""An in-memory ledger with an allowance authority and a small scheme.
 
-An allowance permits ten grams, so that the carbon of two homes in two slots makes whole ones.
+A final slot serves as the barrier. One allowance covers ten grams, so that two households emit
+several whole allowances in two slots.
 """
 
 from __future__ import annotations
@@ -65,11 +66,11 @@ RULES = SchemeRules(
     automatic=0,
     shared=0,
 )
-"""An emissions trading system: what is missing is fined and owed, all that is left is banked."""
+"""Emissions trading rules: a shortfall is fined and stays owed, and any surplus is banked."""
 PERSONAL = msgspec.structs.replace(
     RULES, emissions=Emissions.USED, owed_permille=0, banked_permille=0, automatic=1, shared=1
 )
-"""Personal carbon accounts: who uses more pays those who use less."""
+"""Personal carbon accounts: members with higher emissions pay those with lower emissions."""
 
 
 def allocation(
@@ -79,7 +80,7 @@ def allocation(
 
 
 class AllowanceBench(Bench):
-    """Ann and Bob are members with money and a meter; nothing is allocated yet."""
+    """A bench whose members have a deposit and a meter, but no allowances yet."""
 
     def __init__(
         self,
@@ -89,7 +90,7 @@ class AllowanceBench(Bench):
         parties: Sequence[tuple[str, Role]] = (),
     ) -> None:
         self.sent: list[Signed] = []
-        """Everything that was in a block, in order."""
+        """All transactions passed to `block`, in order."""
         keys = SimulatedKeys(7)
         genesis = genesis_with(keys, parties=[(AUTHORITY, Role.ALLOWANCE_AUTHORITY), *parties])
         genesis = with_carbon(genesis)
@@ -104,29 +105,29 @@ class AllowanceBench(Bench):
         self.barrier()
 
     def block(self, *transactions: Signed, time_s: int = 0) -> BlockResult:
-        """As of every bench, and remembered."""
+        """Execute a block and record its transactions in `sent`."""
         self.sent += transactions
         return super().block(*transactions, time_s=time_s)
 
     def barrier(self) -> None:
-        """What waits takes effect; no slot moves."""
+        """Apply deferred transactions without changing the phase of any slot."""
         self.accept(self.phase(Phase.FINAL, first_s=QUIET_S))
 
     def trade_a_day(self) -> None:
-        """Two slots of `carbon_harness` from registration to final, with their carbon."""
+        """Run the two slots of `carbon_harness` from registration to final, including carbon."""
         settle(self)
         self.accept(*allotment(self))
         self.move(Phase.FINAL, slots=len(SLOTS))
 
     def by_claim(self, transaction: Signed) -> Verdict:
-        """Return what a transaction comes to at the next barrier, after it was accepted."""
+        """Submit a deferred transaction and return its verdict at the next barrier."""
         self.accept(transaction)
         self.barrier()
         candidate = self.candidate(*transaction)
         envelope = candidate.transaction.envelope  # type: ignore[union-attr]
         return self.events[f"claim/{envelope.sender}/{envelope.nonce}"]
 
-    # Writing
+    # Transaction builders
 
     def rules(self, rules: SchemeRules = RULES, scheme: str = SCHEME) -> Signed:
         body = SetAllowanceRules(scheme, rules, 0)
@@ -172,7 +173,7 @@ class AllowanceBench(Bench):
     def good(
         self, member: str, side: Side, price_micro: int, quantity: int, submitted_ms: int = 0
     ) -> Signed:
-        """An order for allowances."""
+        """Sign an order for allowances."""
         payload = GoodsOrderPayload(side, price_micro, quantity, submitted_ms)
         return self.write(member, Kind.GOODS_ORDER, PlaceGoodsOrder("allowances", SCHEME), payload)
 
@@ -183,7 +184,7 @@ class AllowanceBench(Bench):
     def matching(self) -> Signed:
         return self.write("operator", Kind.GOODS_MATCHING, MatchGoods("allowances", SCHEME, 0))
 
-    # Looking
+    # State queries
 
     def holding(self, member: str) -> AllowanceHolding:
         return holding_of(Draft(self.application.state, 0), member, SCHEME)

@@ -1,4 +1,4 @@
-"""Ballots and raised rules with every fault that they can have, for the table of verdicts."""
+"""Verdict table rows for ballots and rule upgrades."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from gridpact.ledger.rules.transactions import Ballot, CastBallot, RaiseRules
 def ballots(
     make: Callable[..., Any], odd: Wire, deciding: Sequence[str], auditor: str, guest: str
 ) -> list[Any]:
-    """Rows of the table.
+    """Return the rows for ballots.
 
     Args:
-        make: one of them.
-        odd: a payload that no kind has.
-        deciding: validators of the chain.
-        auditor: a party that is no member.
-        guest: a member without an account.
+        make: The row factory.
+        odd: A payload that is invalid for every kind.
+        deciding: The validators of the chain.
+        auditor: A party that is not a member.
+        guest: A member without an account.
     """
     body, crowd = CastBallot(), Ballot(["zoe", "zoe", *deciding])
     return [
@@ -36,7 +36,7 @@ def ballots(
 
 
 def raises(make: Callable[..., Any], auditor: str, operator: str) -> list[Any]:
-    """Rows of the table: what makes one, a party without the role, and one with it."""
+    """Return the rows for rule upgrades; `operator` has the required role, `auditor` does not."""
     body = RaiseRules(RULES_VERSION, 0)
     return [
         make("expired, no role", auditor, body, None, 0),

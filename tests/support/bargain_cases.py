@@ -1,7 +1,8 @@
-"""Bids and clearings with every fault that they can have, for the table of verdicts.
+"""Verdict table rows for microgrid bids and clearings.
 
-Max, Ned and the sun bargain as Ann, Bob and the sun of `bargain_harness`, but for what some faults
-need: Max has a turbine just cheaper than the grid and no weight, Ned and the sun have a storage.
+Max, Ned and Sun bid like Ann, Bob and Sun in `bargain_harness`, with changes that some faults need:
+Max has a turbine slightly cheaper than the grid and no bargaining weight, and Ned and Sun have
+storage.
 """
 
 from __future__ import annotations
@@ -15,9 +16,9 @@ from tests.support.bargain_harness import (
     Proof,
     bid_of,
     bids_of,
+    build_certificate,
     certified,
     proof_of,
-    proved,
     terms_of,
 )
 from tests.support.ledger_harness import DAY, LENGTH_S, MARKET, SLOT, TARIFF, Bench
@@ -37,10 +38,13 @@ from gridpact.markets.microgrid.exact.array_codec import pack
 from gridpact.markets.microgrid.rules import BargainRules, BargainWeight
 
 BARGAINS = "mg"
-"""A market of bargains."""
+"""Name of the Nash bargaining market."""
 ASKED_S, ASKING_S, UNASKED_S, DEFERRED_S = (SLOT + i * 2 * LENGTH_S for i in range(4))
-"""Slots: closed with three bids, open with one, closed without any, and the first of two in which
-energy is stored for the second."""
+"""Slot starts for the rows.
+
+In order: closed with three bids, open with one bid, closed without bids, and the first of two slots
+in which energy is stored for the second.
+"""
 LATER_S = DEFERRED_S + 4 * LENGTH_S
 MARKET_OF_BARGAINS = Market(
     BARGAINS,
@@ -54,7 +58,7 @@ STORE = Storage(100, 1000, 1000, 0, 10**8, 10**7, 10**7)
 
 
 def bids() -> dict[str, MicrogridBid]:
-    """Of the closed slot."""
+    """Return the bids of the closed slot."""
     ann, bob, sun = bids_of().values()
     return {
         "max": msgspec.structs.replace(ann, turbine=Turbine(0, 299_500, 1_000)),
@@ -63,8 +67,11 @@ def bids() -> dict[str, MicrogridBid]:
     }
 
 
-def deferred() -> dict[str, MicrogridBid]:
-    """All sun is worth more in the second slot; Ned's one Wh cannot pay a part of waiting."""
+def storage_bids() -> dict[str, MicrogridBid]:
+    """Return bids that store all PV energy for the dearer second slot.
+
+    Ned's single Wh cannot pay for its share of the delay.
+    """
     store = Storage(5_000, 1000, 1000, 0, 5_000 * 10**6, 0, 0)
     return {
         "max": bid_of([3_000, 5_000], [0, 5_000], [0, 0]),
@@ -74,7 +81,7 @@ def deferred() -> dict[str, MicrogridBid]:
 
 
 def open_bargains(bench: Bench) -> None:
-    """All that the rows are about."""
+    """Set up the members, slots and bids that the rows refer to."""
     bench.join(*WEIGHTS, mode=AccountMode.POSTPAID)
     alone = (ASKED_S, ASKING_S, UNASKED_S, DEFERRED_S)
     for first_s in alone:
@@ -83,7 +90,7 @@ def open_bargains(bench: Bench) -> None:
     for first_s in alone:
         slots = 2 if first_s == DEFERRED_S else 1
         bench.accept(bench.phase(Phase.OPEN, first_s=first_s, slots=slots, market=BARGAINS))
-    for start_s, asked in ((ASKED_S, bids()), (DEFERRED_S, deferred())):
+    for start_s, asked in ((ASKED_S, bids()), (DEFERRED_S, storage_bids())):
         for name, bid in asked.items():
             bench.accept(bench.microgrid(name, bid, slot_s=start_s, market=BARGAINS))
     bench.accept(bench.microgrid("max", bids()["max"], slot_s=ASKING_S, market=BARGAINS))
@@ -128,12 +135,12 @@ def microgrids(
 
 
 def stepped(make: Make, odd: object, auditor: str, guest: str, order_s: int) -> list[object]:
-    """Rows of the same bids in steps."""
+    """Return the same rows for stepped bids."""
     return microgrids(make, odd, auditor, guest, order_s, in_steps)
 
 
 def in_steps(bid: MicrogridBid) -> SteppedBidPayload:
-    """The bid with 1 Wh of each period worth less than the rest."""
+    """Add a step to the bid that values 1 Wh of each period lower than the rest."""
     step = GreenStep([1] * len(bid.load_wh), 10_000)
     return SteppedBidPayload(SteppedBid(*msgspec.structs.astuple(bid), lower_steps=[step]))
 
@@ -146,8 +153,8 @@ def sound() -> Certificate:
 Change = Callable[[Proof], None]
 
 
-def spoilt(change: Change) -> Certificate:
-    """The sound certificate with other arrays, and otherwise what it was."""
+def tamper(change: Change) -> Certificate:
+    """Return the valid certificate with modified plans or duals, and all other fields unchanged."""
     proof = proof_of(sound(), 3, 1)
     change(proof)
     return msgspec.structs.replace(
@@ -160,16 +167,16 @@ def spoilt(change: Change) -> Certificate:
 
 
 def at(name: str, column: Column, microgrid: int, by: int) -> Certificate:
-    """One number of a plan changed; microgrids are max, ned and sun."""
+    """Return a certificate with one plan entry changed; the microgrids are max, ned and sun."""
 
     def change(proof: Proof) -> None:
         getattr(proof, name)[column, microgrid, 0] += by
 
-    return spoilt(change)
+    return tamper(change)
 
 
-def untraded(proof: Proof) -> None:
-    """Max purchases a Wh less than is sold to him."""
+def unbalance_trade(proof: Proof) -> None:
+    """Make Max purchase 1 Wh less than is sold to him."""
     proof.plan[[Column.PURCHASE, Column.GREEN_OTHER], 0, 0] -= 1
     proof.plan[Column.BUY, 0, 0] += 1
 
@@ -178,33 +185,33 @@ def zero(name: str) -> Certificate:
     def change(proof: Proof) -> None:
         getattr(proof, name)[:] = 0
 
-    return spoilt(change)
+    return tamper(change)
 
 
-def huge(proof: Proof) -> None:
+def set_huge_dual(proof: Proof) -> None:
     proof.duals[0, 0, 0] = 2**45
 
 
-def nudged(name: str) -> Certificate:
+def increment_first(name: str) -> Certificate:
     first, *rest = getattr(sound(), name)
     return msgspec.structs.replace(sound(), **{name: [first + 1, *rest]})
 
 
 def pair(change: Change) -> Certificate:
-    """A certificate of Max and Ned alone, who have nothing to share, after a change of plans."""
+    """Return a certificate with modified plans for Max and Ned, who have nothing to trade."""
     two = {name: bid for name, bid in bids().items() if name != "sun"}
     proof = proof_of(certified(two, weights=[0, 1]), 2, 1)
     change(proof)
-    return proved(proof, terms_of(), list(two.values()), [0, 1], keep=True)
+    return build_certificate(proof, terms_of(), list(two.values()), [0, 1], keep=True)
 
 
-def dearer(proof: Proof) -> None:
-    """Max burns a Wh less than he could, in the joint plan only."""
+def raise_joint_cost(proof: Proof) -> None:
+    """Make Max's turbine generate 1 Wh less than it could, in the joint plan only."""
     proof.plan[[Column.TURBINE, Column.BUY], 0, 0] += np.array([-1, 1])
 
 
-def in_vain(proof: Proof) -> None:
-    """Ned sells a Wh to himself, and fees eat what Max saves over a bad plan of his own."""
+def add_useless_trade(proof: Proof) -> None:
+    """Make Ned sell 1 Wh to himself, so that fees cancel Max's saving over a poor solo plan."""
     proof.plan[[Column.SELL, Column.PURCHASE], 1, 0] += 1
     wasted = np.array([-80, 80])  # x 500 nano = fees of 2 x 20,000 nano
     proof.alone_plan[[Column.TURBINE, Column.BUY], 0, 0] += wasted
@@ -220,7 +227,7 @@ def clearings(make: Make, odd: object, auditor: str, operator: str, order_s: int
     def one(faults: str, certificate: Certificate, *left_out: str) -> object:
         return make(faults, operator, here(*left_out), certificate)
 
-    loss = certified(deferred(), later_terms(), list(WEIGHTS.values()))
+    loss = certified(storage_bids(), later_terms(), list(WEIGHTS.values()))
     short = msgspec.structs.replace(sound(), plan=b"")
     return [
         make("expired, odd payload, no role, no market", auditor, here(market="lv9"), odd, 0),
@@ -238,24 +245,24 @@ def clearings(make: Make, odd: object, auditor: str, operator: str, order_s: int
         one("unreadable", unread),
         one("no plan", short),
         one("of three, for two", sound(), "sun"),
-        one("a dual beyond all bounds", spoilt(huge)),
+        one("a dual beyond all bounds", tamper(set_huge_dual)),
         one("less than nothing", at("plan", Column.BUY, 1, -1)),
         one("a Wh of green power goes nowhere", at("plan", Column.EXPORT, 2, 1)),
         one("a Wh more than the load", at("plan", Column.BUY, 0, 1)),
         one("stored from nowhere", at("plan", Column.CONTENT, 2, 1)),
-        one("sold, and not purchased", spoilt(untraded)),
-        one("another cost", nudged("cost_nano")),
+        one("sold, and not purchased", tamper(unbalance_trade)),
+        one("another cost", increment_first("cost_nano")),
         one("no duals", zero("duals")),
         one("alone: less than nothing", at("alone_plan", Column.EXPORT, 0, -1)),
         one("alone: a Wh of green power goes nowhere", at("alone_plan", Column.EXPORT, 2, -1)),
         one("alone: a Wh less than the load", at("alone_plan", Column.BUY, 0, -1)),
         one("alone: stored from nowhere", at("alone_plan", Column.CONTENT, 2, 1)),
-        one("alone: another cost", nudged("alone_cost_nano")),
+        one("alone: another cost", increment_first("alone_cost_nano")),
         one("alone: no duals", zero("alone_duals")),
-        one("together dearer than alone", pair(dearer), "sun"),
-        one("trade, and nobody gains", pair(in_vain), "sun"),
-        one("another transfer", nudged("transfer_nano")),
-        one("another first transfer", nudged("first_transfer_nano")),
+        one("together dearer than alone", pair(raise_joint_cost), "sun"),
+        one("trade, and nobody gains", pair(add_useless_trade), "sun"),
+        one("another transfer", increment_first("transfer_nano")),
+        one("another first transfer", increment_first("first_transfer_nano")),
         make("a slot that costs more than held", operator, here(start_s=DEFERRED_S), loss),
         one("", sound()),
         one("", pair(lambda _: None), "sun"),

@@ -1,7 +1,8 @@
-"""Three microgrids whose bargain can be worked out by hand, and clearings to propose for them.
+"""Three microgrids whose Nash bargain can be solved by hand, and clearings for them.
 
-Import 0.30, export 0.08, fee 0.02 per side and kWh; each loses 0.06 for a kWh that is not green.
-The sun has 5,000 Wh and needs 1,000; Ann needs 3,000 Wh, 2,000 of them green; Bob 1,000, all green.
+Import costs 0.30, export earns 0.08 and the fee is 0.02 per side and kWh. Each microgrid loses 0.06
+per kWh of unmet green demand. Sun generates 5,000 Wh and needs 1,000 Wh. Ann needs 3,000 Wh, 2,000
+of them green. Bob needs 1,000 Wh, all green.
 
 | | alone | together | saves | receives |
 |---|---|---|---|---|
@@ -61,14 +62,14 @@ def bid_of(
     turbine: Turbine = NO_TURBINE,
     storage: Storage = NO_STORAGE,
 ) -> MicrogridBid:
-    """A bid; without more said there is neither turbine nor storage."""
+    """Build a bid, by default without turbine or storage."""
     return MicrogridBid(
         list(load_wh), list(green_wh), list(renewable_wh), shortage, turbine, storage
     )
 
 
 def bids_of(periods: int = 1) -> dict[str, MicrogridBid]:
-    """The three, every period alike."""
+    """Return the three bids, with the same values in every period."""
     return {
         "ann": bid_of([3_000] * periods, [2_000] * periods, [0] * periods),
         "bob": bid_of([1_000] * periods, [1_000] * periods, [0] * periods),
@@ -77,23 +78,23 @@ def bids_of(periods: int = 1) -> dict[str, MicrogridBid]:
 
 
 EXPOSURE = {
-    # shortage + import + fees + (export + undelivered at 1.30), each at its most
+    # shortage + import + fees + (export + undelivered at 1.30), each at its maximum
     "ann": 120_000_000 + 900_000_000 + 60_000_000,
     "bob": 60_000_000 + 300_000_000 + 20_000_000,
     "sun": 60_000_000 + 300_000_000 + 120_000_000 + 400_000_000 + 6_500_000_000,
 }
-"""What is held for each bid, nano."""
+"""Escrow for each bid, in nano."""
 ESCROW = {
     "ann": 660_000_000 + 60_000_000,
     "bob": 40_000_000 + 20_000_000,
     "sun": 80_000_000 + 4 * 360_000_000,
 }
-"""Of their agreements: transfer, fees, and 0.36 for each kWh not delivered."""
+"""Escrow for each agreement, in nano: transfer, fees, and 0.36 per undelivered kWh."""
 TRANSFERS = {"ann": -660_000_000, "bob": -40_000_000, "sun": 700_000_000}
 
 
 def terms_of(periods: int = 1, tariff: SlotTariff = TARIFF) -> MicrogridTerms:
-    """Of so many slots with one tariff."""
+    """Return the terms of `periods` slots with the same tariff."""
     return MicrogridTerms(
         [tariff.retail_micro_per_kwh] * periods,
         [tariff.feed_in_micro_per_kwh] * periods,
@@ -105,7 +106,7 @@ def terms_of(periods: int = 1, tariff: SlotTariff = TARIFF) -> MicrogridTerms:
 def genesis_of(
     keys: SimulatedKeys, rules: BargainRules, parties: Iterable[tuple[str, Role]] = ()
 ) -> Genesis:
-    """That of the bench, but the first market is one of bargains."""
+    """Return the default genesis with Nash bargaining in its first market."""
     genesis = genesis_with(keys, parties=parties)
     first, *others = genesis.markets
     bargains = msgspec.structs.replace(first, mechanism="microgrid", rules=rules)
@@ -120,7 +121,7 @@ def bargain_bench(
     deposit_nano: int = DEPOSIT,
     parties: Iterable[tuple[str, Role]] = (),
 ) -> Bench:
-    """Members with 10 each and a meter, and open slots in a market of bargains."""
+    """Return a bargaining market with open slots, whose members have a meter and a deposit."""
     keys = SimulatedKeys(7)
     bench = Bench(genesis_of(keys, rules, parties), keys)
     bench.join(*(members or bids_of()), deposit_nano=deposit_nano)
@@ -132,7 +133,7 @@ def bargain_bench(
 def closed_bench(
     bids: Mapping[str, MicrogridBid] | None = None, rules: BargainRules = RULES
 ) -> Bench:
-    """All bids for the first slot are in, and its gate is closed."""
+    """Return a bench whose first slot has all bids and is past gate closure."""
     bids = bids or bids_of()
     bench = bargain_bench(*bids, slots=len(next(iter(bids.values())).load_wh), rules=rules)
     bench.accept(*(bench.microgrid(name, bid) for name, bid in bids.items()))
@@ -145,7 +146,7 @@ def certified(
     terms: MicrogridTerms | None = None,
     weights: Sequence[int] | None = None,
 ) -> Certificate:
-    """A clearing of bids by the solver, in the order of ids."""
+    """Solve the bids, sorted by member id, and return the clearing certificate."""
     ordered = [bids[name] for name in sorted(bids)]
     terms = terms or terms_of(len(ordered[0].load_wh))
     return propose(terms, ordered, weights or [1] * len(ordered)).certificate
@@ -153,7 +154,7 @@ def certified(
 
 @dataclass
 class Proof:
-    """What a certificate is made of, as arrays to be changed."""
+    """The plans and duals of a certificate, as mutable arrays."""
 
     plan: IntArray
     """(columns, M, T)"""
@@ -162,29 +163,29 @@ class Proof:
     balance: IntArray
     """(T,)"""
     alone_plan: IntArray
-    """(columns, M, T), the packed ones only"""
+    """(columns, M, T), with only the columns that a certificate stores"""
     alone_duals: IntArray
 
 
 def proof_of(certificate: Certificate, microgrids: int, periods: int) -> Proof:
-    """The arrays of a certificate."""
+    """Unpack the arrays of a certificate."""
     shape = (microgrids, periods)
     return Proof(
         plan_of(certificate, *shape).copy(),
-        _unpacked(certificate.duals, (len(Row), *shape)),
-        _unpacked(certificate.balance_duals, (1, periods))[0],
-        _unpacked(certificate.alone_plan, (len(COLUMNS_ALONE), *shape)),
-        _unpacked(certificate.alone_duals, (len(Row), *shape)),
+        _unpack_array(certificate.duals, (len(Row), *shape)),
+        _unpack_array(certificate.balance_duals, (1, periods))[0],
+        _unpack_array(certificate.alone_plan, (len(COLUMNS_ALONE), *shape)),
+        _unpack_array(certificate.alone_duals, (len(Row), *shape)),
     )
 
 
-def _unpacked(data: bytes, shape: tuple[int, ...]) -> IntArray:
-    found = unpack(data, shape)
-    assert found is not None
-    return found
+def _unpack_array(data: bytes, shape: tuple[int, ...]) -> IntArray:
+    array = unpack(data, shape)
+    assert array is not None
+    return array
 
 
-def proved(
+def build_certificate(
     proof: Proof,
     terms: MicrogridTerms,
     bids: Sequence[MicrogridBid],
@@ -192,7 +193,7 @@ def proved(
     *,
     keep: bool = False,
 ) -> Certificate:
-    """The certificate that belongs to arrays; `keep`: with the joint plan though nobody gains."""
+    """Build the certificate for these arrays; `keep` retains the joint plan even without gain."""
     window = window_of(terms, bids)
     alone_plan = np.zeros_like(proof.plan)
     alone_plan[list(COLUMNS_ALONE)] = proof.alone_plan
@@ -208,8 +209,10 @@ def proved(
 
 
 def less_green(certificate: Certificate, bids: Mapping[str, MicrogridBid], wh: int) -> Certificate:
-    """A sound certificate of a plan in which the sun gives Ann less green power than she could use:
-    she buys it from the grid, and the sun gives it to the grid."""
+    """Return a valid certificate in which Sun sells Ann less green energy than she could use.
+
+    Ann imports the difference from the grid, and Sun exports it.
+    """
 
     def change(proof: Proof, ann: int, sun: int) -> None:
         proof.plan[[Column.PURCHASE, Column.GREEN_OTHER], ann, 0] -= wh
@@ -217,30 +220,30 @@ def less_green(certificate: Certificate, bids: Mapping[str, MicrogridBid], wh: i
         proof.plan[Column.SELL, sun, 0] -= wh
         proof.plan[Column.EXPORT, sun, 0] += wh
 
-    return _changed(certificate, bids, None, change)
+    return _modify_certificate(certificate, bids, None, change)
 
 
 def with_passing(
     certificate: Certificate, bids: Mapping[str, MicrogridBid], terms: MicrogridTerms, wh: int
 ) -> Certificate:
-    """The same for everybody, but the sun sells some energy more that it purchases itself."""
+    """Return the same plan, except that Sun sells `wh` more and purchases it back."""
 
     def change(proof: Proof, _: int, sun: int) -> None:
         proof.plan[[Column.SELL, Column.PURCHASE], sun, 0] += wh
 
-    return _changed(certificate, bids, terms, change)
+    return _modify_certificate(certificate, bids, terms, change)
 
 
 def with_other_duals(certificate: Certificate, bids: Mapping[str, MicrogridBid]) -> Certificate:
-    """The same plan, proved by duals one pico away."""
+    """Return the same plan with every dual raised by one pico."""
 
     def change(proof: Proof, _: int, __: int) -> None:
         proof.duals += 1
 
-    return _changed(certificate, bids, None, change)
+    return _modify_certificate(certificate, bids, None, change)
 
 
-def _changed(
+def _modify_certificate(
     certificate: Certificate,
     bids: Mapping[str, MicrogridBid],
     terms: MicrogridTerms | None,
@@ -251,4 +254,4 @@ def _changed(
     periods = len(ordered[0].load_wh)
     proof = proof_of(certificate, len(names), periods)
     change(proof, names.index("ann"), names.index("sun"))
-    return proved(proof, terms or terms_of(periods), ordered, [1] * len(names))
+    return build_certificate(proof, terms or terms_of(periods), ordered, [1] * len(names))

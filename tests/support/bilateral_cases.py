@@ -1,4 +1,4 @@
-"""Contracts with every fault that they can have, for the table of verdicts."""
+"""Verdict table rows for bilateral contracts."""
 
 from __future__ import annotations
 
@@ -23,13 +23,12 @@ from gridpact.markets.bilateral.rules import DEFAULT_RULES, bilateral_market
 from gridpact.markets.bilateral.terms import ContractBody
 
 DEALS = "bi"
-"""A market of contracts, in which a member may have two in a slot."""
+"""Name of the bilateral market, which allows two contracts per member and slot."""
 MARKET_OF_DEALS = bilateral_market(
     DEALS, LENGTH_S, msgspec.structs.replace(DEFAULT_RULES, contracts_per_slot=2)
 )
 DEALT_S, HELD_S, GIVEN_S, PAID_S, UNSEEN_S = (SLOT + i * 2 * LENGTH_S for i in range(5))
-"""Slots: open with a contract of Dan and Fay, cleared with one, delivered with one, settled, and
-never opened."""
+"""Slot starts: open, cleared, delivered and settled with a Dan-Fay contract; never opened."""
 PRICE = 200_000
 GOOD = terms_of("dan", "fay", 1_000, price=PRICE)
 
@@ -37,7 +36,7 @@ Row = tuple[str, str, Callable[[Bench], Signed]]
 
 
 def open_deals(bench: Bench, metered: tuple[str, ...]) -> None:
-    """All that the rows are about, given everybody with a meter."""
+    """Set up the slots and contracts that the rows refer to; `metered` lists all meter owners."""
 
     def move(phase: Phase, *starts: int) -> None:
         for start_s in starts:
@@ -70,7 +69,7 @@ def contracts(odd: Wire, auditor: str) -> list[Row]:
         return faults, sender, lambda bench: deal(bench, sender, terms, **where)
 
     return [
-        *_strange(Kind.CONTRACT, odd, auditor),
+        *_bad_payload_rows(Kind.CONTRACT, odd, auditor),
         make("no role, no market", auditor, market="lv9"),
         make("no market, unknown side", "dan", buyer="nobody", market="lv9"),
         make("no slot, unknown side", "dan", buyer="nobody", first_s=UNSEEN_S),
@@ -103,7 +102,7 @@ def _rest(changed: dict[str, object]) -> dict[str, object]:
     return {name: changed[name] for name in ("price", "number")}
 
 
-def _strange(kind: Kind, odd: Wire, auditor: str) -> list[Row]:
+def _bad_payload_rows(kind: Kind, odd: Wire, auditor: str) -> list[Row]:
     body = ContractBody("lv9", DEALT_S, 0)
     return [
         (
@@ -116,7 +115,7 @@ def _strange(kind: Kind, odd: Wire, auditor: str) -> list[Row]:
 
 
 def ends(odd: Wire, auditor: str) -> list[Row]:
-    """Ends of contracts by descending precedence."""
+    """Contract terminations by descending precedence."""
 
     def make(faults: str, sender: str, terms: object = GOOD, **more: object) -> Row:
         where = {"first_s": DEALT_S, "market": DEALS, **more}
@@ -124,7 +123,7 @@ def ends(odd: Wire, auditor: str) -> list[Row]:
 
     other = terms_of("dan", "fay", 1_000, price=PRICE, number=5)
     return [
-        *_strange(Kind.CONTRACT_END, odd, auditor),
+        *_bad_payload_rows(Kind.CONTRACT_END, odd, auditor),
         make("no role, no market", auditor, market="lv9"),
         make("no market, sent by a third", "gus", market="lv9"),
         make("gate closed, sent by a third", "gus", first_s=HELD_S),
@@ -205,7 +204,7 @@ def offers(auditor: str, guest: str) -> list[Row]:
 
 
 def at_the_barrier() -> list[Row]:
-    """What contracts, their ends and faults are told when they take effect."""
+    """Return rows whose verdict is only known at the next barrier."""
 
     def again(bench: Bench) -> Signed:
         return deal(bench, "fay", GOOD, first_s=DEALT_S, market=DEALS)

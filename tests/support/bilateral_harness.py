@@ -1,4 +1,4 @@
-"""A chain in memory whose members sign contracts with each other."""
+"""An in-memory ledger whose members sign bilateral contracts."""
 
 from __future__ import annotations
 
@@ -46,10 +46,10 @@ from gridpact.markets.bilateral.terms import (
 from gridpact.node import SimulatedKeys
 
 PAPER = SlotTariff(750_000, 400_000, 40_000, "north", DAY)
-"""B, S and G. Source: [XIONG23], section 5.1."""
+"""Retail price B, feed-in price S and network fee G. Source: [XIONG23], section 5.1."""
 PRICE = 550_000
 GRIDCO = "gridco"
-"""Reports line faults."""
+"""The grid operator, which reports line faults."""
 
 
 def terms_of(
@@ -69,7 +69,7 @@ def deal(
     end: bool = False,
     submitted_ms: int = 0,
 ) -> Signed:
-    """A contract or its end, with the signature of the other side, or of somebody else."""
+    """Sign a contract or its termination, countersigned by `by` or else the counterparty."""
     contract = contract_id(market, first_s, terms)
     key = bench.keys.pair(by or (terms.buyer if sender == terms.seller else terms.seller))[1]
     statement = end_of(contract) if end else contract
@@ -93,7 +93,7 @@ def contract_offer(
     slots: int = 1,
     market: str = MARKET,
 ) -> Signed:
-    """What a member tells everybody."""
+    """Sign a public contract offer."""
     body = ContractOffer(market, first_s, slots, side, price, energy_wh)
     return bench.write(sender, Kind.CONTRACT_OFFER, body)
 
@@ -101,13 +101,13 @@ def contract_offer(
 def fault(
     bench: Bench, trade: int, lost_wh: int, *, slot_s: int = SLOT, sender: str = GRIDCO
 ) -> Signed:
-    """What a line failed to carry of a contract."""
+    """Sign a report of contracted energy that a line fault left undelivered."""
     payload = CurtailmentPayload([CurtailedTrade(trade, lost_wh, "line-7")])
     return bench.write(sender, Kind.LINE_FAULT, Curtail(MARKET, slot_s, 0), payload)
 
 
 def register_device(bench: Bench, owner: str, market: str = MARKET, **terms: object) -> None:
-    """Give a member a device behind its meter, in a zone of its own making."""
+    """Register a device behind a member's meter, opening a certificate zone if necessary."""
     bench.accept(bench.grant(AUDITOR, Role.ISSUER))
     barrier(bench)
     zone = OpenZone(market, market, AUDITOR, SCHEMES["granular"], 0)
@@ -121,7 +121,7 @@ def register_device(bench: Bench, owner: str, market: str = MARKET, **terms: obj
 
 
 def barrier(bench: Bench) -> None:
-    """Let what waits take effect: a slot of the other market opens."""
+    """Apply deferred transactions by opening a slot of the other market."""
     start_s = SLOT + OTHER_LENGTH_S * (50 + bench.application.phase)
     bench.accept(bench.tariff(first_s=start_s, market=OTHER_MARKET))
     bench.accept(bench.phase(Phase.OPEN, first_s=start_s, market=OTHER_MARKET))
@@ -130,14 +130,14 @@ def barrier(bench: Bench) -> None:
 def genesis_of_deals(
     keys: SimulatedKeys, rules: BilateralRules = DEFAULT_RULES, scores: Scoring = PAPER_SCORING
 ) -> Genesis:
-    """The usual chain, whose first market is one of contracts between two members."""
+    """Return the default genesis with bilateral contracts in its first market."""
     genesis = genesis_with(keys, parties=[(GRIDCO, Role.GRID_COMPANY)])
     market = msgspec.structs.replace(bilateral_market(MARKET, LENGTH_S, rules), scores=scores)
     return msgspec.structs.replace(genesis, markets=[market, *genesis.markets[1:]])
 
 
 class DealBench(Bench):
-    """One such chain with open slots, and every line of every bill and credit note."""
+    """A bilateral market with open slots, which records all bill and credit note lines."""
 
     def __init__(
         self,
@@ -158,7 +158,7 @@ class DealBench(Bench):
     def settle(
         self, metered_wh: dict[str, int], *, first_s: int = SLOT, last: Phase = Phase.FINAL
     ) -> None:
-        """Deliver a slot: each member's meter sees a net energy, + = export, or nothing."""
+        """Deliver and settle a slot with these net readings; + is export, and the default is 0."""
         self.walk(Phase.DELIVERED, first_s=first_s)
         self.accept(
             *(
@@ -182,7 +182,7 @@ class DealBench(Bench):
         return self.value(key, ScoreParts) if self.entry(key) is not None else None
 
     def sum_nano(self, owner: str, *kinds: LineKind) -> int:
-        """What a member got in lines of these kinds, or of all; - what it paid."""
+        """Sum a member's bill lines of these kinds, or of all kinds; + is income."""
         return sum(
             line.amount_nano for line in self.lines[owner] if not kinds or line.kind in kinds
         )

@@ -1,4 +1,4 @@
-"""Quotes, blocks and proposals with every fault that they can have, for the table of verdicts."""
+"""Verdict table rows for slot quotes, block orders and block proposals."""
 
 from __future__ import annotations
 
@@ -23,17 +23,17 @@ from gridpact.markets.blocks.terms import ProposalBody, block_market
 from gridpact.node import SimulatedKeys
 
 BLOCKS = "bk"
-"""A market of blocks; the others take orders."""
+"""Name of the block order market; the other markets have plain order books."""
 GUEST = "guest"
 """A member without an account."""
 TOGETHER, CLOSED, UNSEEN = 0, 2, 3
-"""Its slots: the first two open together, the next is closed, the last was never opened."""
+"""Slot indices: 0 and 1 open together, 2 is closed, and 3 was never opened."""
 
 Row = tuple[str, str, Callable[[Bench], Signed]]
 
 
 def block_world() -> Bench:
-    """Dan and Fay have meters, Eve has none; in the closed slot Dan wants what Fay offers."""
+    """Build the fixture: Dan and Fay have meters and orders in the closed slot; Eve has none."""
     keys = SimulatedKeys(7)
     genesis = genesis_with(keys, parties=[(GUEST, Role.MEMBER)])
     markets = [*genesis.markets, block_market(BLOCKS, LENGTH_S, orders_per_slot=4)]
@@ -58,15 +58,18 @@ def block_world() -> Bench:
 
 
 def block_table(odd: Wire) -> list[tuple[str, list[Row]]]:
-    """All three kinds by descending precedence, given a payload that no kind has."""
+    """Return the rows of all three kinds by descending precedence; `odd` is an invalid payload."""
     quote, whole = _maker(quotes, -100), _maker(block, 100)
     return [
-        ("slot_quotes", [*_first(quote, Kind.SLOT_QUOTES, odd), *_then(quote), quote("", "fay")]),
+        (
+            "slot_quotes",
+            [*_common_rows(quote, Kind.SLOT_QUOTES, odd), *_order_rows(quote), quote("", "fay")],
+        ),
         (
             "block_order",
             [
-                *_first(whole, Kind.BLOCK_ORDER, odd),
-                *_then(whole),
+                *_common_rows(whole, Kind.BLOCK_ORDER, odd),
+                *_order_rows(whole),
                 whole("a parent that is not there", "fay", parent=99),
                 whole("", "fay", 100, 100),
             ],
@@ -84,8 +87,8 @@ def _maker(order: Callable[..., Signed], usual_wh: int) -> Callable[..., Row]:
     return make
 
 
-def _first(make: Callable[..., Row], kind: Kind, odd: Wire) -> list[Row]:
-    """Begin with what any order can have, up to its gate."""
+def _common_rows(make: Callable[..., Row], kind: Kind, odd: Wire) -> list[Row]:
+    """Return the rows for the checks common to all orders, up to gate closure."""
     body = PlaceOrder("lv9", at(0))
     return [
         *(
@@ -104,8 +107,8 @@ def _first(make: Callable[..., Row], kind: Kind, odd: Wire) -> list[Row]:
     ]
 
 
-def _then(make: Callable[..., Row]) -> list[Row]:
-    """Go on with prices, the cap, meters, energy and slots."""
+def _order_rows(make: Callable[..., Row]) -> list[Row]:
+    """Return the rows for the later checks: price, order limit, meter, energy and slots."""
     return [
         make("price above retail less fee, too many orders", "dan", price=MOST + 1),
         make("price below feed-in, no meter", "eve", price=79_999),

@@ -1,4 +1,4 @@
-"""A chain in memory whose members order energy of several slots, which clear together."""
+"""An in-memory ledger with block orders, whose slots are cleared together."""
 
 from __future__ import annotations
 
@@ -43,36 +43,36 @@ BAND = range(LEAST, MOST + 1)
 
 def random_day(seed: int, slots: int = 4, blocks: int = 7) -> Day:
     """Return quotes and blocks, some linked, without a ledger."""
-    chance = Random(seed)
+    rng = Random(seed)
 
     def price() -> int:
-        return chance.randrange(80, 281) * 1000
+        return rng.randrange(80, 281) * 1000
 
     ladders = [
         Ladder(
             [
-                (chance.choice(list(Side)), price(), chance.randrange(1, 20) * 100)
-                for _ in range(chance.randrange(2, 12))
+                (rng.choice(list(Side)), price(), rng.randrange(1, 20) * 100)
+                for _ in range(rng.randrange(2, 12))
             ],
             BAND,
         )
         for _ in range(slots)
     ]
-    found: list[Block] = []
-    for place in range(blocks):
-        length = chance.randrange(1, slots + 1)
-        first = chance.randrange(slots - length + 1)
-        found.append(
+    orders: list[Block] = []
+    for index in range(blocks):
+        length = rng.randrange(1, slots + 1)
+        first = rng.randrange(slots - length + 1)
+        orders.append(
             Block(
-                chance.choice(list(Side)),
+                rng.choice(list(Side)),
                 price(),
                 first,
-                [chance.randrange(1, 6) * 100 for _ in range(length)],
-                chance.randrange(slots - length - first + 1),
-                chance.choice([None, None, *range(place)]),
+                [rng.randrange(1, 6) * 100 for _ in range(length)],
+                rng.randrange(slots - length - first + 1),
+                rng.choice([None, None, *range(index)]),
             )
         )
-    return Day(ladders, found)
+    return Day(ladders, orders)
 
 
 def at(slot: int) -> int:
@@ -124,13 +124,15 @@ def proposal(
     market: str = MARKET,
     slot: int = 0,
 ) -> Signed:
-    """Accept blocks by their place, with how much later they begin."""
-    rows = [Accepted(*(one if isinstance(one, tuple) else (one, 0))) for one in accepted]
+    """Sign a proposal that accepts blocks, each given as an index or as (index, delay in slots)."""
+    rows = [
+        Accepted(*(choice if isinstance(choice, tuple) else (choice, 0))) for choice in accepted
+    ]
     return bench.write(sender, Kind.BLOCK_PROPOSAL, ProposalBody(market, at(slot), rows))
 
 
 class BlockBench(Bench):
-    """One such chain with the slots of a short day open."""
+    """A block order market with the slots of a short day open."""
 
     def __init__(self, *members: str, slots: int = 4, prices: SlotTariff = TARIFF) -> None:
         keys = SimulatedKeys(7)
@@ -143,7 +145,7 @@ class BlockBench(Bench):
         self.day(Phase.OPEN)
 
     def day(self, *phases: Phase) -> None:
-        """Walk all slots through phases."""
+        """Move all slots through these phases."""
         for phase in phases:
             self.accept(self.phase(phase, slots=self.slots))
 
@@ -153,24 +155,24 @@ class BlockBench(Bench):
 
     @property
     def draft(self) -> Draft:
-        """Return the state to read from."""
+        """A view of the current state, for reading."""
         return Draft(self.application.state, 0)
 
     def state(self, slot: int) -> SlotState:
         return self.value(slot_key(MARKET, at(slot)), SlotState)
 
     def net_wh(self, name: str) -> list[int]:
-        """Return what a member sells less what it buys, slot by slot."""
+        """Return a member's net traded energy in each slot; + is a sale."""
         keys = [position_key("positions", name, MARKET, at(slot)) for slot in range(self.slots)]
         return [self.value(key, Position).net_wh if self.entry(key) else 0 for key in keys]
 
     def settle(self, metered_wh: dict[str, Sequence[int]], last: Phase = Phase.FINAL) -> None:
-        """Deliver the day: each meter sees a net energy in each slot, + = export, or nothing."""
+        """Deliver and settle the day with these net readings; + is export, and the default is 0."""
         self.day(Phase.DELIVERED)
         for slot in range(self.slots):
             for name in self.members:
                 wh = metered_wh[name][slot] if name in metered_wh else 0
-                seen = self.reading(name, max(0, -wh), max(0, wh), slot_s=at(slot))
-                self.accept(seen)
-        way = (Phase.METERED, Phase.SETTLED, Phase.FINAL)
-        self.day(*way[: way.index(last) + 1])
+                reading = self.reading(name, max(0, -wh), max(0, wh), slot_s=at(slot))
+                self.accept(reading)
+        phases = (Phase.METERED, Phase.SETTLED, Phase.FINAL)
+        self.day(*phases[: phases.index(last) + 1])

@@ -1,6 +1,6 @@
-"""What transactions of carbon are told, fault by fault, in the world of the table of verdicts.
+"""Verdict table rows for carbon allotments.
 
-Two slots before all others are settled there; the sums of the first were sent.
+The fixture has two settled slots before all others. The totals of the first have been submitted.
 """
 
 from __future__ import annotations
@@ -29,10 +29,10 @@ from gridpact.ledger.rules.transactions import (
 )
 
 ALLOTTED_S, SETTLED_S = SLOT - 2 * LENGTH_S, SLOT - LENGTH_S
-"""Both settled; the first has its carbon, all of it in Dan's storage."""
+"""Two settled slots. The first has its carbon allotted, all of it to Dan's storage."""
 HEAVY = CarbonRules(generation_mg_per_kwh=2**20, supplier_mg_per_kwh=0)
 WIDE = part(generated_wh=2**42, charged=(2**42, 2**62))
-"""A TWh of sun that a storage takes: what two of them hold is beyond 64 bits."""
+"""Over a TWh of PV energy charged into storage; the carbon of two such parts overflows 64 bits."""
 METERED = ("ann", "dan", "fay", "gus")
 KEY = bytes(32)
 FULL_S, OPEN_S, LAST_S = (
@@ -40,7 +40,7 @@ FULL_S, OPEN_S, LAST_S = (
     SLOT + 3 * LENGTH_S,
     (2**63 - 1) // LENGTH_S * LENGTH_S,
 )
-"""The last open slot before one without tariff, an open one, and the end of time."""
+"""Slot starts: the last open one with a tariff, an open one, and the last within 64 bits."""
 SEALED, SHUT_S = OTHER_MARKET, SLOT
 """A market without carbon rules, and a slot of it."""
 LIMIT_SLOTS = 4096
@@ -52,7 +52,7 @@ Make = Callable[..., Row]
 
 
 def settle_two(bench: Bench) -> None:
-    """Slots in which nobody's meter saw anything; the sums of the first wait for a barrier."""
+    """Settle two slots with zero readings, and submit the deferred totals of the first."""
     bench.open(first_s=ALLOTTED_S, slots=2)
     bench.walk(Phase.DELIVERED, first_s=ALLOTTED_S, slots=2)
     for member in METERED:
@@ -63,17 +63,17 @@ def settle_two(bench: Bench) -> None:
 
 
 def send_parts(bench: Bench, first_s: int, **parts: MemberCarbon) -> list[MemberCarbon]:
-    """A part of everybody for one slot; who is not named used nothing."""
-    mine = {member: parts.get(member, part()) for member in METERED}
-    for member, its_part in mine.items():
-        bench.accept(bench.member_carbon(member, its_part, first_s=first_s))
-    return list(mine.values())
+    """Submit every member's carbon part for one slot; unnamed members get an empty part."""
+    member_parts = {member: parts.get(member, part()) for member in METERED}
+    for member, member_part in member_parts.items():
+        bench.accept(bench.member_carbon(member, member_part, first_s=first_s))
+    return list(member_parts.values())
 
 
 def allotment(bench: Bench, first_s: int, **parts: MemberCarbon) -> Signed:
-    """The sums of everybody's parts, after these were sent."""
-    mine = send_parts(bench, first_s, **parts)
-    return bench.slot_carbon(sums(mine, 0, rules=HEAVY), first_s=first_s)
+    """Submit all members' parts, and return the signed transaction with their totals."""
+    member_parts = send_parts(bench, first_s, **parts)
+    return bench.slot_carbon(sums(member_parts, 0, rules=HEAVY), first_s=first_s)
 
 
 def member_carbons(make: Make, odd: Wire) -> list[Row]:
@@ -105,7 +105,7 @@ def member_carbons(make: Make, odd: Wire) -> list[Row]:
 
 
 def slot_carbons(make: Make) -> list[Row]:
-    """Sums of slots, by descending precedence."""
+    """Slot totals, by descending precedence."""
     replace = msgspec.structs.replace
     good = sums([part()], 0)
     empty = replace(good, lost_wh=-1, exported_wh=1, discharged_ug=1, lost_ug=1)
@@ -133,7 +133,7 @@ def slot_carbons(make: Make) -> list[Row]:
 
 
 def carbon_at_the_barrier(operator: str) -> list[Row]:
-    """What an accepted allotment comes to."""
+    """Return rows for the verdicts of accepted allotments at the next barrier."""
 
     def allotted_twice(bench: Bench) -> Signed:
         bench.accept(allotment(bench, SETTLED_S))

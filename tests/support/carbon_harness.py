@@ -1,4 +1,4 @@
-"""A small day with carbon: two homes, two slots, every number worked out by hand.
+"""A carbon example with two households and two slots, small enough to check by hand.
 
 Ann only draws. Bob has the sun and a storage. Members' plants emit 40 g/kWh, the external grid
 400 g/kWh, what a supplier sells counts as 500 g/kWh. So 1 Wh of sun is 40,000 ug.
@@ -52,7 +52,7 @@ RULES = CarbonRules(generation_mg_per_kwh=40_000, supplier_mg_per_kwh=500_000)
 IMPORT_MG_PER_KWH = 400_000
 NEXT = SLOT + LENGTH_S
 FAR = SLOT + 1_000 * LENGTH_S
-"""Slots from here on open when a test needs a barrier and nothing else."""
+"""Start of the slots that tests open only to trigger a barrier."""
 
 
 def with_carbon(genesis: Genesis, rules: CarbonRules | None = RULES) -> Genesis:
@@ -63,7 +63,7 @@ def with_carbon(genesis: Genesis, rules: CarbonRules | None = RULES) -> Genesis:
 
 
 def fresh(rules: CarbonRules | None = RULES) -> Bench:
-    """A chain with a grid company, whose first market has carbon rules."""
+    """Return a bench with a grid operator and carbon rules in its first market."""
     keys = SimulatedKeys(7)
     genesis = genesis_with(keys, parties=[(DSO, Role.GRID_COMPANY)])
     return Bench(with_carbon(genesis, rules), keys)
@@ -75,7 +75,7 @@ def part(
     charged: tuple[int, int] = (0, 0),
     discharged: tuple[int, int] = (0, 0),
 ) -> MemberCarbon:
-    """Of one member in one slot; pairs are (Wh, ug)."""
+    """Build one member's carbon part for one slot; the pairs are (Wh, ug)."""
     return MemberCarbon(
         load[0], generated_wh, charged[0], discharged[0], load[1], charged[1], discharged[1]
     )
@@ -89,10 +89,10 @@ def sums(
     rules: CarbonRules = RULES,
     import_mg_per_kwh: int = IMPORT_MG_PER_KWH,
 ) -> SlotCarbon:
-    """What members' parts of one slot come to, with what was emitted for it."""
+    """Return the slot totals for these member parts, including the emissions at the sources."""
 
     def over_members(name: str) -> int:
-        return sum(getattr(each, name) for each in parts)
+        return sum(getattr(member_part, name) for member_part in parts)
 
     return SlotCarbon(
         import_mg_per_kwh=import_mg_per_kwh,
@@ -125,7 +125,7 @@ SLOTS = (
 
 
 def deliver(bench: Bench, *, second_day: str = DAY) -> None:
-    """Both slots up to delivery, Ann's purchase of 600 Wh in the first, all readings in."""
+    """Deliver both slots and submit all readings; Ann buys 600 Wh in the first."""
     bench.join("ann", "bob", deposit_nano=10 * UNIT)
     second = msgspec.structs.replace(TARIFF, billing_day=second_day)
     bench.accept(bench.tariff(), bench.tariff(second, first_s=NEXT))
@@ -137,13 +137,13 @@ def deliver(bench: Bench, *, second_day: str = DAY) -> None:
 
 
 def settle(bench: Bench, *, second_day: str = DAY) -> None:
-    """The same, on to where carbon can be allotted."""
+    """Deliver and settle both slots, so that carbon can be allotted."""
     deliver(bench, second_day=second_day)
     bench.walk(Phase.SETTLED, slots=2)
 
 
 def allotment(bench: Bench) -> list[Signed]:
-    """Everything that the operator sends for both slots."""
+    """Sign the operator's carbon transactions for both slots."""
     return [
         bench.member_carbon("ann", *ANN),
         bench.member_carbon("bob", *BOB),
@@ -152,12 +152,12 @@ def allotment(bench: Bench) -> list[Signed]:
 
 
 def barrier(bench: Bench) -> None:
-    """What waits takes effect; slots far away open."""
+    """Apply deferred transactions by opening a distant slot."""
     bench.open(first_s=FAR + bench.application.phase * LENGTH_S)
 
 
 def event_of(bench: Bench, transaction: Signed) -> Verdict | None:
-    """What a claim came to at its barrier; None while it waits."""
+    """Return the verdict of a deferred transaction, or None while it is pending."""
     envelope = bench.candidate(*transaction).transaction.envelope  # type: ignore[union-attr]
     return bench.events.get(f"claim/{envelope.sender}/{envelope.nonce}")
 
@@ -167,7 +167,7 @@ def statement(bench: Bench, member: str, day: str = DAY) -> CarbonStatement:
 
 
 def held_ug(bench: Bench, member: str) -> int:
-    """Carbon in a member's storage; 0 when the state says nothing of one."""
+    """Return the carbon in a member's storage, or 0 if the state has no entry for it."""
     key = carbon_store_key(member, bench.genesis.markets[0].market)
     return bench.value(key, CarbonStore).held_ug if bench.entry(key) is not None else 0
 
@@ -177,13 +177,13 @@ def slot_sums(bench: Bench, start_s: int = SLOT) -> SlotCarbon:
 
 
 def carbon_of(bench: Bench) -> dict[str, Entry]:
-    """All that allotments have written."""
+    """Return all state entries written by carbon allotments."""
     entries = bench.application.state.entries
     return {key: entry for key, entry in entries.items() if key.partition("/")[0] in OF_CARBON}
 
 
 def waiting_parts(bench: Bench) -> dict[str, int]:
-    """(owner, first slot) of parts that wait for their sums, with the number of slots."""
+    """Return the number of slots in each member's parts that still await their totals."""
     entries = bench.application.state.entries.items()
     return {
         key.split("/")[1]: len(entry.value.slots)
@@ -193,7 +193,7 @@ def waiting_parts(bench: Bench) -> dict[str, int]:
 
 
 def lines_of(bench: Bench, member: str, day: str = DAY) -> list[CarbonLine]:
-    """What the last block wrote beside the state."""
+    """Return the carbon statement lines that the last block produced for a member."""
     return [decode(CarbonLine, document.data) for document in documents_of(bench, member, day)]
 
 

@@ -1,8 +1,9 @@
-"""Certificates with every fault that they can have, for the table of verdicts.
+"""Verdict table rows for green certificates.
 
-They are valid for a day, change their owner once, and readings can be corrected for a day. The old
-day is over, of the new one two slots are final and one is delivered. Sun has a roof; so has Bob,
-with official certificates; Ann has a battery, a loft without certificates yet and some of Sun's.
+Certificates are valid for one day and can be transferred once; readings can be corrected for one
+day. The old day has ended. On the new day, two slots are final and one is delivered. Sun has
+rooftop PV, and so has Bob, with official certificates. Ann has a battery, a loft plant without
+certificates so far, and some of Sun's certificates.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ BATTERY = msgspec.structs.replace(
 )
 OFFICIAL = msgspec.structs.replace(ROOF, meter="bob.meter", official_go=1)
 LOFT = msgspec.structs.replace(ROOF, meter="ann.meter", submetered=1, capacity_w=214)
-"""Gives 59 Wh in a slot at most."""
+"""A plant that generates at most 59 Wh per slot."""
 SEEN = BatchPayload(2, [SlotReading(Quality.MEASURED, 0, 0)])
 AUDITOR, OPERATOR = "auditor", "operator"
 
@@ -86,11 +87,11 @@ CERTIFICATE_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.EXPIRE_CERTIFICATES: (ExpireCertificates(ZONE, DAY, 1), None),
     Kind.CERTIFICATE_PREMIUM: (StatePremium(DAY), PremiumPayload(20_000)),
 }
-"""One of each kind."""
+"""One valid body and payload for each transaction kind."""
 
 
 def world() -> CertificateBench:
-    """All that the rows are about."""
+    """Build the ledger state that the rows refer to."""
     bench = CertificateBench(SHORT)
     bench.accept(
         bench.device("bob", "official", OFFICIAL),
@@ -120,7 +121,7 @@ Make = Callable[..., object]
 
 
 class Odd(Wire, frozen=True):
-    """A payload that no kind has."""
+    """A payload that is invalid for every transaction kind."""
 
     odd: int
 
@@ -272,7 +273,7 @@ def locks(make: Make) -> list[object]:
 
 
 def releases(make: Make) -> list[object]:
-    """Rows of what frees certificates."""
+    """Rows of lock releases."""
     body, none = FreeCertificates(0), FreePayload(99, [NEW_DAY])
     return [
         make("expired, odd payload, no role", AUDITOR, body, Odd(1), 0),
@@ -348,7 +349,7 @@ def expiries(make: Make) -> list[object]:
 
 
 def barrier_rows(row: Callable[[Kind], Make]) -> list[object]:
-    """What may still be refused when a claim takes effect."""
+    """Return rows whose verdict is only known at the next barrier."""
     terms: DeviceTerms = msgspec.structs.replace(ROOF, meter="none.meter")
     return [
         row(Kind.OPEN_ZONE)(
@@ -403,4 +404,4 @@ ROWS: dict[Kind, Callable[[Make], list[object]]] = {
     Kind.EXPIRE_CERTIFICATES: expiries,
     Kind.CERTIFICATE_PREMIUM: premiums,
 }
-"""In the order of kinds."""
+"""Row builders, in the order of the transaction kinds."""

@@ -1,4 +1,4 @@
-"""A chain in memory with a zone of certificates: Sun has a roof, Ann and Bob use energy."""
+"""An in-memory ledger with a certificate zone: Sun has rooftop PV, and Ann and Bob consume."""
 
 from __future__ import annotations
 
@@ -77,9 +77,9 @@ from gridpact.node import SimulatedKeys
 
 ISSUER, OTHER_ISSUER, ZONE = "issuer", "far-issuer", "valley"
 GRANULAR = msgspec.structs.replace(SCHEMES["granular"], with_trades=0)
-"""Certificates of the roof are sold apart, so that tests say who gets them."""
+"""A scheme whose certificates are sold separately from energy, so tests choose the recipient."""
 GOOD = f"{ZONE}/pv-rooftop/{SLOT}"
-"""Those of the first slot, on the order book."""
+"""Instrument name of the first slot's certificates on the order book."""
 ROOF = DeviceTerms(
     zone=ZONE,
     meter="sun.meter",
@@ -100,7 +100,7 @@ ROOF = DeviceTerms(
 
 
 class CertificateBench(Bench):
-    """Writes the transactions about certificates, and shows what the state says of them."""
+    """A bench that signs certificate transactions and queries the registry."""
 
     def __init__(
         self, scheme: Scheme = GRANULAR, *, is_open: bool = True, scores: Scoring | None = None
@@ -120,14 +120,14 @@ class CertificateBench(Bench):
             self.barrier()
 
     def check(self) -> None:
-        """As for every chain, and every certified Wh is in one place."""
+        """Check the ledger invariants, and that every certified Wh is counted exactly once."""
         super().check()
         state = self.application.state
-        found = certificate_residuals(state, days_of(state.entries)) + zone_residuals(state)
-        assert not found, "\n".join(found)
+        violations = certificate_residuals(state, days_of(state.entries)) + zone_residuals(state)
+        assert not violations, "\n".join(violations)
 
     def barrier(self) -> None:
-        """Let what waits take effect: a slot of the other market opens."""
+        """Apply deferred transactions by opening a slot of the other market."""
         start_s = SLOT + 1_800 * self.application.phase
         self.accept(self.tariff(first_s=start_s, market="lv2"))
         self.accept(self.phase(Phase.OPEN, first_s=start_s, market="lv2"))
@@ -153,14 +153,14 @@ class CertificateBench(Bench):
         self,
         owner: str,
         device: str,
-        *seen: tuple[int, int],
+        *energies_wh: tuple[int, int],
         sender: str = "",
         version: int = 1,
         first_s: int = SLOT,
     ) -> Signed:
-        """(taken, given) in consecutive slots."""
+        """Sign a device's (import, export) readings of consecutive slots."""
         body = ReportDevice(MARKET, first_s, owner, device)
-        readings = [SlotReading(Quality.MEASURED, *one) for one in seen]
+        readings = [SlotReading(Quality.MEASURED, *pair) for pair in energies_wh]
         return self.write(
             sender or f"{owner}.meter", Kind.DEVICE_READINGS, body, BatchPayload(version, readings)
         )
@@ -213,7 +213,7 @@ class CertificateBench(Bench):
         good: str = GOOD,
         submitted_ms: int = 0,
     ) -> Signed:
-        """An order for certificates, with a price for a kWh."""
+        """Sign an order for certificates; the price is per kWh."""
         payload = GoodsOrderPayload(side, price, quantity, submitted_ms)
         return self.write(sender, Kind.GOODS_ORDER, PlaceGoodsOrder(REGISTER, good), payload)
 
@@ -237,7 +237,7 @@ class CertificateBench(Bench):
         device: str | None = None,
         sender: str = "",
     ) -> Signed:
-        """A reading of a final slot."""
+        """Sign a corrected reading for a final slot."""
         body = CorrectReading(MARKET, slot_s, owner, 0)
         payload = CorrectionPayload(f"{owner}.meter", device, import_wh, export_wh)
         return self.write(sender or f"{owner}.meter", Kind.CORRECT_READING, body, payload)
@@ -252,7 +252,7 @@ class CertificateBench(Bench):
         return self.write(sender, Kind.EXPIRE_CERTIFICATES, ExpireCertificates(zone, day, 0))
 
     def trade_day(self, day: str = DAY, *, first_s: int = SLOT, **net_wh: Sequence[int]) -> None:
-        """Consecutive slots to `final` with these readings, + = export; others' are 0."""
+        """Settle consecutive slots with these net readings; + is export, and the default is 0."""
         slots = len(next(iter(net_wh.values())))
         tariff = msgspec.structs.replace(TARIFF_OF_DAY, billing_day=day)
         self.open(first_s=first_s, slots=slots, prices=tariff)
@@ -265,14 +265,14 @@ class CertificateBench(Bench):
     def end_day(self, *, first_s: int = SLOT, slots: int = 1) -> None:
         self.walk(Phase.FINAL, first_s=first_s, slots=slots)
 
-    # Looking
+    # State queries
 
     def held(self, owner: str, day: str = DAY) -> list[int]:
-        """Certificates that a member holds, in each slot of a day; empty without any."""
+        """Return a member's certificates in each slot of a day, or [] without a holding."""
         if self.entry(holding_key(owner, day)) is None:
             return []
         bundles = self.value(holding_key(owner, day), Holding).bundles
-        return [sum(counts) for counts in zip(*(one.counts for one in bundles), strict=True)]
+        return [sum(counts) for counts in zip(*(bundle.counts for bundle in bundles), strict=True)]
 
     def own(self, owner: str) -> list[tuple[str, int]]:
         """Certificates that count for a member's score, by day of production."""
@@ -288,8 +288,8 @@ class CertificateBench(Bench):
         return self.value(device_key(owner, device), Device)
 
     def sums(self, day: str = DAY, zone: str = ZONE) -> SourceSums:
-        (found,) = self.value(zone_day_key(zone, day), ZoneDay).sources
-        return found
+        (source_sums,) = self.value(zone_day_key(zone, day), ZoneDay).sources
+        return source_sums
 
 
 def next_slot(places: int = 1) -> int:

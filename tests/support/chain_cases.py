@@ -1,4 +1,4 @@
-"""Anchors of slave chains with every fault that they can have, for the table of verdicts."""
+"""Verdict table rows for child chains and their anchors."""
 
 from __future__ import annotations
 
@@ -35,8 +35,10 @@ Make = Callable[..., Any]
 
 
 def world() -> ChainBench:
-    """Two blocks of each chain are anchored; one chain has forked. Of two instructions one waits
-    for its parts, the other for its share."""
+    """Build the fixture: three child chains with two anchored blocks each, one of them forked.
+
+    Of two instructions, one awaits its parts and the other its share.
+    """
     bench = ChainBench()
     bench.accept(registration(bench, FORKED, deposit_nano=0))
     bench.accept(bench.register("north"), bench.grant("north", Role.SUBSTATION))
@@ -52,7 +54,7 @@ def world() -> ChainBench:
     for kind, senders in ((Kind.NODE_PART, ("ann", "bob")), (Kind.CHAIN_PACKAGE, ("eve",))):
         bench.barrier()
         bench.accept(
-            *(bench.write(one, kind, NotePackage(ANCHORER, SENT, HASH)) for one in senders)
+            *(bench.write(sender, kind, NotePackage(ANCHORER, SENT, HASH)) for sender in senders)
         )
     bench.barrier()
     bench.move(Phase.CLOSED)
@@ -60,7 +62,7 @@ def world() -> ChainBench:
 
 
 def registrations(make: Make, odd: Wire) -> list[Any]:
-    """Rows of the table, given what makes one and a payload that no kind has."""
+    """Rows of chain registrations; `make` builds a row and `odd` is an invalid payload."""
     body = CHAIN_BODIES[Kind.REGISTER_CHAIN][0]
     change = msgspec.structs.replace
     dear = change(body, deposit_nano=10**9, validators=VALIDATORS[::-1])
@@ -76,7 +78,7 @@ def registrations(make: Make, odd: Wire) -> list[Any]:
 
 
 def anchors(make: Make, odd: Wire) -> list[Any]:
-    """The same for anchors."""
+    """Rows of anchors."""
     body, payload = CHAIN_BODIES[Kind.ANCHOR]
     nowhere, forked = (msgspec.structs.replace(body, chain=name) for name in (NOWHERE, FORKED))
 
@@ -101,7 +103,7 @@ def anchors(make: Make, odd: Wire) -> list[Any]:
 
 
 def forks(make: Make, odd: Wire) -> list[Any]:
-    """The same for forks."""
+    """Rows of fork reports."""
     none = ForkPayload(b"", b"")
     same, other = (
         ForkPayload(*decision(PROVED, 2, record(PROVED, 2, branch))) for branch in ("", "x")
@@ -119,7 +121,7 @@ def forks(make: Make, odd: Wire) -> list[Any]:
 
 
 def instructions(make: Make, odd: Wire) -> list[Any]:
-    """The same for instructions."""
+    """Rows of instructions."""
     del odd
     body = CHAIN_BODIES[Kind.INSTRUCTION][0]
     twice = msgspec.structs.replace(body, nodes=["ann", "ann"])
@@ -134,7 +136,7 @@ def instructions(make: Make, odd: Wire) -> list[Any]:
 
 
 def parts(make: Make, odd: Wire) -> list[Any]:
-    """The same for what functional nodes package."""
+    """Rows of the parts that functional nodes package."""
     del odd
     return [
         make("expired, no role, no instruction", AUDITOR, NotePackage("x", 1, HASH), None, 0),
@@ -147,7 +149,7 @@ def parts(make: Make, odd: Wire) -> list[Any]:
 
 
 def packages(make: Make, odd: Wire) -> list[Any]:
-    """The same for what leaves a chain."""
+    """Rows of the packages that leave a chain."""
     del odd
 
     def ready(bench: ChainBench) -> Signed:
@@ -168,7 +170,7 @@ def packages(make: Make, odd: Wire) -> list[Any]:
 
 
 def shares(make: Make, odd: Wire) -> list[Any]:
-    """The same for shares of the result."""
+    """Rows of result shares."""
     del odd
 
     def again(bench: ChainBench) -> Signed:
@@ -186,7 +188,7 @@ def shares(make: Make, odd: Wire) -> list[Any]:
 
 
 def deposits(make: Make, odd: Wire) -> list[Any]:
-    """The same for deposits that are asked back."""
+    """Rows of deposit refunds."""
     del odd
     return [
         make("expired, no role, no chain", AUDITOR, ReturnDeposit(NOWHERE), None, 0),

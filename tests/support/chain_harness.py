@@ -1,4 +1,4 @@
-"""Slave chains in memory: records that follow each other, and decisions that prove them."""
+"""In-memory child chains: block hashes and the commit certificates that prove them."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import SimulatedKeys
 
 ANCHORER = "south"
-"""Substation of the community; has an account."""
+"""The community's substation, which has an account."""
 SLAVE_KEYS = SimulatedKeys(11)
 DECIDING = ("a", "b", "c", "d")
 VALIDATORS = [ChainValidator(name, 1, SLAVE_KEYS.pair(name)[0]) for name in DECIDING]
 PLAIN, PROVED = b"\x01" * 32, b"\x02" * 32
-"""Genesis hashes: of a chain without proofs, and of one whose validators prove decisions."""
+"""Genesis hashes of a chain without commit proofs, and of a chain with them."""
 CHAIN_BODIES = {
     Kind.REGISTER_CHAIN: (RegisterChain(PLAIN, "village", "pbft", VALIDATORS[:1], 5, 7), None),
     Kind.ANCHOR: (
@@ -49,18 +49,18 @@ CHAIN_BODIES = {
     Kind.CHAIN_SHARE: (NoteShare(1, b"\x0a" * 32), None),
     Kind.CHAIN_DEPOSIT: (ReturnDeposit(PLAIN), None),
 }
-"""One of each kind."""
+"""One valid body and payload for each transaction kind."""
 
 
 def record(chain: bytes, height: int, branch: str = "") -> bytes:
-    """A record hash; 0 is the genesis."""
+    """Return the block hash at a height; height 0 is the genesis."""
     return sha256(chain + f"{height}{branch}".encode()).digest() if height else chain
 
 
 def decision(
     chain: bytes, height: int, of: bytes, signers: Sequence[str] = DECIDING[:3]
 ) -> tuple[bytes, bytes]:
-    """Header of the next block, and the proof that these validators decided on it."""
+    """Return the next block's header and a commit certificate signed by these validators."""
     header = Header(1, height + 1, 0, of, 0, bytes(32))
     digest, subject = bytes(32), header_hash(header)
     body = msgspec.msgpack.encode(Commit(0, height + 1, digest, subject))
@@ -73,7 +73,7 @@ def decision(
 
 
 class ChainBench(Bench):
-    """A master chain with two slave chains, anchored by one substation for 100 each."""
+    """A parent chain on which one substation registered two child chains, with 100 nano each."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -87,7 +87,7 @@ class ChainBench(Bench):
         self.barrier()
 
     def barrier(self) -> None:
-        """Let what waits take effect."""
+        """Apply deferred transactions by opening a slot."""
         self.open(first_s=1_699_999_200 + 900 * self.application.phase)
 
     def chain(self, chain: bytes) -> SlaveChain:
@@ -118,7 +118,7 @@ def anchor(
     proof: tuple[bytes, bytes] | None = None,
     records: Sequence[bytes] | None = None,
 ) -> Signed:
-    """The blocks after one height up to another; the last may be on a branch."""
+    """Sign an anchor for blocks `after` + 1 to `height`; the last block may be on a branch."""
     last = record(chain, height, branch)
     between = [record(chain, place) for place in range(after + 1, height)]
     if proof is None:

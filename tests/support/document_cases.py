@@ -1,4 +1,4 @@
-"""Documents of a small community, made up."""
+"""Sample invoices of a small, fictional community."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ SMALL = vat_of("AT", "small_business")
 
 
 def lines(*rows: tuple[str, int, str, int, Vat], **fields: Any) -> tuple[Line, ...]:
-    """Round the amounts of (what, quantity, unit, price, VAT) together, as a community does."""
+    """Build lines from (text, quantity, unit, price, VAT), rounding their amounts jointly."""
     cents = round_to_cents([quantity * price for _, quantity, _, price, _ in rows])
     return tuple(
         Line(

@@ -1,6 +1,6 @@
-"""Documents that prove nothing: each way of changing a good one, its proof or the code typed.
+"""Invalid inputs for invoice verification: changes to a valid invoice, its proof or its code.
 
-Some forgers have a ledger of their own, and even get their victims to type its code: `rebuild`.
+Some cases come from a different ledger and use that ledger's check code; see `rebuild`.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from gridpact.node import SimulatedKeys
 
 XML, PROOF = "factur-x.xml", "bill.proof.json"
 GENESIS = genesis_to_bytes(genesis_with(SimulatedKeys(7)))
-"""Of a chain that none of the documents are from."""
+"""Genesis of a chain that issued none of the invoices."""
 
 
 def page_with(files: dict[str, bytes]) -> bytes:
@@ -44,59 +44,59 @@ def page_with(files: dict[str, bytes]) -> bytes:
 
 @dataclass
 class Sent:
-    """A file, and the code that its reader types."""
+    """An invoice file with the check code that its recipient enters."""
 
     proof: dict[str, Any]
     xml: str
     code: str
     whole: bytes = b""
-    """What is sent in place of all that, if anything."""
+    """Raw bytes that replace the whole file, unless empty."""
     source: dict[str, Any] | None = None
     """The proof of a further bill that the document draws on."""
 
     @classmethod
     def document(cls, pdf: bytes, code: str) -> Sent:
-        """Take a document apart."""
+        """Extract the proof and the XML from an invoice PDF."""
         files = PdfReader(io.BytesIO(pdf)).attachments
         return cls(json.loads(files[PROOF][0]), files[XML][0].decode(), code)
 
     def file(self) -> bytes:
-        """Put it together again."""
+        """Assemble the file from its parts."""
         proof = json.dumps(self.proof).encode()
         sources = {"1.source-bill.json": json.dumps(self.source).encode()} if self.source else {}
         return self.whole or page_with({PROOF: proof, XML: self.xml.encode(), **sources})
 
     @property
     def state(self) -> dict[str, Any]:
-        """What the proof claims."""
-        found: dict[str, Any] = self.proof["state"]
-        return found
+        """The state claim of the proof."""
+        claim: dict[str, Any] = self.proof["state"]
+        return claim
 
     def content(self) -> bytes | None:
-        """Hash the claimed value, as the state has it."""
+        """Return the salted hash of the claimed value, as stored in the state tree."""
         salt, value = self.state["salt"], self.state["value"]
         return None if value is None else sha256(b64decode(salt) + b64decode(value))
 
     def put_path(self, siblings: list[bytes | None], other: list[bytes] | None) -> None:
-        """Claim another way to the root."""
+        """Replace the Merkle path."""
         self.state["path"] = text(msgspec.msgpack.encode([siblings, other]))
 
     def siblings(self) -> list[bytes | None]:
-        """Return what is beside the way to the root."""
-        found: list[bytes | None] = msgspec.msgpack.decode(b64decode(self.state["path"]))[0]
-        return found
+        """Return the sibling hashes on the Merkle path."""
+        hashes: list[bytes | None] = msgspec.msgpack.decode(b64decode(self.state["path"]))[0]
+        return hashes
 
     def retype(self) -> None:
-        """Type the code that belongs to the record now."""
+        """Set the check code to match the current block record."""
         self.code = record_hash(read_record(b64decode(self.proof["record"]))).hex()[:32]
 
     def put_under(self, root: bytes) -> None:
-        """Write a record of another ledger over the state with this root."""
+        """Replace the state root in the block record, as on a different ledger."""
         record = read_record(b64decode(self.proof["record"]))
         self.put_record(market_root=root, state_root=sha256(root + record.engine_root))
 
     def put_record(self, **fields: object) -> None:
-        """Change fields of the record, and type the code that it has then."""
+        """Change fields of the block record, and update the check code."""
         record = read_record(b64decode(self.proof["record"]))
         self.proof["record"] = text(encode(msgspec.structs.replace(record, **fields)))
         self.retype()
@@ -109,8 +109,10 @@ class Sent:
         self.put_under(tree.root)
 
     def rewrite(self, change: Callable[[list[BillLine]], list[BillLine]]) -> None:
-        """Change the lines of the bill and all hashes over them, but not what it sums up."""
-        old = [decode(BillLine, b64decode(one["data"])) for one in self.state["documents"]]
+        """Change the bill's lines and recompute all hashes, but leave its totals unchanged."""
+        old = [
+            decode(BillLine, b64decode(document["data"])) for document in self.state["documents"]
+        ]
         lines = [encode(line) for line in change(old)]
         tree = Frontier()
         for line in lines:
@@ -122,11 +124,11 @@ class Sent:
         self.rebuild()
 
     def put_genesis(self, data: bytes) -> None:
-        """Add what names the currency."""
+        """Attach a genesis, which names the currency."""
         self.proof |= {"version": 2, "genesis": text(data)}
 
     def put_amounts(self, cents: dict[str, int]) -> None:
-        """Write other amounts on the invoice."""
+        """Replace amounts in the invoice XML."""
         for old, new in cents.items():
             self.xml = self.xml.replace(f">{old}<", f">{new // 100}.{new % 100:02}<")
 
@@ -135,8 +137,8 @@ def text(data: bytes) -> str:
     return b64encode(data).decode()
 
 
-def flipped(encoded: str, chance: Random) -> str:
-    """Flip a bit of bytes in base64."""
+def flip_bit(encoded: str, chance: Random) -> str:
+    """Flip a random bit in base64-encoded bytes."""
     data = bytearray(b64decode(encoded))
     data[chance.randrange(len(data))] ^= 1 << chance.randrange(8)
     return text(bytes(data))
@@ -146,12 +148,12 @@ FORGERIES: dict[str, Callable[[Sent, Random], None]] = {}
 
 
 def forgery(change: Callable[[Sent, Random], None]) -> Callable[[Sent, Random], None]:
-    """List a way of changing what is sent."""
+    """Register a forgery in `FORGERIES`."""
     FORGERIES[change.__name__] = change
     return change
 
 
-# The code
+# The check code
 
 
 @forgery
@@ -191,7 +193,7 @@ def a_short_code_for_a_saved_proof(sent: Sent, chance: Random) -> None:
 
 @forgery
 def a_pdf_that_was_printed(sent: Sent, chance: Random) -> None:
-    """Its pages are the same, and nothing is attached."""
+    """Printing to PDF drops the attachments."""
     sent.whole = page_with({})
 
 
@@ -200,7 +202,7 @@ def a_pdf_cut_off(sent: Sent, chance: Random) -> None:
     sent.whole = sent.file()[: chance.randrange(100, 1000)]
 
 
-# The file of the proof
+# The proof file
 
 
 @forgery
@@ -245,7 +247,7 @@ def a_record_that_is_no_base64(sent: Sent, chance: Random) -> None:
 
 @forgery
 def a_proof_of_a_transaction(sent: Sent, chance: Random) -> None:
-    """It is a good one."""
+    """The proof is valid, but it proves a transaction instead of a bill."""
     envelope, receipt = b"sent", encode(Receipt(sha256(b"sent"), 0, b""))
     sent.proof |= {
         "claim": "transaction",
@@ -275,12 +277,12 @@ def a_proof_that_says_something_else(sent: Sent, chance: Random) -> None:
     }
 
 
-# Its record
+# The block record
 
 
 @forgery
 def a_changed_record(sent: Sent, chance: Random) -> None:
-    """The last field is a hash, so that it can still be read."""
+    """Only the last field, a hash, changes, so the record can still be decoded."""
     data = bytearray(b64decode(sent.proof["record"]))
     data[-chance.randrange(1, 33)] ^= 1 << chance.randrange(8)
     sent.proof["record"] = text(bytes(data))
@@ -311,12 +313,12 @@ def a_record_whose_roots_do_not_fit(sent: Sent, chance: Random) -> None:
 
 @forgery
 def a_record_with_a_number_beyond_64_bits(sent: Sent, chance: Random) -> None:
-    """Its height, which is behind version and genesis."""
+    """The number is the height, which follows the version and the genesis hash."""
     data = b64decode(sent.proof["record"])
     sent.proof["record"] = text(data[:36] + b"\xcf" + b"\xff" * 8 + data[37:])
 
 
-# What it claims of the state
+# The state claim
 
 
 @forgery
@@ -345,12 +347,12 @@ def a_source_bill_of_another_member(sent: Sent, chance: Random) -> None:
 
 @forgery
 def a_changed_bill(sent: Sent, chance: Random) -> None:
-    sent.state["value"] = flipped(sent.state["value"], chance)
+    sent.state["value"] = flip_bit(sent.state["value"], chance)
 
 
 @forgery
 def a_changed_salt(sent: Sent, chance: Random) -> None:
-    sent.state["salt"] = flipped(sent.state["salt"], chance)
+    sent.state["salt"] = flip_bit(sent.state["salt"], chance)
 
 
 @forgery
@@ -361,7 +363,9 @@ def a_path_that_cannot_be_read(sent: Sent, chance: Random) -> None:
 @forgery
 def a_changed_path(sent: Sent, chance: Random) -> None:
     siblings = sent.siblings()
-    siblings[chance.choice([n for n, one in enumerate(siblings) if one])] = chance.randbytes(32)
+    siblings[chance.choice([n for n, sibling in enumerate(siblings) if sibling])] = (
+        chance.randbytes(32)
+    )
     sent.put_path(siblings, None)
 
 
@@ -372,7 +376,7 @@ def a_bill_that_is_said_to_be_absent(sent: Sent, chance: Random) -> None:
 
 @forgery
 def a_bill_said_to_be_absent_beside_itself(sent: Sent, chance: Random) -> None:
-    """The path ends in the bill's own leaf, which is named as that of another key."""
+    """The path ends in the bill's own leaf, presented as the leaf of another key."""
     sent.put_path(sent.siblings(), [key_hash(sent.state["key"].encode()), sent.content()])
     sent.state["value"] = None
 
@@ -384,7 +388,7 @@ def a_bill_with_a_neighbour_on_its_path(sent: Sent, chance: Random) -> None:
 
 @forgery
 def a_path_that_begins_with_nothing(sent: Sent, chance: Random) -> None:
-    """Under a root that was made for it: a tree has one path to each key."""
+    """The root matches, but the path is not canonical: a tree has one path to each key."""
     own = key_hash(sent.state["key"].encode())
     leaf, nothing = sha256(b"\3" + own + (sent.content() or b"")), bytes(32)
     sent.put_path([None], None)
@@ -393,12 +397,12 @@ def a_path_that_begins_with_nothing(sent: Sent, chance: Random) -> None:
 
 @forgery
 def a_path_with_nothing_written_out(sent: Sent, chance: Random) -> None:
-    """An empty neighbour as 32 zero bytes, under a root that was made for it."""
+    """An empty sibling is written as 32 zero bytes, under a matching root."""
     a_path_that_begins_with_nothing(sent, chance)
     sent.put_path([bytes(32)], None)
 
 
-# Its lines
+# The bill lines
 
 
 @forgery
@@ -416,8 +420,8 @@ def a_line_twice(sent: Sent, chance: Random) -> None:
 @forgery
 def two_lines_in_each_others_place(sent: Sent, chance: Random) -> None:
     documents = sent.state["documents"]
-    one, two = chance.sample(range(len(documents)), 2)
-    documents[one], documents[two] = documents[two], documents[one]
+    first, second = chance.sample(range(len(documents)), 2)
+    documents[first], documents[second] = documents[second], documents[first]
 
 
 @forgery

@@ -1,4 +1,4 @@
-"""Rules of EN 16931 for the XML of documents: those that `factur-x` ships, run by Saxon."""
+"""EN 16931 validation of invoice XML, with the Schematron rules of `factur-x` run by Saxon."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def _rules() -> tuple[PySaxonProcessor, Any]:
 
 
 def broken_rules(xml: bytes) -> list[str]:
-    """Name the rules that an XML breaks; an answer without rules that ran is no answer."""
+    """Return the ids of the violated rules, and assert that the rules really ran."""
     processor, rules = _rules()
     report = rules.transform_to_string(xdm_node=processor.parse_xml(xml_text=xml.decode()))
     assert report.count("<svrl:fired-rule") > 50

@@ -1,8 +1,8 @@
-"""A chain in memory, to be played by tests: members sign, blocks are made, state lies open.
+"""An in-memory ledger for tests, which signs transactions, executes blocks and exposes state.
 
-It drives `Application` the way a host does, without disk, processes or clock. After every block
-it checks what must hold always: money and escrow add up, energy balances in every slot, so does
-carbon, and the root is that of a tree built anew from all entries.
+It drives `Application` as a host does, without disk, processes or clock. After every block it
+checks the invariants: money and escrow add up, energy and carbon balance in every slot, and the
+state root equals that of a tree rebuilt from all entries.
 """
 
 from __future__ import annotations
@@ -112,33 +112,33 @@ Value = TypeVar("Value", bound=Wire)
 
 OPERATOR, PRICES, METERING = "operator", "prices", "metering"
 AUDITOR = "auditor"
-"""A party whose role allows none of the kinds."""
+"""A party whose role permits none of the transaction kinds."""
 VALIDATORS = ("val-1", "val-2", "val-3")
 MARKET, OTHER_MARKET = "lv1", "lv2"
 SLOT = 1_699_999_200
-"""Start of the first slot that tests trade, on the grid of both markets."""
+"""Start of the first slot that tests trade, aligned to the slot lengths of both markets."""
 LENGTH_S, OTHER_LENGTH_S = 900, 1_800
 DELAY_S = 3_600
 """Validators may move a phase this long after the end of its slots."""
 NEVER = 2**40
-"""Expiry of what is wanted always."""
+"""Expiry time for transactions that should never expire."""
 DAY = "2023-11-14"
 TARIFF = SlotTariff(300_000, 80_000, 20_000, "north", DAY)
 """Import 0.30, export 0.08, network fee 0.02 per kWh."""
 KWH = 1_000
 CONNECTIONS = b"\xc0" * 32
-"""Hash of who is connected where, which nobody reads here."""
+"""Placeholder hash of the connection map, which these tests never read."""
 SEAL_SALT = b"\x5e" * 32
-"""Of the sealed orders that tests reveal."""
+"""Salt of the sealed orders that tests reveal."""
 UNIT = 10**9
-"""One of the currency, in nano."""
+"""One currency unit, in nano."""
 WAY = (Phase.CLOSED, Phase.CLEARED, Phase.DELIVERED, Phase.METERED, Phase.SETTLED, Phase.FINAL)
 """The phases after `open`."""
 SEALED_WAY = SEALED_PHASES[1:]
-"""The same in a market whose orders are sealed."""
+"""The phases after `open` in a market with sealed orders."""
 
 verify_once = cache(verify_signature)
-"""Tests check the same signature many times over."""
+"""Cached signature verification, because tests check the same signature many times."""
 
 
 def genesis_with(
@@ -190,14 +190,14 @@ def genesis_with(
 
 
 def decided_by(names: Iterable[str], keys: SimulatedKeys) -> Genesis:
-    """The usual chain with other validators."""
+    """Return the default genesis with these validators."""
     added = [(name, Role.VALIDATOR) for name in names]
     validators = [Validator(name, 1) for name, _ in added]
     return msgspec.structs.replace(genesis_with(keys, parties=added), validators=validators)
 
 
 def settled_by(settlement: Settlement, genesis: Genesis) -> Genesis:
-    """The same chain whose orders come to something else."""
+    """Return the genesis with another settlement rule in every market."""
     markets = [
         msgspec.structs.replace(
             market, rules=msgspec.structs.replace(book_rules(market), settlement=settlement)
@@ -208,12 +208,12 @@ def settled_by(settlement: Settlement, genesis: Genesis) -> Genesis:
 
 
 def engine_of(genesis: Genesis, name: str = "embedded") -> EngineState:
-    """What an engine of that name would say about itself."""
+    """Return the initial state that a consensus engine of this name would report."""
     return EngineState(name, 0, 0, sorted((v.party, v.weight) for v in genesis.validators))
 
 
 class Bench:
-    """One chain with everybody's keys."""
+    """An in-memory ledger with the keys of all parties."""
 
     def __init__(self, genesis: Genesis | None = None, keys: SimulatedKeys | None = None) -> None:
         self.keys = keys or SimulatedKeys(7)
@@ -222,13 +222,13 @@ class Bench:
         self.application.init_chain()
         self.wallet = Wallet(self.keys, self.application.genesis_hash)
         self.result: BlockResult | None = None
-        """Of the last block."""
+        """Result of the last block."""
         self.told_by_id: dict[bytes, Verdict] = {}
-        """Of every transaction that was in a block."""
+        """Verdict of every executed transaction, by transaction id."""
         self.events: dict[str, Verdict] = {}
-        """What became of every claim."""
+        """Verdict of every barrier event, such as a deferred transaction, by subject."""
 
-    # Writing
+    # Transaction builders
 
     def write(
         self,
@@ -240,7 +240,7 @@ class Bench:
         expiry_s: int = NEVER,
         salt: bytes = b"",
     ) -> Signed:
-        """The sender's next transaction."""
+        """Sign a transaction with the sender's next nonce."""
         return self.wallet.write(sender, kind, body, payload, expiry_s=expiry_s, salt=salt)
 
     def sign(
@@ -255,7 +255,7 @@ class Bench:
         chain: bytes = b"",
         expiry_s: int = NEVER,
     ) -> Signed:
-        """A transaction with a nonce, a key, a chain or a kind of the test's choosing."""
+        """Sign a transaction with an arbitrary nonce, key, chain or kind."""
         sealed = b"" if payload is None else sealed_payload(b"\x05" * 32, payload)
         raw = sign_envelope(
             genesis_hash=chain or self.application.genesis_hash,
@@ -313,7 +313,7 @@ class Bench:
         return self.write(sender, Kind.GRANT_ROLE, GrantRole(party, role, granted, submitted_ms))
 
     def rotate(self, sender: str, key_of: str, *, submitted_ms: int = 0) -> Signed:
-        """Asks for the key that the simulated party `key_of` has."""
+        """Sign a rotation to the key of the simulated party `key_of`."""
         public_key = self.keys.pair(key_of)[0]
         return self.write(sender, Kind.ROTATE_KEY, RotateKey(public_key, submitted_ms))
 
@@ -369,7 +369,7 @@ class Bench:
     def seal(
         self, sender: str, order: OrderPayload, *, slot_s: int = SLOT, sealed_by: str = ""
     ) -> Signed:
-        """A sealed order; `sealed_by` makes it a commitment that belongs to somebody else."""
+        """Sign a sealed order; `sealed_by` binds the commitment to another party."""
         sealed = sealed_payload(SEAL_SALT, order)
         commitment = order_commitment(sealed_by or sender, MARKET, slot_s, sha256(sealed))
         return self.write(sender, Kind.SEALED_ORDER, SealOrder(MARKET, slot_s, commitment))
@@ -382,7 +382,7 @@ class Bench:
     def microgrid(
         self, sender: str, bid: MicrogridBid, *, slot_s: int = SLOT, market: str = MARKET
     ) -> Signed:
-        """A bid in a market of bargains, with or without steps."""
+        """Sign a microgrid bid, with or without steps."""
         body = PlaceBid(market, slot_s)
         if isinstance(bid, SteppedBid):
             return self.write(sender, Kind.STEPPED_BID, body, SteppedBidPayload(bid))
@@ -407,7 +407,7 @@ class Bench:
         slot_s: int = SLOT,
         submitted_ms: int = 0,
     ) -> Signed:
-        """(trade, Wh, branch or bus) of each trade that the grid cannot carry."""
+        """Sign a curtailment, given (trade, Wh, branch or bus) for each curtailed trade."""
         payload = CurtailmentPayload([CurtailedTrade(*cut) for cut in cuts])
         return self.write(sender, Kind.CURTAILMENT, Curtail(MARKET, slot_s, submitted_ms), payload)
 
@@ -420,7 +420,7 @@ class Bench:
         submitted_ms: int = 0,
         market: str = MARKET,
     ) -> Signed:
-        """A member's part of consecutive slots."""
+        """Sign a member's carbon parts for consecutive slots."""
         body = AllotMemberCarbon(market, first_s, participant, submitted_ms)
         return self.write(sender, Kind.MEMBER_CARBON, body, MemberCarbonPayload(list(parts)))
 
@@ -432,7 +432,7 @@ class Bench:
         submitted_ms: int = 0,
         market: str = MARKET,
     ) -> Signed:
-        """Sums of consecutive slots, which make the members' parts count."""
+        """Sign the carbon totals of consecutive slots, which put the members' parts into effect."""
         body = AllotSlotCarbon(market, first_s, list(slots), CONNECTIONS, submitted_ms)
         return self.write(sender, Kind.SLOT_CARBON, body)
 
@@ -446,10 +446,10 @@ class Bench:
         quality: Quality = Quality.MEASURED,
         first_s: int = SLOT,
     ) -> Signed:
-        """Readings of consecutive slots, net, + = export."""
-        seen = [SlotReading(quality, max(0, -net), max(0, net)) for net in net_wh]
+        """Sign net readings of consecutive slots; + is export."""
+        readings = [SlotReading(quality, max(0, -net), max(0, net)) for net in net_wh]
         body = ReportBatch(MARKET, first_s, owner, f"{owner}.meter")
-        return self.write(sender, Kind.READING_BATCH, body, BatchPayload(version, seen))
+        return self.write(sender, Kind.READING_BATCH, body, BatchPayload(version, readings))
 
     def phase(
         self,
@@ -487,10 +487,10 @@ class Bench:
         """From now on the party signs with the key of the simulated party `key_of`."""
         self.keys._pairs[party] = self.keys.pair(key_of)
 
-    # Deciding
+    # Block execution
 
     def candidates(self, transactions: Iterable[Signed]) -> list[Candidate | Unreadable]:
-        """What a host makes of received bytes."""
+        """Decode and check received transactions, as a host does."""
         return [self.candidate(raw, sealed) for raw, sealed in transactions]
 
     def candidate(self, raw: bytes, sealed: bytes) -> Candidate | Unreadable:
@@ -511,7 +511,7 @@ class Bench:
         return Candidate(transaction, sealed, party.public_key, good)
 
     def block(self, *transactions: Signed, time_s: int = 0) -> BlockResult:
-        """One block as an honest proposer makes it and honest replicas accept it."""
+        """Propose, validate and execute one block, as honest replicas do."""
         offered = self.candidates(transactions)
         readable = [c for c in offered if isinstance(c, Candidate)]
         proposal, chosen = self.application.prepare_proposal(readable, time_s)
@@ -520,7 +520,7 @@ class Bench:
         return self._execute(proposal, offered)
 
     def decide(self, *transactions: Signed, time_s: int = 0) -> BlockResult:
-        """One block with whatever is in it, as only a faulty proposer makes it."""
+        """Execute a block without admission checks, as if a faulty proposer had built it."""
         return self._execute(self.proposal(transactions, time_s), self.candidates(transactions))
 
     def proposal(self, transactions: Sequence[Signed], time_s: int = 0) -> Proposal:
@@ -540,25 +540,25 @@ class Bench:
         return result
 
     def told(self, *transactions: Signed, time_s: int = 0) -> list[Verdict]:
-        """Verdicts of one block, in its order."""
+        """Execute one block and return its verdicts in order."""
         result = self.block(*transactions, time_s=time_s)
         return [Verdict(receipt.verdict) for receipt in result.receipts]
 
     def accept(self, *transactions: Signed, time_s: int = 0) -> None:
-        """One block in which everything is accepted."""
-        told = self.told(*transactions, time_s=time_s)
-        assert told == [Verdict.ACCEPTED] * len(transactions), told
+        """Execute one block and assert that every transaction is accepted."""
+        verdicts = self.told(*transactions, time_s=time_s)
+        assert verdicts == [Verdict.ACCEPTED] * len(transactions), verdicts
 
     def refuse(self, transaction: Signed, verdict: Verdict, *, time_s: int = 0) -> None:
-        """One block with one refused transaction, which uses its nonce and nothing else.
+        """Assert that a transaction gets this verdict and changes nothing but the sender's nonce.
 
-        What has expired is turned away at the door, so only a decided block can hold it.
+        An expired transaction fails admission, so it is executed through `decide`.
         """
         before = dict(self.application.state.entries)
         groups = self.groups()
-        make = self.decide if verdict == Verdict.EXPIRED else self.block
-        told = Verdict(make(transaction, time_s=time_s).receipts[0].verdict)
-        assert told == verdict, f"{told.name}, not {verdict.name}"
+        execute = self.decide if verdict == Verdict.EXPIRED else self.block
+        actual = Verdict(execute(transaction, time_s=time_s).receipts[0].verdict)
+        assert actual == verdict, f"{actual.name}, not {verdict.name}"
         assert self.result is not None
         assert (self.result.documents, self.result.events) == ([], [])
         assert [receipt.postings_hash for receipt in self.result.receipts] == [b""]
@@ -575,20 +575,20 @@ class Bench:
         assert self.groups() == groups
 
     def groups(self) -> dict[str, set[str]]:
-        """All lists of the state, emptied ones left out."""
+        """Return all non-empty key groups of the state."""
         groups = self.application.state._groups
         return {name: set(keys) for name, keys in groups.items() if keys}
 
     def check(self) -> None:
-        """What must hold after every block."""
+        """Assert the invariants that must hold after every block."""
         state, rules = self.application.state, self.application.rules
-        found = balance_violations(state) + carbon_residuals(state)
+        violations = balance_violations(state) + carbon_residuals(state)
         for key, entry in state.entries.items():
             if isinstance(entry.value, SlotState):
                 _, market, start_s = key.split("/")
                 if residual := energy_residual_wh(rules, state, market, int(start_s), entry.value):
-                    found.append(f"energy: {key} is {residual} Wh from balancing")
-        assert not found, "\n".join(found)
+                    violations.append(f"energy: {key} is {residual} Wh from balancing")
+        assert not violations, "\n".join(violations)
         contents = {key.encode(): entry.content() for key, entry in state.entries.items()}
         assert StateMap.empty().updated(contents).root == self.market_root
 
@@ -596,7 +596,7 @@ class Bench:
     def market_root(self) -> bytes:
         return self.application.state_map.root
 
-    # Days
+    # Market day steps
 
     def join(
         self,
@@ -605,30 +605,30 @@ class Bench:
         mode: AccountMode = AccountMode.PREPAID,
         limit_nano: int = 0,
     ) -> None:
-        """Registers members with one meter each, and pays in; all wait for the next barrier."""
+        """Register members with a meter and a deposit; all take effect at the next barrier."""
         for participant in participants:
             self.accept(self.register(participant, mode, limit_nano), self.meter(participant))
             if deposit_nano:
                 self.accept(self.deposit(participant, deposit_nano))
 
     def move(self, phase: Phase, *, first_s: int = SLOT, slots: int = 1) -> None:
-        """The operator moves slots on."""
+        """Move slots to a phase, as the operator."""
         self.accept(self.phase(phase, first_s=first_s, slots=slots))
 
     def open(self, *, first_s: int = SLOT, slots: int = 1, prices: SlotTariff = TARIFF) -> None:
-        """Sets prices and opens slots."""
+        """Set the tariff and open slots."""
         self.accept(self.tariff(prices, first_s=first_s, slots=slots))
         self.move(Phase.OPEN, first_s=first_s, slots=slots)
 
     def walk(self, last: Phase, *, first_s: int = SLOT, slots: int = 1) -> None:
-        """Moves open slots on up to and including a phase, without readings in between."""
+        """Move slots through every phase up to and including `last`, without readings."""
         start = self.slot(first_s).phase
         sealed = book_rules(self.genesis.markets[0]).sealed_deposit_nano
         for phase in SEALED_WAY if sealed else WAY:
             if start < phase <= last:
                 self.move(phase, first_s=first_s, slots=slots)
 
-    # Looking
+    # State queries
 
     def entry(self, key: str) -> Entry | None:
         return self.application.state.entries.get(key)
@@ -642,7 +642,7 @@ class Bench:
         return self.value(party_key(party), Party)
 
     def account(self, participant: str) -> tuple[int, int]:
-        """(available, escrow), nano."""
+        """Return (available, escrow) in nano."""
         account = self.value(account_key(participant), Account)
         return account.available_nano, account.escrow_nano
 

@@ -1,6 +1,7 @@
-"""A community's server for tests of its devices: real HTTP before a real `Application`.
+"""A community server for device tests: real HTTP in front of a real `Application`.
 
-It answers three requests of devices, one block for each transaction. Its time is set by the test.
+It serves the three routes that devices use and executes one block per transaction. The test sets
+its clock.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ MAX_ITEMS = 500
 
 
 class MarketServer(ThreadingHTTPServer):
-    """One market with a member whose device reports."""
+    """A server with one market and one member, whose device reports readings."""
 
     daemon_threads = True
 
@@ -40,11 +41,11 @@ class MarketServer(ThreadingHTTPServer):
         self.bench.open(slots=slots)
         self.speed, self.now_s, self._since = speed, now_s, time.monotonic()
         self.away = False
-        """Whether it answers as when it restarts."""
+        """Whether the server responds with 503, as during a restart."""
         self.lose = 0
-        """So many answers to transactions get lost after they were executed."""
+        """Number of responses still to drop after their transactions were executed."""
         self.told: list[Verdict] = []
-        """What became of every transaction."""
+        """Verdicts of all submitted transactions, in order."""
         self.changed = threading.Condition()
 
     @property
@@ -52,7 +53,7 @@ class MarketServer(ThreadingHTTPServer):
         return f"http://127.0.0.1:{self.server_port}"
 
     def device_toml(self, folder: Path) -> Path:
-        """The file that the member gets."""
+        """Write the member's device configuration and return its path."""
         seed = self.bench.keys.pair(DEVICE)[1][:32].hex()
         path = folder / "device.toml"
         path.write_text(
@@ -62,18 +63,23 @@ class MarketServer(ThreadingHTTPServer):
         return path
 
     def readings(self) -> dict[int, tuple[int, int, int, int]]:
-        """(version, quality, import, export) of each slot on the ledger, by its number."""
-        found = {}
+        """Return (version, quality, import, export) of each reading, by slot index."""
+        by_slot = {}
         for key, entry in self.bench.application.state.entries.items():
             if key.startswith(position_key("readings", OWNER, MARKET, 0)[:-1]):
                 assert isinstance(entry.value, SlotReadings)
-                (one,) = entry.value.readings
+                (reading,) = entry.value.readings
                 number = (int(key.rpartition("/")[2]) - SLOT) // LENGTH_S
-                found[number] = (one.version, int(one.quality), one.import_wh, one.export_wh)
-        return found
+                by_slot[number] = (
+                    reading.version,
+                    int(reading.quality),
+                    reading.import_wh,
+                    reading.export_wh,
+                )
+        return by_slot
 
     def wait_for(self, count: int, timeout_s: float = HANG_S) -> None:
-        """Return when so many slots have a reading."""
+        """Wait until `count` slots have a reading."""
         with self.changed:
             assert self.changed.wait_for(lambda: len(self.readings()) >= count, timeout_s)
 
@@ -105,7 +111,7 @@ class _Handler(BaseHTTPRequestHandler):
     server: MarketServer
 
     def log_message(self, *_: object) -> None:
-        """Say nothing."""
+        """Suppress request logging."""
 
     def do_GET(self) -> None:
         self._answer(self.server.market() if self.path == "/api/market" else None)
@@ -120,8 +126,8 @@ class _Handler(BaseHTTPRequestHandler):
                 self._answer({"values": [server.value(key) for key in body["keys"]]})
             elif self.path == "/api/ledger/transactions" and not server.away:
                 outcomes = []
-                for one in body["transactions"]:
-                    signed = b64decode(one["envelope"]), b64decode(one["payload"])
+                for transaction in body["transactions"]:
+                    signed = b64decode(transaction["envelope"]), b64decode(transaction["payload"])
                     server.told.append(verdict := server.execute(signed))
                     outcomes.append(
                         {"id": sha256(signed[0]).hex(), "verdict": verdict.name.lower()}
@@ -149,7 +155,7 @@ class _Handler(BaseHTTPRequestHandler):
 
 @contextmanager
 def serving(slots: int = 8, *, delivered: int = 0, **more: float) -> Iterator[MarketServer]:
-    """Serve a market with so many open slots, the first of which are delivered."""
+    """Serve a market with `slots` open slots, of which the first `delivered` are delivered."""
     server = MarketServer(slots, **more)
     if delivered:
         server.bench.walk(Phase.DELIVERED, slots=delivered)

@@ -1,4 +1,4 @@
-"""Two windows small enough to solve by hand, with plans and duals; arrays from named cells."""
+"""Two microgrid problems small enough to solve by hand, with their plans and duals."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ NO_TURBINE = Turbine(0, 0, 0)
 
 
 def plan_of(window: Window, cells: dict[tuple[Column, int, int], int]) -> Any:
-    """(columns, M, T), zero where no cell is named by column, microgrid, period."""
+    """Build a (columns, M, T) plan from {(column, microgrid, period): value}; the rest is 0."""
     plan = np.zeros((len(Column), window.microgrids, window.periods), np.int64)
     for place, value in cells.items():
         plan[place] = value

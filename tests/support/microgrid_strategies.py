@@ -1,4 +1,4 @@
-"""Random windows, plans and duals of microgrids, from nothing at all to the edge of 64 bits."""
+"""Hypothesis strategies for microgrid windows, plans and duals, from 0 to the 64-bit limit."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ def storages(draw: st.DrawFn, most: int) -> Storage:
 
 
 @st.composite
-def stepped(draw: st.DrawFn, bid: MicrogridBid) -> MicrogridBid:
-    """The same bid, often with lower steps in its green demand."""
+def stepped_bids(draw: st.DrawFn, bid: MicrogridBid) -> MicrogridBid:
+    """Draw lower steps for a bid's green demand; there may be none."""
     losses = st.integers(0, max(0, bid.shortage_micro_per_kwh - 1))
     most = min(STEPS_MAX - 1, bid.shortage_micro_per_kwh)
     rest, steps = bid.green_demand_wh, []
@@ -56,7 +56,7 @@ def stepped(draw: st.DrawFn, bid: MicrogridBid) -> MicrogridBid:
 def windows(
     draw: st.DrawFn, microgrids: int = 4, periods: int = 4
 ) -> tuple[MicrogridTerms, list[MicrogridBid]]:
-    """Energies up to 2^30 Wh and prices that together stay just within what `check` allows."""
+    """Draw energies up to 2^28 Wh, with prices that stay just within the limits of `check`."""
     count, length = draw(st.integers(1, microgrids)), draw(st.integers(1, periods))
     most = 2 ** draw(st.integers(0, 28))
     # Content and load + charge are at most three times `most` here.
@@ -79,14 +79,14 @@ def windows(
             ),
             storage=draw(storages(most)),
         )
-        bids.append(draw(stepped(bid)))
+        bids.append(draw(stepped_bids(bid)))
     fee, end = draw(st.integers(0, price)), draw(st.integers(0, price))
     return MicrogridTerms(draw(prices), draw(prices), fee, end), bids
 
 
 @st.composite
 def duals(draw: st.DrawFn, window: Window) -> Any:
-    """Duals of rows and balances, often at the very limit."""
+    """Draw row and balance duals, often exactly at their limit."""
     most = dual_limit(window)
     size = len(Row) * window.microgrids * window.periods
     number = st.one_of(st.integers(-most, most), st.sampled_from((-most, 0, most)))
@@ -98,8 +98,8 @@ def duals(draw: st.DrawFn, window: Window) -> Any:
 
 @st.composite
 def rough_plans(draw: st.DrawFn, window: Window) -> Any:
-    """Any numbers within the limits of each column."""
-    chance = np.random.default_rng(draw(st.integers(0, 2**32)))
-    share = chance.choice((0, 1, 2, 3, 4), window.upper.shape)
+    """Draw a plan within the column bounds, which need not be feasible."""
+    rng = np.random.default_rng(draw(st.integers(0, 2**32)))
+    share = rng.choice((0, 1, 2, 3, 4), window.upper.shape)
     plan = window.lower + (window.upper - window.lower) // 4 * share
     return np.minimum(plan, window.upper)

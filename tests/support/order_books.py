@@ -1,7 +1,6 @@
-"""Random order books, and every order-book market in plain Python.
+"""Random order books, and a pure Python reference implementation of every order book market.
 
-Books have few price levels, so that ties are everywhere; some have numbers at the ends of their
-range.
+Books have few price levels, so ties are common. Some use values at the ends of their range.
 """
 
 from __future__ import annotations
@@ -32,17 +31,17 @@ Match: TypeAlias = Callable[[Orders, Orders, TieRule], Matching]
 Book: TypeAlias = tuple[Orders, Orders]
 ties = st.sampled_from(list(TieRule))
 COLUMNS = [field.name for field in fields(Orders) if field.name != "senders"]
-"""Arrays of one side."""
+"""Names of the array fields of `Orders`."""
 
 
 @dataclass(frozen=True)
 class Numbers:
-    """From what a book is made."""
+    """Strategies for the prices and energies of an order book."""
 
     price: st.SearchStrategy[int]
     energy: st.SearchStrategy[int]
     slack: st.SearchStrategy[int]
-    """Between quote and limit."""
+    """Distance between an order's quote and its limit."""
 
 
 TIED = Numbers(st.integers(40, 46), st.integers(1, 9), st.integers(0, 6))
@@ -56,7 +55,7 @@ ENDS = Numbers(
 
 @st.composite
 def books(draw: st.DrawFn, *kinds: Numbers, truthful: bool = False) -> Book:
-    """Bids and offers; ranks are unique over both sides and stand in any order."""
+    """Draw bids and offers whose ranks are unique across both sides and in random order."""
     numbers = draw(st.sampled_from(kinds or (TIED, TIED, WIDE, ENDS)))
     sizes = draw(st.integers(0, 12)), draw(st.integers(0, 12))
     stretch = draw(st.sampled_from([1, 1, 50, 10**7]))
@@ -83,7 +82,9 @@ def books(draw: st.DrawFn, *kinds: Numbers, truthful: bool = False) -> Book:
     return sides[0], sides[1]
 
 
-def filled(book: Book, result: Matching, stage: int | None = None) -> tuple[list[int], ...]:
+def filled_energy_wh(
+    book: Book, result: Matching, stage: int | None = None
+) -> tuple[list[int], ...]:
     """Traded energy of each bid and of each offer, in one stage or in both."""
     trades = result.trades
     bids, offers = ([0] * len(orders) for orders in book)
@@ -94,7 +95,7 @@ def filled(book: Book, result: Matching, stage: int | None = None) -> tuple[list
     return bids, offers
 
 
-def reordered(orders: Orders, rows: list[int]) -> Orders:
+def select_rows(orders: Orders, rows: list[int]) -> Orders:
     index = np.array(rows, np.int64)
     return Orders(
         orders.price_micro_per_kwh[index],
@@ -106,7 +107,7 @@ def reordered(orders: Orders, rows: list[int]) -> Orders:
 
 
 def intersection_wh(book: Book) -> int:
-    """Largest energy that both curves reach at one price: by definition, price by price."""
+    """Return the volume at which supply and demand intersect, by trying every price."""
     bids, offers = book
     prices = [*bids.price_micro_per_kwh.tolist(), *offers.price_micro_per_kwh.tolist()]
     return max(
@@ -122,24 +123,24 @@ def intersection_wh(book: Book) -> int:
 
 
 def match_quotes_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Return the same as `match_quotes`, slowly."""
+    """Reference implementation of `match_quotes`."""
     sellers, buyers = quotes(bids, offers, tie)
     return build_matching(match_stage(sellers, buyers, tie, stage=1), sellers, buyers)
 
 
 def uniform_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Take the middle of all prices at which both sides are content."""
+    """Clear at the midpoint of all market-clearing prices."""
     result = match_quotes_plain(bids, offers, tie)
-    prices = contenting(bids, offers)
+    prices = clearing_prices(bids, offers)
     middle = (min(prices) + max(prices)) // 2 if prices else 0
     return at_prices(result, [middle] * len(result.trades))
 
 
-def contenting(bids: Orders, offers: Orders) -> list[int]:
-    """Quotes at which both sides are content with the volume where the curves meet.
+def clearing_prices(bids: Orders, offers: Orders) -> list[int]:
+    """Return the quoted prices that clear the market at the intersection volume.
 
-    Whoever would gain at a price wants its whole order; orders that quote the price itself are
-    content with any part.
+    Orders that gain at the price must be filled completely; orders at the price may be filled in
+    part.
     """
     volume = intersection_wh((bids, offers))
     demand, supply = bids.price_micro_per_kwh, offers.price_micro_per_kwh
@@ -160,11 +161,11 @@ def pay_as_bid_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
 
 
 def listing_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Let one buyer after the other take what is cheapest, then see whose it was."""
+    """Let each buyer in turn take the cheapest energy, then assign it to the sellers."""
     sellers, buyers = quotes(bids, offers, tie)[0], quotes(bids, offers, TieRule.TIME)[1]
-    sellers.sort(key=lambda one: (one.price_micro_per_kwh, one.turn))
-    buyers.sort(key=lambda one: one.turn)
-    left, bought = [one.energy_wh for one in sellers], []
+    sellers.sort(key=lambda quote: (quote.price_micro_per_kwh, quote.turn))
+    buyers.sort(key=lambda quote: quote.turn)
+    left, bought = [quote.energy_wh for quote in sellers], []
     for buyer in buyers:
         wanted = buyer.energy_wh
         for place, seller in enumerate(sellers):
@@ -178,53 +179,58 @@ def listing_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
         Trade(1, seller, buyer, energy, 2 * seller.price_micro_per_kwh)
         for seller, buyer, energy in pairs(sellers, sold, buyers, bought)
     ]
-    return traded(trades, sellers, buyers)
+    return apply_trades(trades, sellers, buyers)
 
 
 def muda_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Draw every order's half and turn, find both prices by definition, and serve by turn."""
+    """Split the orders by lot, price each half from the other half, and match in lot order."""
     sellers, buyers = quotes(bids, offers, TieRule.PRO_RATA)
     seed = tagged_hash(b"gridpact/muda/v1", b"")
     lot = {
-        one.turn[1]: int.from_bytes(sha256(seed + str(one.turn[1]).encode())[:7], "big")
-        for one in sellers + buyers
+        quote.turn[1]: int.from_bytes(sha256(seed + str(quote.turn[1]).encode())[:7], "big")
+        for quote in sellers + buyers
     }
-    for one in sellers + buyers:
-        one.turn = (lot[one.turn[1]], one.turn[1])
-    made = []
+    for quote in sellers + buyers:
+        quote.turn = (lot[quote.turn[1]], quote.turn[1])
+    trades = []
     for half in (0, 1):
         rows = [
-            [row for row, one in enumerate(side) if one.turn[0] % 2 != half]
+            [row for row, quote in enumerate(side) if quote.turn[0] % 2 != half]
             for side in (buyers, sellers)
         ]
-        prices = contenting(reordered(bids, rows[0]), reordered(offers, rows[1]))
+        prices = clearing_prices(select_rows(bids, rows[0]), select_rows(offers, rows[1]))
         if not prices:
             continue
         price = (min(prices) + max(prices)) // 2
-        mine = [
-            sorted((one for one in side if one.turn[0] % 2 == half), key=lambda one: one.turn)
+        sides = [
+            sorted(
+                (quote for quote in side if quote.turn[0] % 2 == half), key=lambda quote: quote.turn
+            )
             for side in (sellers, buyers)
         ]
-        selling = [one for one in mine[0] if one.price_micro_per_kwh <= price]
-        buying = [one for one in mine[1] if one.price_micro_per_kwh >= price]
-        found = pairs(
-            selling, [one.energy_wh for one in selling], buying, [one.energy_wh for one in buying]
+        selling = [quote for quote in sides[0] if quote.price_micro_per_kwh <= price]
+        buying = [quote for quote in sides[1] if quote.price_micro_per_kwh >= price]
+        matches = pairs(
+            selling,
+            [quote.energy_wh for quote in selling],
+            buying,
+            [quote.energy_wh for quote in buying],
         )
-        made += [Trade(1, seller, buyer, energy, 2 * price) for seller, buyer, energy in found]
-    return traded(made, sellers, buyers)
+        trades += [Trade(1, seller, buyer, energy, 2 * price) for seller, buyer, energy in matches]
+    return apply_trades(trades, sellers, buyers)
 
 
-def traded(trades: list[Trade], sellers: list[Quote], buyers: list[Quote]) -> Matching:
-    """Take what is traded off the quotes, and return both by row."""
+def apply_trades(trades: list[Trade], sellers: list[Quote], buyers: list[Quote]) -> Matching:
+    """Subtract the trades from the quotes, and build the matching in row order."""
     for trade in trades:
         trade.seller.energy_wh -= trade.energy_wh
         trade.buyer.energy_wh -= trade.energy_wh
-    rows = [sorted(side, key=lambda one: one.row) for side in (sellers, buyers)]
+    rows = [sorted(side, key=lambda quote: quote.row) for side in (sellers, buyers)]
     return build_matching(trades, *rows)
 
 
 def continuous_plain(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Look at each pair: the later order takes the earlier one's price."""
+    """Price each matched pair at the quote of the earlier order."""
     result = match_quotes_plain(bids, offers, TieRule.TIME)
     sums = []
     for bid, offer in zip(result.trades.bid, result.trades.offer, strict=True):
@@ -253,6 +259,6 @@ PLAIN: dict[str, Match] = {
     "muda": muda_plain,
     "continuous": continuous_plain,
 }
-"""By the name of the market."""
+"""Reference implementations by market name."""
 TIES = {"continuous": TieRule.TIME}
-"""Of markets that serve equals by a rule of their own."""
+"""Tie rules of the markets that ignore the configured rule."""

@@ -1,4 +1,4 @@
-"""Reports of who took part, with every fault that they can have, for the table of verdicts."""
+"""Verdict table rows for consensus participation reports."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ Row = tuple[str, str, Callable[[Any], Signed]]
 
 
 def world() -> Bench:
-    """Two rounds have ended; who took part in the second one is to be reported."""
+    """Build the fixture: two rounds have ended, and the report for the second is due."""
     bench = ParticipationBench()
     bench.end_round()
     bench.end_round()
@@ -24,7 +24,7 @@ def world() -> Bench:
 
 
 def reports(make: Callable[..., Row]) -> list[Row]:
-    """Rows of the table, given what makes one."""
+    """Return the rows for participation reports; `make` builds a row."""
 
     def body(market: str, number: int, *names: str) -> ReportParticipation:
         signed = [(name, NO_SIGNATURE) for name in names]
@@ -50,7 +50,7 @@ def reports(make: Callable[..., Row]) -> list[Row]:
 
 
 def _again(bench: Bench) -> Signed:
-    """Another report, after a barrier at which the first one took effect."""
+    """Sign a second report for a round whose first report has taken effect."""
     bench.accept(report(bench, "ann", "bob", "cid", number=2))
     bench.move(Phase.FINAL)
     return report(bench, "dan", "bob", "cid", number=2)

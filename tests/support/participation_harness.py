@@ -1,4 +1,4 @@
-"""A chain in memory whose validators trade, and whose scores count who takes part in decisions."""
+"""An in-memory ledger whose validators trade and earn score for consensus participation."""
 
 from __future__ import annotations
 
@@ -42,18 +42,18 @@ def report(
     listed: Sequence[str] = (),
     chain: bytes = b"",
 ) -> Signed:
-    """Write who acknowledged a leader's decision.
+    """Sign a report of the validators that acknowledged a leader's decision.
 
     Args:
-        bench: the chain.
-        leader: of the round.
-        names: who signed.
-        number: of the round.
-        sender: who sends it; the leader unless told.
-        said: what each of them signed instead.
-        keys_of: whose keys signed instead.
-        listed: names that the leader signed instead.
-        chain: for which they signed instead.
+        bench: The ledger.
+        leader: The leader of the round.
+        names: The acknowledging validators.
+        number: The round number.
+        sender: The sender of the report; by default the leader.
+        said: Overrides the statement that each validator signs.
+        keys_of: Maps a validator to the party whose key signs in its place.
+        listed: Overrides the names that the leader signs.
+        chain: Overrides the genesis hash in all countersignatures.
     """
 
     def sign(name: str, statement: bytes) -> bytes:
@@ -66,14 +66,14 @@ def report(
         number,
         leader,
         sign(leader, waited_for(MARKET, number, list(listed or names))),
-        [(name, sign(name, one)) for name, one in zip(names, said, strict=True)],
+        [(name, sign(name, acknowledged)) for name, acknowledged in zip(names, said, strict=True)],
         0,
     )
     return bench.write(sender or leader, Kind.PARTICIPATION, body)
 
 
 class ParticipationBench(Bench):
-    """Five members decide; no settlement round has ended yet."""
+    """A ledger with five member validators, before the end of the first settlement round."""
 
     def __init__(self) -> None:
         keys = SimulatedKeys(7)
@@ -95,7 +95,7 @@ class ParticipationBench(Bench):
         self.rounds += 1
 
     def report(self, leader: str, *names: str, **more: Any) -> Signed:
-        """Who acknowledged the leader's decision at the end of the last round: see `report`."""
+        """Sign a participation report, by default for the last round that ended."""
         return report(self, leader, *names, **{"number": self.rounds, **more})
 
     def part(self, name: str) -> int:

@@ -1,4 +1,4 @@
-"""A market whose replicas know the branches, and statements about paths with every fault."""
+"""Verdict table rows for routes and trade paths, in a market with a known grid topology."""
 
 from __future__ import annotations
 
@@ -26,18 +26,21 @@ from gridpact.ledger.rules.transactions import Curtail, Kind
 
 ROUTES = RoutesPayload(Routes([0, 1], [("line-7", 0, 1, 10_000, 40)]), [("ann", 0), ("dan", 1)])
 SENT = PathsPayload(queue_hash(PathQueue([TradePaths(0, [PathPart(500, ["line-7"])])])))
-"""500 of the 600 Wh that Ann sells to Dan."""
+"""Hash of the paths that carry 500 of the 600 Wh that Ann sells to Dan."""
 PATH_BODIES: dict[Kind, tuple[Wire, Wire]] = {
     Kind.ROUTES: (SetRoutes(MARKET, 7), ROUTES),
     Kind.PATHS: (Curtail(MARKET, SLOT, 7), SENT),
 }
 NEXT_S, OPEN_S = SLOT + LENGTH_S, SLOT + 2 * LENGTH_S
-"""Slots of the same trade, whose paths are stated, and that is open."""
+"""Slot starts: one with the same trade and its paths already stated, and an open one."""
 Make = Callable[..., Any]
 
 
 def world() -> Bench:
-    """Ann has sold to Dan in two slots, of which both lost 100 Wh; another market has no routes."""
+    """Build the fixture: Ann sold to Dan in two slots, each curtailed by 100 Wh.
+
+    The other market has no routes.
+    """
     bench = Bench()
     bench.join("ann", "dan", mode=AccountMode.POSTPAID)
     bench.accept(bench.write(OPERATOR, Kind.ROUTES, *PATH_BODIES[Kind.ROUTES]))
@@ -58,12 +61,12 @@ def world() -> Bench:
 
 
 def state(bench: Bench, payload: PathsPayload, start_s: int = SLOT) -> tuple[bytes, bytes]:
-    """The operator's word for what the paths of a slot hash to."""
+    """Sign the operator's statement of a slot's path hash."""
     return bench.write(OPERATOR, Kind.PATHS, Curtail(MARKET, start_s, 0), payload)
 
 
 def routes(make: Make, odd: Wire) -> list[Any]:
-    """Rows of the table, given what makes one and a payload that no kind has."""
+    """Rows of routes; `make` builds a row and `odd` is an invalid payload."""
     nowhere, here = SetRoutes("lv9", 0), SetRoutes(MARKET, 0)
     twice = msgspec.structs.replace(ROUTES, routes=Routes([], ROUTES.routes.branches * 2))
     return [
@@ -83,7 +86,7 @@ def routes(make: Make, odd: Wire) -> list[Any]:
 
 
 def paths(make: Make, odd: Wire) -> list[Any]:
-    """The same for what paths hash to."""
+    """Rows of path hashes."""
     none, other = Curtail("lv9", 1, 0), PathsPayload(bytes(32))
     return [
         make("expired, odd payload, no role, no slot", PRICES, none, odd, 0),

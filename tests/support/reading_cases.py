@@ -1,4 +1,4 @@
-"""Readings with every fault that they can have, for the table of verdicts."""
+"""Verdict table rows for meter readings."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ from gridpact.ledger.rules.transactions import (
 )
 
 FINAL_S, DELIVERED_S, CLOSED_S, _, _, FULL_S = (SLOT + i * LENGTH_S for i in range(6))
-"""Slots of that table's world by what has become of them; the full one is not delivered."""
+"""Slot starts in the verdict table's fixture, named by phase; the full slot is not delivered."""
 LIMIT_SLOTS = 4096
 GOOD = ReadingPayload(2, Quality.MEASURED, 0, 0)
 
 
 def reports(make: Callable[..., Any], odd: Wire) -> list[Any]:
-    """Rows of the table, given what makes one and a payload that no kind has."""
+    """Rows of single readings; `make` builds a row and `odd` is an invalid payload."""
     good = ReadingPayload(1, Quality.MEASURED, 0, 0)
     none = ReportReading("lv9", 1, "eve", "ann.meter")
     return [
@@ -65,7 +65,7 @@ def reports(make: Callable[..., Any], odd: Wire) -> list[Any]:
 
 
 def batches(make: Callable[..., Any], odd: Wire) -> list[Any]:
-    """Rows of the table, given the same."""
+    """Rows of reading batches."""
 
     def body(first_s: int, owner: str = "ann", market: str = MARKET) -> ReportBatch:
         return ReportBatch(market, first_s, owner, f"{owner}.meter")

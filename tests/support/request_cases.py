@@ -1,4 +1,4 @@
-"""Requests and offers with every fault that they can have, for the table of verdicts."""
+"""Verdict table rows for energy requests and supply offers."""
 
 from __future__ import annotations
 
@@ -26,17 +26,17 @@ from gridpact.markets.requests.terms import RequestBody
 from gridpact.node import SimulatedKeys
 
 REQUESTS = "rq"
-"""A market of requests; the others take orders."""
+"""Name of the request market; the other markets have order books."""
 GUEST = "guest"
 """A member without an account."""
 OPEN_S, CALLED_S, UNSEEN_S = (SLOT + i * LENGTH_S for i in range(3))
-"""Its slots: open, closed with a request of Dan, and never opened."""
+"""Slot starts: open, closed with a request from Dan, and never opened."""
 
 Row = tuple[str, str, Callable[[Bench], Signed]]
 
 
 def request_world() -> Bench:
-    """Dan and Fay have meters, Eve has none."""
+    """Build the fixture: Dan and Fay have meters, and Eve has none."""
     keys = SimulatedKeys(7)
     genesis = genesis_with(keys, parties=[(GUEST, Role.MEMBER)])
     markets = [*genesis.markets, request_market(REQUESTS, LENGTH_S)]
@@ -52,23 +52,23 @@ def request_world() -> Bench:
 
 
 def request_table(odd: Wire) -> list[tuple[str, list[Row]]]:
-    """Both kinds by descending precedence, given a payload that no kind has."""
+    """Return the rows of both kinds by descending precedence; `odd` is an invalid payload."""
     make, offer = _maker(Kind.REQUEST, OPEN_S), _maker(Kind.SUPPLY_OFFER, CALLED_S)
     return [
         (
             "request",
             [
-                *_first(make, Kind.REQUEST, odd),
+                *_common_rows(make, Kind.REQUEST, odd),
                 make("gate closed, price too high", "fay", price=MOST + 1, slot_s=CALLED_S),
-                *_then(make),
+                *_request_rows(make),
                 make("", "fay"),
             ],
         ),
         (
             "supply_offer",
             [
-                *_first(offer, Kind.SUPPLY_OFFER, odd),
-                *_then(offer, ("more than its plant gives", "fay", _weak)),
+                *_common_rows(offer, Kind.SUPPLY_OFFER, odd),
+                *_request_rows(offer, ("more than its plant gives", "fay", _offer_above_capacity)),
                 offer("nobody has requested yet", "fay", slot_s=OPEN_S),
                 offer("requests energy itself", "dan"),
                 offer("", "fay"),
@@ -91,8 +91,8 @@ def _maker(kind: Kind, slot_s: int) -> Callable[..., Row]:
     return make
 
 
-def _first(make: Callable[..., Row], kind: Kind, odd: Wire) -> list[Row]:
-    """Begin with what any transaction can have, up to the account."""
+def _common_rows(make: Callable[..., Row], kind: Kind, odd: Wire) -> list[Row]:
+    """Return the rows for the checks common to all transactions, up to the account check."""
     body = RequestBody("lv9", OPEN_S)
     return [
         *(
@@ -110,14 +110,14 @@ def _first(make: Callable[..., Row], kind: Kind, odd: Wire) -> list[Row]:
     ]
 
 
-def _weak(bench: Bench) -> Signed:
-    """Offer 100 Wh from a plant that gives 50 in a slot."""
+def _offer_above_capacity(bench: Bench) -> Signed:
+    """Offer 100 Wh from a plant that can generate 50 Wh per slot."""
     register_device(bench, "fay", REQUESTS, p_max_w=200)
     return request(bench, "fay", 100, kind=Kind.SUPPLY_OFFER, market=REQUESTS, slot_s=CALLED_S)
 
 
-def _then(make: Callable[..., Row], *more: Row) -> list[Row]:
-    """Go on with prices, meters and energy."""
+def _request_rows(make: Callable[..., Row], *more: Row) -> list[Row]:
+    """Return the rows for the later checks: price, meter and energy."""
     return [
         make("price above retail less fee, no meter", "eve", price=MOST + 1),
         make("price below feed-in, no meter", "eve", price=79_999),

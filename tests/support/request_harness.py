@@ -1,4 +1,4 @@
-"""A chain in memory whose members request energy and offer it."""
+"""An in-memory ledger whose members request and offer energy."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from gridpact.markets.requests.terms import (
 from gridpact.node import SimulatedKeys
 
 MOST = 280_000
-"""Retail less the network fee of the usual tariff."""
+"""Retail price minus the network fee in the default tariff."""
 
 
 def request(
@@ -42,7 +42,7 @@ def supply(bench: Bench, sender: str, energy_wh: int, price: int, **more: object
 
 
 class RequestBench(Bench):
-    """One such chain with an open slot; members pay later."""
+    """A request market with one open slot and postpaid members."""
 
     def __init__(self, *members: str, rules: RequestRules = DEFAULT_RULES) -> None:
         keys = SimulatedKeys(7)
@@ -56,7 +56,7 @@ class RequestBench(Bench):
     def gate(
         self, requests: dict[str, tuple[int, int]], offers: dict[str, tuple[int, int]]
     ) -> None:
-        """Go through one gate with (energy, price) of each member."""
+        """Run one round of requests and offers, given (energy, price) for each member."""
         if self.slot().phase == Phase.CLEARED:
             self.move(Phase.OPEN)
         self.accept(*(request(self, name, *asked) for name, asked in requests.items()))
@@ -65,10 +65,10 @@ class RequestBench(Bench):
         self.move(Phase.CLEARED)
 
     def settle(self, metered_wh: dict[str, int], last: Phase = Phase.FINAL) -> None:
-        """Deliver the slot: each member's meter sees a net energy, + = export, or nothing."""
+        """Deliver and settle the slot with these net readings (+ is export, default 0)."""
         self.move(Phase.DELIVERED)
-        seen = {name: metered_wh.get(name, 0) for name in self.members}
-        self.accept(*(self.reading(name, max(0, -wh), max(0, wh)) for name, wh in seen.items()))
+        net_wh = {name: metered_wh.get(name, 0) for name in self.members}
+        self.accept(*(self.reading(name, max(0, -wh), max(0, wh)) for name, wh in net_wh.items()))
         self.walk(last)
 
     def call(self) -> SupplyCall | None:

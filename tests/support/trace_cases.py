@@ -1,7 +1,7 @@
-"""Traces that are handed out, with every fault that they can have, for the table of verdicts.
+"""Verdict table rows for outsourced carbon tracing jobs.
 
-Gridco pays later, Lean has nothing; Cloud-x has given two wrong results. No gate closes, so no
-deadline passes.
+Gridco is postpaid, Lean has no funds, and Cloud-x has submitted two wrong results. No gate closes,
+so no deadline passes.
 """
 
 from __future__ import annotations
@@ -50,16 +50,19 @@ TRACE_BODIES = {
     Kind.TRACE_JUDGEMENT: JudgeResults(1, [], []),
     Kind.TRACE_RATES: PublishRates(1, HASH, [HASH]),
 }
-"""One of each kind."""
+"""One valid body for each transaction kind."""
 PACKAGING, WORKING, UNJUDGED, JUDGED, ACCEPTED, PUBLISHED = range(1, 7)
-"""Nonces of Gridco's jobs by what they wait for: packages, of which one is there; results, of which
-one is there; a judgement; a barrier; rates; a barrier."""
+"""Nonces of Gridco's jobs.
+
+In order, they await the second package, the second result, a judgement, a barrier, rates, and a
+barrier.
+"""
 WRONG = (7, 8)
-"""Of those in which Cloud-x gave its wrong results."""
+"""Nonces of the jobs in which Cloud-x submitted its wrong results."""
 
 
 def open_traces(bench: Bench, barrier: Callable[[Bench], None]) -> None:
-    """All that the rows are about."""
+    """Set up the parties and jobs that the rows refer to."""
     for name, role in ROLES.items():
         mode = AccountMode.POSTPAID if name == GRIDCO else AccountMode.PREPAID
         bench.accept(bench.register(name, mode), bench.grant(name, role))

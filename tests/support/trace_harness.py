@@ -1,7 +1,7 @@
-"""A chain in memory with a grid company, substations and providers of traces.
+"""An in-memory ledger with a grid operator, substations and tracing providers.
 
-An answer is a letter: the same when the letters are, right when it is R. Its hash on the chain is
-that of the letter with the number of the run, so no two hashes are ever the same.
+A letter stands for a result: equal letters are equal results, and R is the correct one. The hash on
+the ledger also covers the provider and the phase number, so no two hashes are equal.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from gridpact.ledger.settlement.arbitration import CENTRE
 from gridpact.node import SimulatedKeys
 
 DSO = "dso"
-"""The grid company; a participant that pays later."""
+"""The grid operator, a postpaid participant."""
 STATIONS = ("north", "south")
 PROVIDERS = ("cloud-1", "cloud-2", "cloud-3", "cloud-4", "cloud-5")
 FEE, COST = 100, 501
@@ -45,7 +45,7 @@ RATES = sha256(b"rates")
 
 
 class TraceBench(Bench):
-    """Everybody is registered; market time is one slot before `SLOT`."""
+    """A bench with all parties registered and market time one slot before `SLOT`."""
 
     def __init__(
         self, genesis: Genesis | None = None, *, providers: Sequence[str] = PROVIDERS
@@ -54,7 +54,7 @@ class TraceBench(Bench):
         parties = [(name, Role.SUBSTATION) for name in STATIONS]
         super().__init__(genesis or genesis_with(keys, parties=parties), keys)
         self.time_s = SLOT - LENGTH_S
-        """Start of the slot that the next barrier opens, and closes when time is to pass."""
+        """Start of the slot that the next barrier opens, and that `pass_time` closes."""
         self.accept(self.register(DSO, AccountMode.POSTPAID), self.deposit(DSO, UNIT))
         self.accept(*(self.register(name) for name in providers))
         self.accept(self.grant(DSO, Role.GRID_COMPANY))
@@ -64,13 +64,13 @@ class TraceBench(Bench):
     # Time
 
     def barrier(self) -> None:
-        """Everything that waits is decided; no time passes."""
+        """Apply deferred transactions without advancing market time."""
         self.accept(self.tariff(first_s=self.time_s))
         self.move(Phase.OPEN, first_s=self.time_s)
         self.time_s += LENGTH_S
 
     def pass_time(self, slots: int = 1) -> None:
-        """Two barriers, the second of which closes the gate that many slots on."""
+        """Advance market time by `slots`, with one barrier to open a slot and one to close it."""
         self.time_s += (slots - 1) * LENGTH_S
         self.barrier()
         self.move(Phase.CLOSED, first_s=self.time_s - LENGTH_S)
@@ -80,7 +80,7 @@ class TraceBench(Bench):
         """Market time."""
         return self.value(CLOCK, Clock).closed_s[0]
 
-    # Writing
+    # Transaction builders
 
     def terms(
         self,
@@ -92,7 +92,7 @@ class TraceBench(Bench):
         packages_in: int = 10,
         results_in: int = 20,
     ) -> TraceTerms:
-        """Deadlines are that many slots away."""
+        """Return job terms whose deadlines are `packages_in` and `results_in` slots away."""
         return TraceTerms(
             first_start_s=SLOT,
             slots=1,
@@ -114,7 +114,7 @@ class TraceBench(Bench):
         return self.write(station, Kind.TRACE_PACKAGE, body)
 
     def answer(self, provider: str, job: int, what: str = "R", grid_company: str = DSO) -> Signed:
-        """The data centre is told by its name."""
+        """Sign a provider's result; the grid operator signs for the data centre."""
         sender = grid_company if provider == CENTRE else provider
         result = sha256(f"{what}/{provider}/{self.application.phase}".encode())
         body = SendResult(grid_company, job, sha256(b"task"), result)
@@ -129,8 +129,11 @@ class TraceBench(Bench):
     ) -> Signed:
         body = JudgeResults(
             job,
-            [TraceSame(one, other, int(found)) for (one, other), found in (same or {}).items()],
-            [TraceRight(run, int(found)) for run, found in (right or {}).items()],
+            [
+                TraceSame(first, second, int(finding))
+                for (first, second), finding in (same or {}).items()
+            ],
+            [TraceRight(run, int(finding)) for run, finding in (right or {}).items()],
         )
         return self.write(sender, Kind.TRACE_JUDGEMENT, body)
 
@@ -138,16 +141,16 @@ class TraceBench(Bench):
         body = PublishRates(job, RATES, [sha256(bytes([i])) for i in range(shares)])
         return self.write(sender, Kind.TRACE_RATES, body)
 
-    # Playing
+    # Job steps
 
     def requested(self, terms: TraceTerms | None = None) -> int:
-        """A new job, seen by all; its nonce."""
+        """Request a job, put it into effect and return its nonce."""
         self.accept(self.request(terms))
         self.barrier()
         return self.party(DSO).nonce
 
     def packaged(self, terms: TraceTerms | None = None) -> int:
-        """A job whose first providers are hired."""
+        """Request a job and submit all packages, so that its first providers are hired."""
         job = self.requested(terms)
         self.accept(*(self.package(station, job) for station in STATIONS))
         self.barrier()
@@ -159,44 +162,50 @@ class TraceBench(Bench):
         terms: TraceTerms | None = None,
         close: Iterable[set[str]] = (),
     ) -> TraceJob:
-        """A job until a result stands or nothing more comes: each provider gives its letters one
-        after the other, `-` is no answer. `close` names letters that are the same beyond that."""
+        """Run a job until it needs no more results or judgements.
+
+        Each provider submits the letters of its script in order; `-` is a missed deadline. `close`
+        lists pairs of different letters that count as equal.
+        """
         number = self.packaged(terms)
         left = {name: list(letters) for name, letters in script.items()}
-        given: dict[int, str] = {}
+        letters_by_run: dict[int, str] = {}
         alike = [set(pair) for pair in close]
         while (job := self.job(number)).need in (TraceNeed.RESULTS, TraceNeed.JUDGEMENT):
             if job.need is TraceNeed.RESULTS:
                 late = False
-                for place, run in enumerate(job.runs):
+                for index, run in enumerate(job.runs):
                     if run.result or run.absent:
                         continue
                     letters = left.get(run.provider) or ["-"]
-                    given[place] = letters.pop(0)
-                    if given[place] == "-":
+                    letters_by_run[index] = letters.pop(0)
+                    if letters_by_run[index] == "-":
                         late = True
                     else:
-                        self.accept(self.answer(run.provider, number, given[place]))
+                        self.accept(self.answer(run.provider, number, letters_by_run[index]))
                 if late:
                     self.pass_time((job.due_s - self.time_s) // LENGTH_S + 2)
                 else:
                     self.barrier()
             else:
-                done = [place for place, run in enumerate(job.runs) if run.result]
-                pairs = [(one, other) for one in done for other in done if one < other]
-                said = {(each.one, each.other) for each in job.same}
-                judged = {each.run for each in job.right}
+                done = [index for index, run in enumerate(job.runs) if run.result]
+                pairs = [(first, second) for first in done for second in done if first < second]
+                compared = {(finding.one, finding.other) for finding in job.same}
+                judged = {finding.run for finding in job.right}
                 same = {
-                    (i, j): given[i] == given[j] or {given[i], given[j]} in alike
+                    (i, j): letters_by_run[i] == letters_by_run[j]
+                    or {letters_by_run[i], letters_by_run[j]} in alike
                     for i, j in pairs
-                    if (i, j) not in said
+                    if (i, j) not in compared
                 }
-                right = {place: given[place] == "R" for place in done if place not in judged}
+                right = {
+                    index: letters_by_run[index] == "R" for index in done if index not in judged
+                }
                 self.accept(self.judgement(number, same, right))
                 self.barrier()
         return job
 
-    # Reading
+    # State queries
 
     def job(self, number: int, grid_company: str = DSO) -> TraceJob:
         for key in (open_job_key(grid_company, number), ended_job_key(grid_company, number)):
@@ -214,12 +223,12 @@ class TraceBench(Bench):
         return entry.value.strikes, entry.value.back_in_cycle
 
     def gained(self, *names: str) -> dict[str, int]:
-        """What accounts have gained since registration, escrow included; those of 0 left out."""
+        """Return each account's non-zero gain since registration, including escrow."""
         start = {DSO: UNIT}
-        found = {
+        gains = {
             name: sum(self.account(name)) - start.get(name, 0) for name in names or everybody()
         }
-        return {name: amount for name, amount in found.items() if amount}
+        return {name: amount for name, amount in gains.items() if amount}
 
 
 def everybody() -> tuple[str, ...]:

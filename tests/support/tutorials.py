@@ -1,4 +1,4 @@
-"""Do what a tutorial says, block by block, and compare what it promises with what is said."""
+"""Run a tutorial block by block, and compare its documented output with the actual output."""
 
 from __future__ import annotations
 
@@ -16,27 +16,30 @@ DOCS = Path(__file__).resolve().parents[2] / "docs"
 BLOCK = re.compile(r"^```(\w+)(?: (\S+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 OVER = "that is all, with code "
-"""What the shell says after each command."""
+"""Marker that the shell prints before the exit code of each command."""
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
 
 
 def follow(page: str, folder: Path, run: Callable[[str], str]) -> None:
-    """Follow a page in a folder.
+    """Run a tutorial page in a folder.
 
-    Blocks `console` hold commands after `$ ` with what they say; `...` stands for anything. Blocks
-    with a file's name are saved as that file, or replace the lines of their keys in it.
+    A `console` block holds commands after `$ ` and their expected output, in which `...` is a
+    wildcard. A block with a file name creates that file, or replaces the lines with the same keys
+    in it.
     """
     for kind, name, text in BLOCK.findall((DOCS / page).read_text(encoding="utf-8")):
         if kind == "console":
-            for command, promised in _commands(text):
-                said = _as_seen(run(command))
-                assert re.fullmatch(_pattern(promised), said), f"$ {command}\n{said}\n{promised}"
+            for command, expected in _commands(text):
+                output = _normalize_spaces(run(command))
+                assert re.fullmatch(_pattern(expected), output), (
+                    f"$ {command}\n{output}\n{expected}"
+                )
         elif name:
             _save(folder / name, text)
 
 
 def runner(folder: Path) -> Callable[[str], str]:
-    """Return what runs `gridpact` in a folder, in this process, and says what it said."""
+    """Return a function that runs `gridpact` in this process and returns its output."""
 
     def run(command: str) -> str:
         program, *arguments = shlex.split(command)
@@ -50,9 +53,9 @@ def runner(folder: Path) -> Callable[[str], str]:
 
 @contextmanager
 def shell(folder: Path) -> Iterator[Callable[[str], str]]:
-    """Give what runs commands in one shell, some of them in the background."""
+    """Yield a function that runs commands, including background jobs, in one shell."""
     own = f'"{sys.executable}" -m'
-    # `pip` installs what lies on this disk, into a folder of the test.
+    # `pip` installs only local packages, into the test's folder.
     apart = "--no-deps --no-build-isolation --disable-pip-version-check --target installed"
     begin = f"""
         set -m; export PYTHONPATH="$PWD/installed:$PYTHONPATH"
@@ -68,12 +71,12 @@ def shell(folder: Path) -> Iterator[Callable[[str], str]]:
         def run(command: str) -> str:
             asked.write(f"{{ {command}\n}} 2>&1; printf '\\n%s\\n' \"{OVER}$?\"\n")
             asked.flush()
-            said = ""
-            while OVER not in said:
-                said += answers.readline() or f"the shell has ended{OVER}"
-            said, _, code = said.rpartition(f"\n{OVER}")
-            assert code == "0\n", said
-            return said
+            output = ""
+            while OVER not in output:
+                output += answers.readline() or f"the shell has ended{OVER}"
+            output, _, code = output.rpartition(f"\n{OVER}")
+            assert code == "0\n", output
+            return output
 
         asked.write(begin)
         try:
@@ -82,23 +85,23 @@ def shell(folder: Path) -> Iterator[Callable[[str], str]]:
             asked.write(end)
 
 
-def _as_seen(said: str) -> str:
-    """Make spaces usual ones, as numbers hold on to their units, and leave out those at the end."""
-    return re.sub(r"(?m) +$", "", re.sub("[\u00a0\u202f]", " ", said))
+def _normalize_spaces(output: str) -> str:
+    """Replace non-breaking spaces, which join numbers to units, and strip trailing spaces."""
+    return re.sub(r"(?m) +$", "", re.sub("[\u00a0\u202f]", " ", output))
 
 
 def _commands(text: str) -> Iterator[tuple[str, str]]:
-    """Split a session into commands and what follows each."""
+    """Split a console session into commands and their expected output."""
     for part in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
-        command, _, promised = part.partition("\n")
-        yield command, promised
+        command, _, expected = part.partition("\n")
+        yield command, expected
 
 
-def _pattern(promised: str) -> str:
-    """Write a pattern for what is promised: `...` for part of a line, alone for any lines."""
+def _pattern(expected: str) -> str:
+    """Build a regex for expected output; `...` matches within a line, or alone any lines."""
     return "".join(
         r"(?:.*\n)*" if line == "..." else ".*".join(map(re.escape, line.split("..."))) + r"\n"
-        for line in promised.splitlines()
+        for line in expected.splitlines()
     )
 
 
@@ -110,15 +113,15 @@ def _save(path: Path, text: str) -> None:
     settings = path.read_text(encoding="utf-8")
     for line in text.splitlines():
         key = line.partition("=")[0]
-        settings, found = re.subn(rf"(?m)^{re.escape(key)}=.*$", lambda _, new=line: new, settings)
-        assert found == 1, f"{path.name} has {found} lines {key!r}"
+        settings, count = re.subn(rf"(?m)^{re.escape(key)}=.*$", lambda _, new=line: new, settings)
+        assert count == 1, f"{path.name} has {count} lines {key!r}"
     path.write_text(settings, encoding="utf-8")
 
 
 def steps(page: str, section: str) -> Iterator[tuple[str, str, str]]:
-    """What a section has people do in a browser: (label, text to fill in, text to see).
+    """Yield the browser steps of a section as (label, text to enter, text to expect).
 
-    Bold is pressed, or filled with the code that follows; what is in quotation marks is seen.
+    A bold label is clicked, or filled with the code span after it. Quoted text must be visible.
     """
     text = (DOCS / page).read_text(encoding="utf-8").partition(f"\n## {section}\n")[2]
     text = " ".join(text.partition("\n## ")[0].split())

@@ -8,7 +8,13 @@ from __future__ import annotations
 
 import msgspec
 import pytest
-from tests.support.bargain_harness import DEPOSIT, bargain_bench, bid_of, certified, closed_bench
+from tests.support.bargain_harness import (
+    DEPOSIT,
+    bargain_bench,
+    bid_of,
+    certified,
+    closed_bench,
+)
 from tests.support.ledger_harness import MARKET, SLOT, Bench
 
 from gridpact.core.model import MicrogridBid, Phase, SlotBid, Verdict

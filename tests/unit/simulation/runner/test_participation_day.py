@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pytest
-from tests.support.participation_day import DAYS, HOMES, credited, scenario_in, took_part
+from tests.support.participation_day import DAYS, HOMES, expected_scores, scenario_in, took_part
 
 from gridpact.core.errors import InputError
 from gridpact.core.model import Scenario
@@ -71,7 +71,7 @@ def test_reported_participants_are_credited(tmp_path: Path) -> None:
     assert [(report.number, report.leader) for report in reports] == [
         (number, "home-2") for number in range(1, DAYS + 1)
     ]
-    assert part_micro == credited(reports)
+    assert part_micro == expected_scores(reports)
     assert part_micro.keys() == {"home-1", "home-3"}
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 from hypothesis import strategies as st
-from tests.support.microgrid_strategies import stepped
+from tests.support.microgrid_strategies import stepped_bids
 
 from gridpact.core.model.microgrids import MicrogridBid, MicrogridTerms, Storage, Turbine
 from gridpact.markets.microgrid.io.window import load_microgrids
@@ -83,7 +83,7 @@ def bids(draw: st.DrawFn, periods: int, scale: int) -> MicrogridBid:
         shortage=draw(st.sampled_from((0, 40_000, 90_000))),
         permille=draw(st.sampled_from((700, 950, 1000))),
     )
-    return draw(stepped(bid))
+    return draw(stepped_bids(bid))
 
 
 @st.composite
