@@ -1,7 +1,7 @@
-"""The allowance registry once more, by the plainest means: dictionaries, fractions, single units.
+"""Reference model of the allowance registry, using dictionaries, fractions and single units.
 
-It predicts what a transaction is told and what everybody then has. Nothing of the product is used
-but the names of verdicts and the numbers of a policy.
+It predicts each verdict and the resulting holdings. From the product it uses only the verdict names
+and the policy parameters.
 """
 
 from __future__ import annotations
@@ -14,19 +14,19 @@ from gridpact.core.model import Side, Verdict
 from gridpact.ledger.allowances.types import CycleState, SchemeRules
 
 NANO = 1000
-"""In a micro-currency."""
+"""Nano units per micro unit of currency."""
 Row = Counter[str]
-"""A member's numbers by name."""
+"""A member's counters by name."""
 
 
 class Model:
-    """One scheme, whose emissions are stated."""
+    """Model of one scheme with reported emissions."""
 
     def __init__(self, members: list[str], rules: SchemeRules, money_nano: int) -> None:
         self.rules = rules
         self.rows: dict[str, Row] = {}
         self.rests = Counter[str]()
-        """Emissions of the last cycle that made no unit; of everybody that was in it."""
+        """Each obliged member's emissions below one allowance, carried from the last cycle."""
         self.money = dict.fromkeys(members, money_nano)
         self.fund = 0
         self.number, self.state = 0, CycleState.CLOSED
@@ -107,7 +107,7 @@ class Model:
     # A barrier
 
     def barrier(self) -> None:
-        """Gifts arrive, then the book trades, if that was asked for."""
+        """Apply pending transfers, then run the requested matchings."""
         for member, other, quantity in self.gifts:
             self.rows[member].update(locked=-quantity)
             self._move(member, other, quantity)
@@ -121,7 +121,7 @@ class Model:
         self.rows.setdefault(buyer, Row()).update(held=quantity, received=quantity)
 
     def _match(self) -> None:
-        """Unit by unit: the dearest bid meets the cheapest offer while they agree."""
+        """Match single units, highest bid against lowest offer, while they cross."""
         places = {
             (owner, nonce): i
             for i, (owner, *_, nonce) in enumerate(sorted(self.book, key=lambda o: (o[0], o[4])))
@@ -163,7 +163,7 @@ class Model:
     # The authority; each is followed by a barrier
 
     def open(self, budget: int) -> Verdict:
-        """Members' parts have to sum to the budget."""
+        """Open a cycle; the members' allocations must sum to the budget."""
         if self.state != CycleState.CLOSED:
             return Verdict.CYCLE_STATE_WRONG
         if not self.parts or sum(self.parts.values()) != budget:
@@ -229,7 +229,7 @@ class Model:
 
 
 def shared_out(pool: int, weights: dict[str, int]) -> dict[str, int]:
-    """By largest remainder, ties by id; nothing when nobody has a weight."""
+    """Split a pool by largest remainder, with ties by id; return {} if all weights are 0."""
     whole = sum(weights.values())
     if not whole:
         return {}

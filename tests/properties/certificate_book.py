@@ -1,4 +1,4 @@
-"""The order book of certificates as anybody would keep it: a list, matched one by one."""
+"""Reference model of the certificate order book: a list, matched order by order."""
 
 from __future__ import annotations
 
@@ -25,21 +25,21 @@ class Book:
     orders: list[Order] = field(default_factory=list)
 
     def side_of(self, member: str) -> Side | None:
-        """A member buys or sells."""
+        """Return the side of a member's orders; a member is never on both sides."""
         return next((order.side for order in self.orders if order.member == member), None)
 
     def on_offer(self, member: str) -> int:
         return sum(o.left for o in self.orders if o.member == member and o.side == Side.OFFER)
 
     def cut(self, member: str, quantity: int) -> None:
-        """A member has no more than so many on offer: the newest go first."""
+        """Reduce a member's offers to at most `quantity`, starting with the newest."""
         for order in reversed(self.orders):
             if order.member == member and order.side == Side.OFFER:
                 order.left -= min(order.left, max(0, self.on_offer(member) - quantity))
         self._tidy()
 
     def match(self) -> list[tuple[str, str, int]]:
-        """Dear bids meet cheap offers, until they ask more than is bid.
+        """Match the highest bids with the lowest offers while they cross.
 
         Returns:
             (seller, buyer, certificates)

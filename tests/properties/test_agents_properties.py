@@ -1,7 +1,7 @@
-"""Goal: whatever a home is asked to do, its limits hold and no energy appears or is lost.
+"""Household schedules respect every device limit and conserve energy.
 
-Method: random homes on random days, carried out slot by slot with loads and sun that differ from
-the forecast; then with a perfect forecast, where the plan's own numbers must come true.
+Method: random households run random days slot by slot, with load and PV that differ from the
+forecast. With a perfect forecast, the results must equal the plan.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ def windows(draw: st.DrawFn, slots: int) -> Window:
 
 @st.composite
 def rows(draw: st.DrawFn, slots: int) -> SlotRow:
-    """Slots of a quarter-hour, some of them half as long or half as long again."""
+    """Draw 15-minute slots, some of which last 7.5 or 22.5 minutes instead."""
     odd: list[Slot] = []
     start_s = START_S
     for _ in range(slots):
@@ -78,7 +78,7 @@ def rows(draw: st.DrawFn, slots: int) -> SlotRow:
 
 @st.composite
 def homes(draw: st.DrawFn, slots: int, row: SlotRow = EVEN) -> Home:
-    """A home without problems; windows and stays may reach beyond the run on both sides."""
+    """Draw a valid household; windows and vehicle stays may extend beyond the run."""
     loads = tuple(
         DeferrableLoad(
             f"load-{number}",
@@ -118,7 +118,7 @@ def homes(draw: st.DrawFn, slots: int, row: SlotRow = EVEN) -> Home:
     faulty = {problem.where for problem in home_problems(home, row)}
     return replace(
         home,
-        deferrable=tuple(one for one in loads if f"h: {one.name}.windows" not in faulty),
+        deferrable=tuple(load for load in loads if f"h: {load.name}.windows" not in faulty),
         vehicles=() if "h: car.stays" in faulty else home.vehicles,
     )
 
@@ -155,7 +155,7 @@ def starts(slots: int) -> list[int]:
 
 
 def check_balances(home: Home, slot: HomeSlot, before_uwh: int, length_s: int) -> None:
-    """What the docstring of `HomeSlot` promises, and every limit of the battery."""
+    """Check the energy balances documented on `HomeSlot`, and every battery limit."""
     assert slot.pv_wh == (
         slot.self_used_wh + slot.stored_wh + slot.exported_pv_wh + slot.spilled_wh
     )
@@ -203,14 +203,14 @@ def check_balances(home: Home, slot: HomeSlot, before_uwh: int, length_s: int) -
 
 @SLOW
 @given(st.data(), st.sampled_from([1, 2, 7, 24]))
-def test_a_day_that_comes_differently_keeps_every_limit(data: st.DataObject, slots: int) -> None:
+def test_limits_hold_despite_forecast_errors(data: st.DataObject, slots: int) -> None:
     row = data.draw(rows(slots))
     home = data.draw(homes(slots, row))
     prices, load, pv = data.draw(days(slots))
     forecast = data.draw(st.lists(st.integers(-1_500, 1_500), min_size=slots, max_size=slots))
     planner = HomePlanner(home, row, SOLVER)
     planner.plan(START_S, slots, forecast, prices, (slots,))
-    used: dict[str, int] = {one.name: 0 for one in home.deferrable}
+    used: dict[str, int] = {item.name: 0 for item in home.deferrable}
     short: dict[str, int] = {}
     total = 0
     for number, (start_s, length_s) in enumerate(map(astuple, row.following(START_S, slots))):
@@ -228,17 +228,17 @@ def test_a_day_that_comes_differently_keeps_every_limit(data: st.DataObject, slo
         slot = planner.deliver(start_s, load[number], pv[number], unmatched_wh=unmatched)
         check_balances(home, slot, before_uwh, length_s)
         total += slot.deferrable_wh
-        short |= {one.asset: one.missing_wh for one in slot.shortfalls}
+        short |= {item.asset: item.missing_wh for item in slot.shortfalls}
     end_s = row.following(START_S, slots)[-1].end_s
-    for one in home.deferrable:
-        (window,) = one.windows
+    for item in home.deferrable:
+        (window,) = item.windows
         if window.start_s >= START_S and window.end_s <= end_s:
             # it had all of its window, which is long enough
-            assert one.name not in short
-            used[one.name] = one.energy_wh
+            assert item.name not in short
+            used[item.name] = item.energy_wh
     assert total >= sum(used.values())
     assert total + sum(missing for name, missing in short.items() if name in used) <= sum(
-        one.energy_wh for one in home.deferrable
+        item.energy_wh for item in home.deferrable
     )
     for vehicle in home.vehicles:
         (stay,) = vehicle.stays
@@ -261,7 +261,7 @@ def test_with_a_perfect_forecast_the_plan_comes_true(data: st.DataObject, slots:
     home = data.draw(homes(slots))
     prices, load, pv = data.draw(days(slots))
     planner = planner_of(home)
-    net = [one - other for one, other in zip(pv, load, strict=True)]
+    net = [generated - consumed for generated, consumed in zip(pv, load, strict=True)]
     plan = planner.plan(START_S, slots, net, prices, (slots,))
     assert plan.cost_pico <= plan.rule_cost_pico
     delivered = []
@@ -275,11 +275,11 @@ def test_with_a_perfect_forecast_the_plan_comes_true(data: st.DataObject, slots:
 
 
 def check_cost(home: Home, plan: HomePlan, delivered: list[HomeSlot], prices: PlanPrices) -> None:
-    """Where nothing is bent and nothing reaches beyond the day, the plan's cost in plain words."""
+    """Recompute the plan's cost, unless it has flexible loads or windows beyond the day."""
     reaching = [
         window
         for window in (
-            *(one for load in home.deferrable for one in load.windows),
+            *(load_window for load in home.deferrable for load_window in load.windows),
             *(stay.window for vehicle in home.vehicles for stay in vehicle.stays),
         )
         if window.end_s > START_S + len(delivered) * LENGTH_S
@@ -294,12 +294,12 @@ def check_cost(home: Home, plan: HomePlan, delivered: list[HomeSlot], prices: Pl
 
 
 def check_final_level(home: Home, delivered: list[HomeSlot]) -> None:
-    """The day ends with what is due; else that is said, and no slot that could charge did not."""
+    """Check the final charge; a shortfall must be reported, and must have been unavoidable."""
     if home.battery is None:
         return
     storage = storage_of(home.battery, LENGTH_S)
     due = storage.level_uwh(home.battery.stored_final_wh)
-    short = [one for one in delivered[-1].shortfalls if one.asset == "battery"]
+    short = [shortfall for shortfall in delivered[-1].shortfalls if shortfall.asset == "battery"]
     assert bool(short) == (delivered[-1].stored_uwh <= due - storage.gain_uwh)
     if short:
         assert all(slot.discharged_wh == 0 for slot in delivered)
@@ -341,10 +341,10 @@ def test_one_step_creates_nothing_and_keeps_limits(battery: Battery, data: st.Da
 
 
 @given(batteries(), st.data())
-def test_floors_are_the_lowest_levels_that_still_reach_what_is_due(
+def test_floors_are_the_lowest_levels_that_reach_the_target(
     battery: Battery, data: st.DataObject
 ) -> None:
-    """Plain twin: from the floor greedy charging gets there, from a little below it does not."""
+    """Greedy charging reaches the target from the floor, but not from just below it."""
     storage = storage_of(battery, LENGTH_S)
     slots = data.draw(st.integers(2, 6))
     charge = data.draw(st.lists(st.integers(0, 600), min_size=slots, max_size=slots))
@@ -366,12 +366,12 @@ def test_floors_are_the_lowest_levels_that_still_reach_what_is_due(
 
 @SLOW
 @given(st.data())
-def test_a_plan_does_not_depend_on_what_was_solved_before(data: st.DataObject) -> None:
+def test_a_plan_does_not_depend_on_earlier_solves(data: st.DataObject) -> None:
     slots = 8
     home = replace(data.draw(homes(slots)), planning=Planning.OPTIMISED)
     other = replace(data.draw(homes(slots)), planning=Planning.OPTIMISED)
     prices, load, pv = data.draw(days(slots))
-    net = [one - two for one, two in zip(pv, load, strict=True)]
+    net = [generated - consumed for generated, consumed in zip(pv, load, strict=True)]
     first = Slot(START_S, LENGTH_S)
     alone = HomePlanner(home, first, LinearSolver()).plan(START_S, slots, net, prices)
     shared = LinearSolver()

@@ -1,9 +1,9 @@
-"""Whatever was traced, in floats, comes onto the ledger whole, and nobody can bend a unit of it.
+"""Traced carbon reaches the ledger as exact integers, and any off-by-one is rejected.
 
-Method: hypothesis draws homes with any energies behind their meters and any traced floats. They
-become whole micrograms as the grid company makes them; the bench draws the auditor's sums after
-every block. Before the honest allotment come some with one Wh or microgram more or less in one
-place, of the sums or of a part: all must be refused, at the door or at the barrier.
+Method: Hypothesis draws households with arbitrary energies and traced floats, which are rounded to
+micrograms as the grid operator rounds them. The bench checks the audit invariants after every
+block. Before the valid allotment come some that are off by one Wh or microgram in a total or a
+member's part. Each must be rejected, on execution or at the barrier.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ weights = st.one_of(st.just(0.0), st.floats(0.0, 1.0), st.floats(1e-9, 1e9))
 
 @dataclass(frozen=True)
 class Home:
-    """Energies of one home in one slot, and how much of its carbon a storage gives, in 1000."""
+    """A household's energies in one slot, and the permille of stored carbon it discharges."""
 
     load_wh: int
     generated_wh: int
@@ -64,18 +64,18 @@ days = st.lists(
 
 
 @dataclass(frozen=True)
-class Bend:
-    """One unit more or less in one place."""
+class OffByOne:
+    """An off-by-one change to one field of an allotment."""
 
     slot: int
     field: int
     by: int
     member: int | None
-    """Whose part; None for the sums."""
+    """Index of the member whose part is changed, or None for the slot totals."""
 
 
 bends = st.builds(
-    Bend,
+    OffByOne,
     st.integers(0, 2),
     st.integers(0, 99),
     st.sampled_from([-1, 1]),
@@ -85,8 +85,8 @@ bends = st.builds(
 Slot = tuple[tuple[Home, ...], int, int, list[float]]
 
 
-def traced(slot: Slot, held: list[int]) -> tuple[list[MemberCarbon], SlotCarbon]:
-    """One slot in whole units; `held` is the carbon in everybody's storage, moved on here."""
+def allot_slot(slot: Slot, held: list[int]) -> tuple[list[MemberCarbon], SlotCarbon]:
+    """Allot one slot in integers, and update `held`, the carbon in each member's storage."""
     row, lost_wh, through_wh, floats = slot
     given = [
         held[i] * home.given_permille // 1_000 if home.discharged_wh else 0
@@ -102,7 +102,7 @@ def traced(slot: Slot, held: list[int]) -> tuple[list[MemberCarbon], SlotCarbon]
     scale = total_ug / (sum(floats) or 1.0) / HOURS / UG_PER_T
     parts = allot(
         total_ug,
-        [each * scale for each in floats] if any(floats) else [total_ug / HOURS / UG_PER_T / 8] * 8,
+        [item * scale for item in floats] if any(floats) else [total_ug / HOURS / UG_PER_T / 8] * 8,
         [
             *(home.load_wh for home in row),
             *(home.charged_wh for home in row),
@@ -113,17 +113,19 @@ def traced(slot: Slot, held: list[int]) -> tuple[list[MemberCarbon], SlotCarbon]
         slack_ug=IMPORT_MG_PER_KWH,
     )
     assert sum(parts) == total_ug
-    mine = [
+    member_parts = [
         part((home.load_wh, parts[i]), home.generated_wh, (home.charged_wh, parts[3 + i]),
              (home.discharged_wh, given[i]))
         for i, home in enumerate(row)
     ]  # fmt: skip
-    for i, each in enumerate(mine):
-        held[i] += each.charged_ug - each.discharged_ug
-    return mine, sums(mine, imported_wh, (lost_wh, parts[7]), (exported_wh, parts[6]))
+    for i, item in enumerate(member_parts):
+        held[i] += item.charged_ug - item.discharged_ug
+    return member_parts, sums(
+        member_parts, imported_wh, (lost_wh, parts[7]), (exported_wh, parts[6])
+    )
 
 
-def settled(net_wh: list[list[int]]) -> Bench:
+def settled_bench(net_wh: list[list[int]]) -> Bench:
     bench = fresh()
     bench.join(*MEMBERS)
     slots = len(net_wh[0])
@@ -135,8 +137,10 @@ def settled(net_wh: list[list[int]]) -> Bench:
     return bench
 
 
-def bent(value: MemberCarbon | SlotCarbon, bend: Bend) -> MemberCarbon | SlotCarbon | None:
-    """None where a number would go below zero, or where nobody could care."""
+def apply_change(
+    value: MemberCarbon | SlotCarbon, bend: OffByOne
+) -> MemberCarbon | SlotCarbon | None:
+    """Apply a change; return None if it makes a value negative or has no effect."""
     fields = type(value).__struct_fields__
     name = fields[bend.field % len(fields)]
     if name == "import_mg_per_kwh" and not value.imported_wh:
@@ -147,27 +151,29 @@ def bent(value: MemberCarbon | SlotCarbon, bend: Bend) -> MemberCarbon | SlotCar
 
 @settings(max_examples=60)
 @given(days, st.lists(bends, max_size=4))
-def test_what_is_traced_adds_up_and_no_unit_can_be_moved(
-    day: list[Slot], tampered: list[Bend]
+def test_traced_carbon_adds_up_and_an_off_by_one_is_rejected(
+    day: list[Slot], tampered: list[OffByOne]
 ) -> None:
     held = [0] * len(MEMBERS)
-    told = [traced(slot, held) for slot in day]
-    parts = [[mine[i] for mine, _ in told] for i in range(len(MEMBERS))]
-    slots = [slot for _, slot in told]
-    bench = settled(
+    allotments = [allot_slot(slot, held) for slot in day]
+    parts = [[mine[i] for mine, _ in allotments] for i in range(len(MEMBERS))]
+    slots = [slot for _, slot in allotments]
+    bench = settled_bench(
         [
             [p.generated_wh + p.discharged_wh - p.load_wh - p.charged_wh for p in mine]
             for mine in parts
         ]
     )
     for time, bend in enumerate(tampered):
-        refused(bench, parts, slots, bend, 1 + time)
+        assert_rejected(bench, parts, slots, bend, 1 + time)
     asked = send(bench, parts, slots, 99)
     barrier(bench)
     assert event_of(bench, asked) == Verdict.ACCEPTED
     for i, member in enumerate(MEMBERS):
         assert held_ug(bench, member) == held[i]
-        assert statement(bench, member).load_ug == sum(each.load_ug for each in parts[i])
+        assert statement(bench, member).load_ug == sum(
+            member_part.load_ug for member_part in parts[i]
+        )
     for place, slot in enumerate(slots):
         assert slot_sums(bench, SLOT + place * LENGTH_S) == slot
         assert (slot.residual_wh, slot.residual_ug) == (0, 0)
@@ -176,7 +182,7 @@ def test_what_is_traced_adds_up_and_no_unit_can_be_moved(
 def send(
     bench: Bench, parts: list[list[MemberCarbon]], slots: list[SlotCarbon], time: int
 ) -> tuple[bytes, bytes]:
-    """Everything of an allotment; the sums, which may be refused."""
+    """Submit all parts and the totals, and return the totals' transaction."""
     for member, mine in zip(MEMBERS, parts, strict=True):
         bench.decide(bench.member_carbon(member, *mine, submitted_ms=time))
     asked = bench.slot_carbon(*slots, submitted_ms=time)
@@ -184,14 +190,18 @@ def send(
     return asked
 
 
-def refused(
-    bench: Bench, parts: list[list[MemberCarbon]], slots: list[SlotCarbon], bend: Bend, time: int
+def assert_rejected(
+    bench: Bench,
+    parts: list[list[MemberCarbon]],
+    slots: list[SlotCarbon],
+    bend: OffByOne,
+    time: int,
 ) -> None:
-    """With one unit bent nothing of the allotment is written."""
+    """Assert that an allotment with one changed unit writes nothing."""
     place = bend.slot % len(slots)
     wrong_parts, wrong_slots = [list(mine) for mine in parts], list(slots)
     row = wrong_slots if bend.member is None else wrong_parts[bend.member]
-    other = bent(row[place], bend)
+    other = apply_change(row[place], bend)
     if other is None:
         return
     row[place] = other

@@ -1,9 +1,9 @@
-"""Whatever anybody does, the registry is what a plain model says, and no allowance appears or goes.
+"""The allowance registry matches a reference model and conserves allowances.
 
-Method: a chain in memory and `allowance_model` get the same transactions, allowed or not, under
-random policies. After each the verdicts must agree, and with them everybody's allowances and money;
-the bench draws the auditor's sums after every block. Broken twins show that it would notice. Then
-one phase full of transactions is merged in other orders and must come to the same root.
+Method: an in-memory ledger and `allowance_model` receive the same valid and invalid transactions
+under random policies. After each, the verdicts, holdings and balances must agree, and the bench
+checks the audit invariants after every block. Mutants show that these checks can fail. Finally, the
+transactions of one phase must give the same root in any interleaving.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ DEEDS = (
 
 
 class Registry(RuleBasedStateMachine):
-    """A random life of one scheme."""
+    """A random history of one allowance scheme."""
 
     @initialize(rules=policies)
     def begin(self, rules: SchemeRules) -> None:
@@ -73,7 +73,7 @@ class Registry(RuleBasedStateMachine):
         self.model = Model(MEMBERS, rules, MONEY)
         self.open({"ann": 20, "bob": 30, "dan": 5}, 0)
 
-    # One rule, since a machine with many leaves some out of each life
+    # A single rule, because Hypothesis disables a random subset of rules in each run.
 
     @rule(
         deed=st.sampled_from(DEEDS),
@@ -83,23 +83,27 @@ class Registry(RuleBasedStateMachine):
         price=st.integers(0, 9),
     )
     def act(self, deed: str, member: str, other: str, number: int, price: int) -> None:
-        """Somebody does something, sensible or not."""
+        """Perform one action, valid or not, on both the ledger and the model."""
         bench, model = self.bench, self.model
         match deed:
             case "surrender":
                 cycle = model.number + (price == 0)
                 expected = model.surrender(member, cycle, number)
-                self.at_once(bench.surrender(member, number, cycle), expected)
+                self.submit_immediate(bench.surrender(member, number, cycle), expected)
             case "surrender due":
                 row = model.rows.get(member, {"due": 0, "surrendered": 0})
                 quantity = min(model.free(member), row["due"] - row["surrendered"])
                 if quantity > 0:
                     expected = model.surrender(member, model.number, quantity)
-                    self.at_once(bench.surrender(member, quantity, model.number), expected)
+                    self.submit_immediate(bench.surrender(member, quantity, model.number), expected)
             case "cancel":
-                self.at_once(bench.cancellation(member, number), model.cancel(member, number))
+                self.submit_immediate(
+                    bench.cancellation(member, number), model.cancel(member, number)
+                )
             case "give":
-                self.at_once(bench.gift(member, other, number), model.give(member, other, number))
+                self.submit_immediate(
+                    bench.gift(member, other, number), model.give(member, other, number)
+                )
             case "bid" | "offer":
                 self.order(member, Side.BID if deed == "bid" else Side.OFFER, price, number)
             case "trade":
@@ -110,7 +114,7 @@ class Registry(RuleBasedStateMachine):
                 nonces = [order[4] for order in model.book if order[0] == member]
                 nonce = nonces[0] if nonces else number
                 expected = model.take_back(member, nonce)
-                self.at_once(bench.withdrawal_of(member, nonce), expected)
+                self.submit_immediate(bench.withdrawal_of(member, nonce), expected)
             case "match":
                 self.match()
             case "barrier":
@@ -124,35 +128,35 @@ class Registry(RuleBasedStateMachine):
                 self.close()
 
     def order(self, member: str, side: Side, price: int, quantity: int) -> None:
-        """Bid or offer, if the member may."""
+        """Submit a bid or an offer, and compare its verdict with the model's."""
         nonce = self.bench.party(member).nonce + 1
         expected = self.model.order(member, side, price, quantity, nonce)
-        self.at_once(self.bench.good(member, side, price, quantity), expected)
+        self.submit_immediate(self.bench.good(member, side, price, quantity), expected)
 
     def match(self) -> None:
-        """Let the order book trade at the next barrier."""
+        """Request a matching at the next barrier."""
         self.bench.accept(self.bench.matching())
         self.model.matchings += 1
 
-    def at_once(self, transaction: Signed, expected: Verdict) -> None:
-        """What a member sends; refused or not, both agree on what there is then."""
+    def submit_immediate(self, transaction: Signed, expected: Verdict) -> None:
+        """Submit a member's transaction, and compare the verdict and the resulting state."""
         assert self.bench.told(transaction) == [expected]
         self.compare()
 
-    def claimed(self, transaction: Signed, expect: Callable[[], Verdict]) -> None:
-        """What the authority sends, and the barrier after it."""
-        (told,) = self.bench.told(transaction)
+    def submit_deferred(self, transaction: Signed, expect: Callable[[], Verdict]) -> None:
+        """Submit a deferred transaction, run a barrier, and compare verdict and state."""
+        (verdict,) = self.bench.told(transaction)
         self.bench.barrier()
         self.model.barrier()
         expected = expect()
-        if told == Verdict.ACCEPTED:
+        if verdict == Verdict.ACCEPTED:
             envelope = self.bench.candidate(*transaction).transaction.envelope
-            told = self.bench.events[f"claim/{envelope.sender}/{envelope.nonce}"]
-        assert told == expected
+            verdict = self.bench.events[f"claim/{envelope.sender}/{envelope.nonce}"]
+        assert verdict == expected
         self.compare()
 
     def go_on(self, of_members: dict[str, int]) -> None:
-        """The next step of the cycle as it should be: allocation, emissions, end."""
+        """Take the next regular step of the cycle: open, verify or close."""
         if self.model.state == CycleState.CLOSED:
             self.open(of_members, 0)
         elif self.model.state == CycleState.OPEN:
@@ -161,7 +165,7 @@ class Registry(RuleBasedStateMachine):
             self.close()
 
     def open(self, parts: dict[str, int], off: int) -> None:
-        """Open the next cycle with a budget that is off by so much."""
+        """Open the next cycle with a budget that exceeds the allocations by `off`."""
         cycle = self.model.number + 1
         allowed = self.model.state == CycleState.CLOSED
         for member, quantity in parts.items():
@@ -172,43 +176,45 @@ class Registry(RuleBasedStateMachine):
         budget = sum(self.model.parts.values()) + off
         day = f"2024-01-{cycle:02}"
         how = allocation(Basis.STATED, budget)
-        self.claimed(self.bench.opening(how, cycle, day, day), lambda: self.model.open(budget))
+        self.submit_deferred(
+            self.bench.opening(how, cycle, day, day), lambda: self.model.open(budget)
+        )
 
     def verify(self, emitted: dict[str, int], each_ug: int) -> None:
-        """State emissions, perhaps not of everybody, and end the cycle."""
+        """Report emissions, possibly for only some members, and verify the cycle."""
         if self.model.state == CycleState.OPEN:
             for member, number in emitted.items():
                 emitted_ug = number * each_ug
                 self.bench.accept(self.bench.emitted(member, emitted_ug, self.model.number))
                 self.model.emitted[member] = emitted_ug
-        self.claimed(self.bench.verification(self.model.number), self.model.verify)
+        self.submit_deferred(self.bench.verification(self.model.number), self.model.verify)
 
     def close(self) -> None:
-        """Close the cycle, if it may be."""
-        self.claimed(self.bench.closing(self.model.number), self.model.close)
+        """Try to close the cycle."""
+        self.submit_deferred(self.bench.closing(self.model.number), self.model.close)
 
     def compare(self) -> None:
-        """Everybody has what the model says, and all of it is what was allocated and carried."""
+        """Assert that all holdings match the model and that allowances are conserved."""
         bench, model = self.bench, self.model
         for member in MEMBERS:
             row = model.rows.get(member)
             assert bench.has_holding(member) == (row is not None)
             held = bench.holding(member)
-            found = {name: getattr(held.flows, name) for name in Flows.__struct_fields__}
-            found |= {
+            actual = {name: getattr(held.flows, name) for name in Flows.__struct_fields__}
+            actual |= {
                 "locked": held.locked,
                 "paid": held.paid_nano,
                 "due": held.duty.due,
                 "owed": held.duty.owed,
             }
-            assert found == {name: row[name] if row else 0 for name in found}
+            assert actual == {name: row[name] if row else 0 for name in actual}
             available = bench.value(account_key(member), Account).available_nano
             assert available == model.money[member]
         assert bench.system("fund") == model.fund
         rows = model.rows.values()
-        came = sum(row["allocated"] + row["carried"] for row in rows)
-        gone = sum(row["held"] + row["surrendered"] + row["cancelled"] for row in rows)
-        assert came == gone
+        inflow = sum(row["allocated"] + row["carried"] for row in rows)
+        accounted = sum(row["held"] + row["surrendered"] + row["cancelled"] for row in rows)
+        assert inflow == accounted
         if model.state == CycleState.CLOSED and model.number:
             cycle = bench.cycle(model.number)
             assert cycle.flows.banked == model.banked
@@ -218,11 +224,11 @@ class Registry(RuleBasedStateMachine):
 LIVES = settings(max_examples=15, stateful_step_count=40)
 
 
-def test_the_registry_is_what_the_model_says() -> None:
+def test_the_registry_matches_the_model() -> None:
     run_state_machine_as_test(Registry, settings=LIVES)
 
 
-TWINS = {
+MUTANTS = {
     "spends what is on its way": (transfers, "_free", lambda held: held.flows.held),
     "gives and keeps": (transfers, "_move", lambda *_: None),
     "leaves orders in the book": (cycle_close, "empty_book", lambda *_: None),
@@ -230,24 +236,24 @@ TWINS = {
     "sells an order twice": (trading, "_store_remainders", lambda *_: None),
     "fines nobody": (cycle_close, "_post_fines", lambda *_: None),
 }
-"""What is wrong: module, function, and what stands in its place."""
+"""Mutants, each as (module, function name, faulty replacement)."""
 
 
-@pytest.mark.parametrize("twin", TWINS)
-def test_broken_twins_are_found_out(twin: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    module, name, wrong = TWINS[twin]
+@pytest.mark.parametrize("twin", MUTANTS)
+def test_mutants_are_caught(twin: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    module, name, wrong = MUTANTS[twin]
     monkeypatch.setattr(module, name, wrong)
     lives = settings(LIVES, phases=[Step.generate], report_multiple_bugs=False)
     with pytest.raises(Exception):  # noqa: B017, PT011 - of the test or of the ledger
         run_state_machine_as_test(Registry, settings=lives)
 
 
-# The same again
+# Replay
 
 
 @pytest.mark.parametrize("seed", range(2))
 def test_a_long_history_replays_to_the_same_root(seed: int) -> None:
-    """250 deeds under a random policy; then the same bytes once more, cut into other blocks."""
+    """Run 250 actions under a random policy, then replay them with other block boundaries."""
     chance = Random(seed)
     life = Registry()
     permille = chance.choice([0, 500, 1_000])
@@ -270,7 +276,7 @@ def test_a_long_history_replays_to_the_same_root(seed: int) -> None:
 
 
 def phase_of(bench: AllowanceBench) -> dict[str, list[Signed]]:
-    """What each sender signs in one phase; some of it is refused."""
+    """Return each sender's transactions for one phase; some of them are invalid."""
     return {
         "ann": [
             bench.gift("ann", "bob", 3),
@@ -289,8 +295,8 @@ def phase_of(bench: AllowanceBench) -> dict[str, list[Signed]]:
     }
 
 
-def played(chance: Random) -> tuple[bytes, dict[str, Verdict]]:
-    """Market root and events after the phase, its transactions merged at random."""
+def run_phase(chance: Random) -> tuple[bytes, dict[str, Verdict]]:
+    """Run the phase in a random interleaving, and return the market root and events."""
     bench = AllowanceBench(*MEMBERS)
     bench.accept(bench.opening(allocation(Basis.EQUAL, 30)))
     bench.barrier()
@@ -306,12 +312,12 @@ def played(chance: Random) -> tuple[bytes, dict[str, Verdict]]:
 
 
 def test_transactions_of_different_senders_commute() -> None:
-    outcomes = [played(Random(seed)) for seed in range(12)]
+    outcomes = [run_phase(Random(seed)) for seed in range(12)]
     assert all(outcome == outcomes[0] for outcome in outcomes)
 
 
-def test_a_transfer_that_arrives_at_once_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Then who comes first decides whether Bob may spend what Ann gives him."""
+def test_a_mutant_with_immediate_transfers_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    """In this mutant, arrival order decides whether Bob can spend Ann's transfer."""
 
     def hasty(call: Call, body: TransferAllowances, payload: AllowancesPayload) -> Verdict:
         verdict = transfers.lock(call.rules, call.draft, call.sender, body.scheme, payload.quantity)
@@ -322,5 +328,5 @@ def test_a_transfer_that_arrives_at_once_is_found_out(monkeypatch: pytest.Monkey
 
     rule = KINDS[Kind.ALLOWANCE_TRANSFER]
     monkeypatch.setitem(KINDS, Kind.ALLOWANCE_TRANSFER, replace(rule, handler=hasty, effect=None))
-    outcomes = [played(Random(seed))[0] for seed in range(12)]
+    outcomes = [run_phase(Random(seed))[0] for seed in range(12)]
     assert len(set(outcomes)) > 1

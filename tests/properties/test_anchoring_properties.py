@@ -1,4 +1,4 @@
-"""Goal: what is anchored and packaged in a phase does not depend on the order in which it comes."""
+"""Anchors and packages within a phase give the same state in any order of arrival."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from gridpact.ledger.rules.transactions import Kind
 
 NORTH = "north"
 SLAVES = [bytes([number]) * 32 for number in range(20, 26)]
-"""Of the other substation, beside the two of the first."""
+"""Genesis hashes of the second substation's six child chains."""
 ASKED = 3
 """Nonce of the instruction."""
 
@@ -39,12 +39,12 @@ def first_five(chain: bytes) -> tuple[AnchorBlocks, AnchorPayload]:
 
 
 def phase() -> tuple[ChainBench, dict[str, list[Signed]]]:
-    """Two substations with eight chains, and all that is sent in one phase, by sender."""
+    """Return a bench with two substations and eight chains, and one phase's transactions."""
     bench = ChainBench()
     bench.accept(bench.register(NORTH), bench.grant(NORTH, Role.SUBSTATION))
     bench.accept(*map(bench.register, ("ann", "bob", "eve")))
     bench.barrier()
-    bench.accept(*(registration(bench, one, sender=NORTH, deposit_nano=0) for one in SLAVES))
+    bench.accept(*(registration(bench, chain, sender=NORTH, deposit_nano=0) for chain in SLAVES))
     bench.accept(bench.write(ANCHORER, Kind.INSTRUCTION, CHAIN_BODIES[Kind.INSTRUCTION][0]))
     bench.barrier()
     bench.accept(anchor(bench, PROVED, 0, 2))
@@ -52,7 +52,7 @@ def phase() -> tuple[ChainBench, dict[str, list[Signed]]]:
     part = NotePackage(ANCHORER, ASKED, b"\x08" * 32)
     sent = {
         ANCHORER: [anchor(bench, PLAIN, 0, 3), anchor(bench, PROVED, 2, 4)],
-        NORTH: [bench.write(NORTH, Kind.ANCHOR, *first_five(one)) for one in SLAVES],
+        NORTH: [bench.write(NORTH, Kind.ANCHOR, *first_five(chain)) for chain in SLAVES],
         "ann": [bench.write("ann", Kind.NODE_PART, part)],
         "bob": [bench.write("bob", Kind.NODE_PART, part)],
         "eve": [bench.write("eve", Kind.CHAIN_PACKAGE, part), fork(bench, PROVED, *shown, "eve")],
@@ -62,21 +62,21 @@ def phase() -> tuple[ChainBench, dict[str, list[Signed]]]:
 
 
 def roots_of(orders: int) -> set[tuple[bytes, bytes]]:
-    """Market roots before and after the next barrier, over some orders of arrival."""
+    """Return the market roots before and after the barrier, for `orders` arrival orders."""
     roots = set()
     for seed in range(orders):
-        bench, waiting = phase()
+        bench, pending = phase()
         random = Random(seed)
-        while waiting:
-            sender = random.choice(sorted(waiting))
-            bench.block(waiting[sender].pop(0))
-            if not waiting[sender]:
-                del waiting[sender]
+        while pending:
+            sender = random.choice(sorted(pending))
+            bench.block(pending[sender].pop(0))
+            if not pending[sender]:
+                del pending[sender]
         before = bench.market_root
         bench.barrier()
         roots.add((before, bench.market_root))
         assert bench.chain(PROVED).fork_height == 2
-        assert all(bench.chain(one).height == 5 for one in SLAVES)
+        assert all(bench.chain(chain).height == 5 for chain in SLAVES)
         held = bench.value(instruction_key(ANCHORER, ASKED), Instruction)
         assert all(part.data for part in held.parts)
     return roots
@@ -86,7 +86,7 @@ def test_transactions_of_different_senders_commute_inside_a_phase() -> None:
     assert len(roots_of(12)) == 1
 
 
-def test_a_twin_that_counts_parts_at_once_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The check above must see that the package is taken after the parts and refused before."""
+def test_a_mutant_that_counts_parts_immediately_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The mutant accepts the package after the parts and rejects it before them."""
     monkeypatch.setattr(instructions, "_is_visible", lambda _, noted: bool(noted.data))
     assert len(roots_of(12)) > 1

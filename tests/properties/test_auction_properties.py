@@ -1,7 +1,7 @@
-"""What holds for the second stage of the auction, beside what holds in every order-book market.
+"""Properties of the auction's second stage, beyond those of every order book market.
 
-Method: the results on random books are checked against definitions written down here. A twin that
-is wrong in one place must fall through them.
+Method: results on random books are checked against the definitions below. A mutant with one fault
+must fail those checks.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ def check_prices(book: Book, result: Matching) -> list[str]:
     """Pairs trade at the midpoint in stage 1, at Pa in stage 2, and nobody beyond its limit."""
     bids, offers = book
     trades, reference = result.trades, result.reference_price_micro_per_kwh
-    found = []
+    problems = []
     for stage, bid, offer, price_sum in zip(
         trades.stage, trades.bid, trades.offer, trades.price_sum_micro_per_kwh, strict=True
     ):
@@ -31,11 +31,11 @@ def check_prices(book: Book, result: Matching) -> list[str]:
         if stage == 2:
             wanted = 2 * reference if reference is not None else -1
         if price_sum != wanted:
-            found.append(f"a price sum of {price_sum} in stage {stage}, not {wanted}")
+            problems.append(f"a price sum of {price_sum} in stage {stage}, not {wanted}")
         least, most = offers.limit_micro_per_kwh[offer], bids.limit_micro_per_kwh[bid]
         if not 2 * least <= price_sum <= 2 * most:
-            found.append(f"a trade at {price_sum} / 2 outside {least}..{most}")
-    return found
+            problems.append(f"a trade at {price_sum} / 2 outside {least}..{most}")
+    return problems
 
 
 def check_reference(book: Book, result: Matching) -> list[str]:
@@ -77,8 +77,8 @@ def test_stage_2_leaves_nobody_who_would_trade_at_the_reference_price(
     assert not (willing_bids.any() and willing_offers.any())
 
 
-def quote_decides(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Lets everybody into stage 2."""
+def ignore_limits(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
+    """Mutant that admits every order to stage 2, regardless of its limit."""
     return match(
         replace(bids, limit_micro_per_kwh=np.full(len(bids), QUANTITY_MAX)),
         replace(offers, limit_micro_per_kwh=np.zeros(len(offers), np.int64)),
@@ -86,8 +86,8 @@ def quote_decides(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     )
 
 
-def test_broken_twin_is_seen() -> None:
+def test_a_mutant_is_caught() -> None:
     bids = Orders.of(price_micro_per_kwh=[60, 50], energy_wh=[1, 1])
     offers = Orders.of(price_micro_per_kwh=[40, 58], energy_wh=[1, 1])
     assert not check_prices((bids, offers), match(bids, offers, TieRule.TIME))
-    assert check_prices((bids, offers), quote_decides(bids, offers, TieRule.TIME))
+    assert check_prices((bids, offers), ignore_limits(bids, offers, TieRule.TIME))

@@ -1,8 +1,7 @@
-"""Random microgrids that bargain: deposits cover, money and energy balance, order does not matter.
+"""Random microgrid bargains: escrow suffices, money and energy balance, order is irrelevant.
 
-Method: bids over a window of three slots are solved, proposed and settled on a chain in memory,
-with meters that saw something else than was planned. The bench checks money, escrow and energy
-after every block.
+Method: bids over three slots are solved, proposed and settled on an in-memory ledger, with readings
+that differ from the plan. The bench checks money, escrow and energy after every block.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ from gridpact.node import SimulatedKeys
 
 SLOTS = 3
 LOOSE = msgspec.structs.replace(RULES, gap_ppb=10**6)
-"""Whole Wh of small storages cost more than the default gap."""
+"""Rules with a wide gap, because rounding small storages to Wh exceeds the default gap."""
 UWH = 10**6
 
 energy = st.integers(0, 40_000)
@@ -75,7 +74,7 @@ def tariff(draw: st.DrawFn) -> SlotTariff:
 
 
 def bench_of(bids: dict[str, MicrogridBid], prices: SlotTariff) -> Bench:
-    """All have bid for the first of three slots, and its gate is closed."""
+    """Return a bench whose first of three slots has all bids and is past gate closure."""
     keys = SimulatedKeys(7)
     bench = Bench(genesis_of(keys, LOOSE), keys)
     bench.join(*bids, mode=AccountMode.POSTPAID)
@@ -93,7 +92,7 @@ NAMES = ("ann", "bob", "dan", "eve")
 def test_a_clearing_never_needs_more_than_was_held_and_settles(
     drawn: list[MicrogridBid], prices: SlotTariff, data: st.DataObject
 ) -> None:
-    """But for slots in which all together lose, which is named."""
+    """The exception is a slot with a negative joint surplus, which has its own verdict."""
     bids = dict(zip(NAMES, drawn, strict=False))
     bench = bench_of(bids, prices)
     try:
@@ -142,7 +141,7 @@ def agreements_are_covered(
 
 @cache
 def day() -> list[list[Signed]]:
-    """The transactions of each phase, the one that ends it last."""
+    """Return the transactions of each phase, with the phase change last."""
     bids = bids_of(2)
     keys = SimulatedKeys(7)
     bench = Bench(genesis_of(keys, LOOSE), keys)
@@ -202,8 +201,8 @@ Outcome = tuple[list[bytes], dict[bytes, Verdict], list[bytes]]
 """Market roots before and after each barrier, verdicts, bill lines."""
 
 
-def played(seed: int) -> Outcome:
-    """A day in which each phase's transactions come in another order, every sender's in its own."""
+def run_day(seed: int) -> Outcome:
+    """Run the day in a random interleaving that preserves each sender's own order."""
     keys = SimulatedKeys(7)
     bench = Bench(genesis_of(keys, LOOSE), keys)
     chance = Random(seed)
@@ -225,7 +224,7 @@ def played(seed: int) -> Outcome:
 
 
 def test_the_order_inside_a_phase_changes_nothing() -> None:
-    expected = played(0)
+    expected = run_day(0)
     assert set(expected[1].values()) == {
         Verdict.ACCEPTED,
         Verdict.TOO_MANY_ORDERS,
@@ -234,7 +233,7 @@ def test_the_order_inside_a_phase_changes_nothing() -> None:
         Verdict.CLEARING_GAP_TOO_WIDE,
     }
     for seed in range(1, 25):
-        assert played(seed) == expected, seed
+        assert run_day(seed) == expected, seed
 
 
 def keep_the_first(call: Call, key: str, clearing: Clearing) -> None:
@@ -253,8 +252,6 @@ def forget_salts(call: Call, key: str, clearing: Clearing) -> None:
 
 
 @pytest.mark.parametrize("twin", [keep_the_first, keep_the_last, forget_salts])
-def test_broken_twins_are_noticed(
-    twin: Callable[..., None], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_mutants_are_caught(twin: Callable[..., None], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bargaining, "_keep_best", twin)
-    assert len({played(seed)[0][4] for seed in range(8)}) > 1
+    assert len({run_day(seed)[0][4] for seed in range(8)}) > 1

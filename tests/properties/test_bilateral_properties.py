@@ -1,9 +1,8 @@
-"""Who keeps its contracts is exactly whole, and no money appears or vanishes.
+"""A member that fulfils its contracts gets exactly the agreed amounts; money is conserved.
 
-Method: random rounds on a ledger, in which members sign what has little to do with what their
-meters see. Every member that kept its contracts of a slot is held against what these come to at
-their prices; fines against what others get of them. A chain on which the same is sent in another
-order must end with the same root.
+Method: random rounds run on a ledger, with readings that often deviate from the contracts. The bill
+of every member that fulfilled a slot is compared with the contract prices, and fines with the
+shares paid out. Another transaction order must give the same root.
 """
 
 from __future__ import annotations
@@ -37,12 +36,12 @@ RULES = [
 
 @dataclass
 class Round:
-    """One billing day as it was drawn."""
+    """The randomly drawn contracts and readings of one billing day."""
 
     contracts: list[tuple[str, ContractTerms]] = field(default_factory=list)
     """(sender, terms)"""
     metered_wh: list[dict[str, int]] = field(default_factory=list)
-    """By slot, + = export."""
+    """Net energy of each member in each slot; + is export."""
 
 
 def draw(chance: Random) -> Round:
@@ -64,7 +63,7 @@ def draw(chance: Random) -> Round:
 
 
 def play(drawn: Round, rules: BilateralRules, chance: Random) -> DealBench:
-    """Sends everything in an order that chance draws."""
+    """Run the round with its transactions in a random order."""
     bench = DealBench(*MEMBERS, rules=rules, slots=SLOTS)
     number_of = {id(terms): place for place, (_, terms) in enumerate(drawn.contracts)}
     sent = [
@@ -87,7 +86,7 @@ def play(drawn: Round, rules: BilateralRules, chance: Random) -> DealBench:
 
 
 def as_signed_nano(drawn: Round, name: str, number: int) -> int | None:
-    """What a slot comes to for a member that kept its contracts; None for one that did not."""
+    """Return a member's expected amount for a slot, or None if it defaulted."""
     mine = [terms for _, terms in drawn.contracts if name in (terms.seller, terms.buyer)]
     sold_wh = sum(terms.energy_wh[number] for terms in mine if terms.seller == name)
     bought_wh = sum(terms.energy_wh[number] for terms in mine if terms.buyer == name)
@@ -105,7 +104,7 @@ def as_signed_nano(drawn: Round, name: str, number: int) -> int | None:
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_who_keeps_its_contracts_is_whole_and_fines_are_shared_out(seed: int) -> None:
+def test_fulfilled_contracts_pay_as_agreed_and_fines_are_distributed(seed: int) -> None:
     chance, rules = Random(seed), RULES[seed % len(RULES)]
     drawn = draw(chance)
     bench = play(drawn, rules, chance)
@@ -145,7 +144,7 @@ def test_another_order_ends_with_the_same_root(seed: int) -> None:
 
 @pytest.mark.slow
 def test_no_money_appears_or_vanishes_in_200_rounds() -> None:
-    """After each block the bench adds up all accounts, and what is held against what is owed."""
+    """After each block the bench checks the sum of all accounts, and escrow against debts."""
     chance = Random(200)
     bench = DealBench(*MEMBERS, deposit_nano=10**15)
     for day in range(200):

@@ -1,8 +1,8 @@
-"""Blocks trade whole, with their parents and never at a loss, and nobody pays more than without.
+"""Blocks trade in full, with their parents and never at a loss, and nobody is worse off.
 
-Method: random days with random choices of blocks. What a clearing says is held against the orders
-by a check that shares no code with it; then whole days go over a ledger, with meters that see
-something else than was traded. For each rule a clearing or a division without it must fall through.
+Method: random block selections are cleared on random days, and an independent check compares each
+clearing with the orders. Whole days then run on a ledger, with readings that differ from the
+trades. For each rule, a mutant without it must fail.
 """
 
 from __future__ import annotations
@@ -36,13 +36,13 @@ def some_blocks(day: Day, chance: Random) -> list[Accepted]:
 
 
 def check(day: Day, accepted: Sequence[Accepted], cleared: DayClearing) -> None:
-    """Hold a clearing against the orders."""
-    chosen = {one.block for one in accepted}
+    """Check a clearing against the orders."""
+    chosen = {selection.block for selection in accepted}
     net_wh = [0] * len(day.slots)
-    for one in accepted:
-        block = day.blocks[one.block]
+    for selection in accepted:
+        block = day.blocks[selection.block]
         assert block.parent is None or block.parent in chosen, "without its parent"
-        begin, sign = block.first + one.later_slots, 1 if block.side == Side.BID else -1
+        begin, sign = block.first + selection.later_slots, 1 if block.side == Side.BID else -1
         price_nano = 0
         for slot, wh in enumerate(block.energy_wh, begin):
             net_wh[slot] += sign * wh
@@ -67,7 +67,7 @@ def check(day: Day, accepted: Sequence[Accepted], cleared: DayClearing) -> None:
 
 def check_days(clear: Clear = clear_day) -> int:
     """Check random choices on random days; return how many had blocks."""
-    found = 0
+    with_blocks = 0
     for seed in SEEDS:
         day, chance = random_day(seed), Random(seed)
         for _ in range(20):
@@ -75,21 +75,21 @@ def check_days(clear: Clear = clear_day) -> int:
             cleared = clear(day, accepted)
             if isinstance(cleared, DayClearing):
                 check(day, accepted, cleared)
-                found += bool(accepted)
-    return found
+                with_blocks += bool(accepted)
+    return with_blocks
 
 
-def test_what_is_cleared_keeps_all_rules() -> None:
+def test_every_clearing_satisfies_all_rules() -> None:
     assert check_days() > 100
 
 
-def test_a_clearing_that_forgets_parents_falls_through(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_clearing_that_ignores_parents_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(clearing, "_validate_selection", lambda *_: Verdict.ACCEPTED)
     with pytest.raises(AssertionError, match="without its parent"):
         check_days()
 
 
-def test_a_clearing_that_always_takes_the_middle_price_falls_through(
+def test_a_clearing_that_always_takes_the_middle_price_is_caught(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def middle(points: Sequence[clearing.Point], _: object) -> list[int]:
@@ -100,22 +100,24 @@ def test_a_clearing_that_always_takes_the_middle_price_falls_through(
         check_days()
 
 
-def test_a_clearing_that_trades_blocks_in_part_falls_through() -> None:
+def test_a_clearing_that_trades_blocks_in_part_is_caught() -> None:
     def in_part(day: Day, accepted: Sequence[Accepted]) -> DayClearing | Verdict:
-        halves = [one._replace(energy_wh=[wh // 2 for wh in one.energy_wh]) for one in day.blocks]
+        halves = [
+            order._replace(energy_wh=[wh // 2 for wh in order.energy_wh]) for order in day.blocks
+        ]
         return clear_day(day._replace(blocks=halves), accepted)
 
     with pytest.raises(AssertionError, match="bought is not sold"):
         check_days(in_part)
 
 
-def test_a_ladder_that_rounds_shares_down_falls_through(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_ladder_that_rounds_shares_down_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     exact = Ladder.filled_wh
 
-    def rounded(ladder: Ladder, blocks_wh: int) -> list[int]:
+    def round_down(ladder: Ladder, blocks_wh: int) -> list[int]:
         return [wh - wh % 100 for wh in exact(ladder, blocks_wh)]
 
-    monkeypatch.setattr(Ladder, "filled_wh", rounded)
+    monkeypatch.setattr(Ladder, "filled_wh", round_down)
     with pytest.raises(AssertionError, match="bought is not sold"):
         check_days()
 
@@ -125,7 +127,7 @@ SLOTS = 3
 
 
 def play(seed: int) -> None:
-    """Trade a day and meter something else, then hold bills against the tariff."""
+    """Trade a day, meter different energies, and compare the bills with the tariff."""
     chance = Random(seed)
     bench = BlockBench(*MEMBERS, slots=SLOTS)
     for name in MEMBERS:
@@ -138,7 +140,11 @@ def play(seed: int) -> None:
     bench.day(Phase.CLOSED)
     day = settlement.book_of(bench.draft, bench.genesis.markets[0], bench.starts).day
     choice = choose_blocks(day)
-    bench.accept(proposal(bench, *((one.block, one.later_slots) for one in choice.accepted)))
+    bench.accept(
+        proposal(
+            bench, *((selection.block, selection.later_slots) for selection in choice.accepted)
+        )
+    )
     bench.day(Phase.CLEARED)
     metered_wh = {name: [chance.randrange(-900, 900) for _ in range(SLOTS)] for name in MEMBERS}
     bench.settle(metered_wh)
@@ -164,14 +170,14 @@ def test_nobody_pays_more_than_without_the_market(seed: int) -> None:
     play(seed)
 
 
-def test_a_division_that_believes_positions_falls_through(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As if every meter had seen all that its owner traded."""
+def test_a_settlement_that_ignores_readings_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The mutant assumes that every traded Wh was also metered."""
     monkeypatch.setattr(settlement, "registers_of", lambda _: Registers(10**6, 10**6))
     with pytest.raises(AssertionError, match="more than meters saw"):
         play_all()
 
 
-def test_a_settlement_that_pays_sellers_more_falls_through(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_settlement_that_pays_sellers_more_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     exact = settlement.exchange_lines
 
     def generous(at_s: int, side: Side, name: str, wh: int, price_sum: int, *more: Any) -> Any:
@@ -195,7 +201,13 @@ def test_the_order_in_which_members_send_changes_nothing(seed: int) -> None:
             )
             for name in MEMBERS
         }
-        bench.accept(*(one for name in order.sample(MEMBERS, len(MEMBERS)) for one in sent[name]))
+        bench.accept(
+            *(
+                transaction
+                for name in order.sample(MEMBERS, len(MEMBERS))
+                for transaction in sent[name]
+            )
+        )
         bench.day(Phase.CLOSED)
         tried = [proposal(bench, place, sender=f"val-{place + 1}") for place in range(3)]
         bench.told(*order.sample(tried, len(tried)))

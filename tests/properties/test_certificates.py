@@ -1,12 +1,10 @@
-"""Whatever members, issuer and meters do, each Wh is claimed once.
+"""No sequence of actions by members, issuer and meters lets a Wh be claimed twice.
 
-Method: hypothesis makes up histories of a small community. Beside the ledger runs a model that any
-reader can check: a dictionary of how many certificates each member holds in each slot, changed by
-addition and subtraction, and an order book kept as a list. After every step both must agree, what
-the model forbids must have been refused, and every single certificate must be in one place: the
-numbers in all holdings and in all retired lines are written out one by one. At the end the same
-transactions give the same root.
-Broken twins of the rules show that the property would notice.
+Method: Hypothesis generates histories of a small community. A simple model runs beside the ledger:
+a count of each member's certificates per slot, and an order book kept as a list. After every step
+both must agree, the ledger must have rejected everything that the model forbids, and every serial
+number must occur once among all holdings and retirements. A final replay must give the same root.
+Mutants show that these checks can fail.
 """
 
 from __future__ import annotations
@@ -51,7 +49,7 @@ Certificate = tuple[str, str, int, int]
 
 
 class RecordingBench(CertificateBench):
-    """Remembers its blocks, so that they can be played again, and all lines of statements."""
+    """A bench that records its blocks for replay, and all statement lines."""
 
     def __init__(self) -> None:
         self.blocks: list[tuple[Signed, ...]] = []
@@ -69,17 +67,17 @@ class RecordingBench(CertificateBench):
         return result
 
     def certificates(self) -> Iterator[Certificate]:
-        """Write out every certificate that is held or retired."""
+        """Yield every individual certificate that is held or retired."""
         runs = [
-            (key.split("/")[2], one.origin.device, one.firsts, one.counts)
+            (key.split("/")[2], bundle.origin.device, bundle.firsts, bundle.counts)
             for key, entry in self.application.state.entries.items()
             if isinstance(entry.value, Holding)
-            for one in entry.value.bundles
+            for bundle in entry.value.bundles
         ]
         runs += [
-            (one.produced, one.origin.device, one.firsts, one.counts)
+            (bundle.produced, bundle.origin.device, bundle.firsts, bundle.counts)
             for line in self.lines
-            if (one := line.retired) is not None
+            if (bundle := line.retired) is not None
         ]
         for day, device, firsts, counts in runs:
             for place, (first, count) in enumerate(zip(firsts, counts, strict=True)):
@@ -109,7 +107,7 @@ class Community(RuleBasedStateMachine):
 
     @rule(sun=PLACES, ann=PLACES, bob=PLACES)
     def day(self, sun: list[int], ann: list[int], bob: list[int]) -> None:
-        """A day of two slots becomes final."""
+        """Run a day of two slots until it is final."""
         number = len(self.days)
         day, first_s = f"day-{number:03}", SLOT + number * SLOTS * LENGTH_S
         needs = {"ann": [-wh for wh in ann], "bob": [-wh for wh in bob]}
@@ -142,14 +140,14 @@ class Community(RuleBasedStateMachine):
                 self.held["sun", day, place] += energy_wh - offset
 
     def _free(self, member: str, day: str) -> list[int]:
-        """What a member holds and does not offer, slot by slot."""
+        """Return a member's certificates in each slot that are not on offer."""
         return [
             self.held[member, day, place] - self.postings[day, place].on_offer(member)
             for place in range(SLOTS)
         ]
 
     def _why_short(self, member: str, day: str, counts: list[int]) -> Verdict | None:
-        """Why these certificates cannot be used; None when they can."""
+        """Return the expected rejection for spending these certificates, or None."""
         held = [self.held[member, day, place] for place in range(SLOTS)]
 
         def enough(have: list[int]) -> bool:
@@ -177,7 +175,7 @@ class Community(RuleBasedStateMachine):
             self.held[receiver, day, place] += count
 
     def _slot(self, data: st.DataObject) -> tuple[Book, str, str, int]:
-        """Any slot: its orders, the name of its certificates, its day and its place there."""
+        """Draw a slot; return its order book, instrument name, day and index in the day."""
         number, place = data.draw(st.integers(0, len(self.days) - 1)), data.draw(PLACE)
         good = f"{ZONE}/pv-rooftop/{SLOT + (number * SLOTS + place) * LENGTH_S}"
         return self.postings[self.days[number], place], good, self.days[number], place
@@ -190,7 +188,7 @@ class Community(RuleBasedStateMachine):
         count=st.integers(1, 5),
     )
     def order(self, data: st.DataObject, member: str, side: Side, price: int, count: int) -> None:
-        """For certificates of one slot."""
+        """Place an order for the certificates of one slot."""
         book, good, day, place = self._slot(data)
         transaction = self.bench.book(member, side, price, count, good=good)
         sells, free = side == Side.OFFER, self._free(member, day)[place]
@@ -207,7 +205,7 @@ class Community(RuleBasedStateMachine):
 
     @rule(data=st.data())
     def take_back(self, data: st.DataObject) -> None:
-        """The oldest order for the certificates of a slot."""
+        """Cancel the oldest order for the certificates of a slot."""
         book, good, _, _ = self._slot(data)
         if book.orders:
             order = book.orders.pop(0)
@@ -224,7 +222,7 @@ class Community(RuleBasedStateMachine):
 
     @rule(data=st.data(), member=MEMBER, counts=st.one_of(st.just([]), PLACES))
     def retire(self, data: st.DataObject, member: str, counts: list[int]) -> None:
-        """A number in each slot, or as many as fit."""
+        """Retire given counts per slot, or as many as consumption allows."""
         day = data.draw(st.sampled_from(self.days))
         places = [(member, day, place) for place in range(SLOTS)]
         held = self._free(member, day)
@@ -244,7 +242,7 @@ class Community(RuleBasedStateMachine):
 
     @rule(data=st.data(), place=PLACE, energy_wh=ENERGY)
     def correct(self, data: st.DataObject, place: int, energy_wh: int) -> None:
-        """The roof's reading of a final slot was wrong."""
+        """Correct the PV reading of a final slot."""
         number = data.draw(st.integers(0, len(self.days) - 1))
         day, slot_s = self.days[number], SLOT + (number * SLOTS + place) * LENGTH_S
         self.bench.accept(self.bench.correct("sun", 0, energy_wh, slot_s=slot_s))
@@ -258,7 +256,7 @@ class Community(RuleBasedStateMachine):
         self.deficit += excess - withdrawn
 
     def check_invariants(self, *arguments: object, **more: object) -> None:
-        """After every step the ledger says what the dictionary says."""
+        """Assert after every step that the ledger matches the model."""
         super().check_invariants(*arguments, **more)
         if not hasattr(self, "bench"):
             return
@@ -284,7 +282,7 @@ class Community(RuleBasedStateMachine):
         }
         for (day, place), book in self.postings.items():
             for member in MEMBERS:
-                assert self._locked(member, day, place) == book.on_offer(member), "not backed"
+                assert self._locked_count(member, day, place) == book.on_offer(member), "not backed"
         every = list(self.bench.certificates())
         assert len(set(every)) == len(every), "a Wh is claimed twice"
 
@@ -296,14 +294,14 @@ class Community(RuleBasedStateMachine):
             for order in entry.value.orders
         }
 
-    def _locked(self, member: str, day: str, place: int) -> int:
+    def _locked_count(self, member: str, day: str, place: int) -> int:
         entry = self.bench.application.state.entries.get(f"certificates/{member}/{day}")
         held = entry.value if entry is not None else None
         bundles = held.bundles if isinstance(held, Holding) else []
-        return sum(one.counts[place] for one in bundles if one.locked_by == ON_OFFER)
+        return sum(bundle.counts[place] for bundle in bundles if bundle.locked_by == ON_OFFER)
 
     def teardown(self) -> None:
-        """The same blocks once more give the same root."""
+        """Assert that replaying the blocks gives the same root."""
         if not hasattr(self, "bench"):
             return
         again = Bench(self.bench.genesis, self.bench.keys)
@@ -316,7 +314,7 @@ TestCommunity = Community.TestCase
 TestCommunity.settings = QUICK
 
 
-# Broken twins
+# Mutants
 
 Patch = pytest.MonkeyPatch
 
@@ -331,18 +329,18 @@ def corrections_withdraw_nothing(patch: Patch) -> None:
 
 
 def issued_again_and_again(patch: Patch) -> None:
-    """What is certified of a register is forgotten."""
+    """The certified energy of a register is not stored."""
     patch.setattr(issuance, "put_register", lambda *_: None)
 
 
 def claims_without_use(patch: Patch) -> None:
-    """What others of a member's certificates cover is covered again."""
+    """Consumption that is already covered by certificates can be covered again."""
     patch.setattr(retirement._UncoveredUse, "cover", lambda *_: None)
     patch.setattr(retirement._UncoveredUse, "_read", lambda *_: [9] * SLOTS)
 
 
-def what_is_on_offer_stays_free(patch: Patch) -> None:
-    """Owners can retire and transfer what buyers are about to get."""
+def offers_lock_nothing(patch: Patch) -> None:
+    """Owners can retire and transfer certificates that are on offer."""
     patch.setattr(order_book, "ON_OFFER", FREE)
 
 
@@ -353,10 +351,10 @@ def what_is_on_offer_stays_free(patch: Patch) -> None:
         corrections_withdraw_nothing,
         issued_again_and_again,
         claims_without_use,
-        what_is_on_offer_stays_free,
+        offers_lock_nothing,
     ],
 )
-def test_broken_twins_are_found(breaks: Callable[[Patch], None], monkeypatch: Patch) -> None:
+def test_mutants_are_caught(breaks: Callable[[Patch], None], monkeypatch: Patch) -> None:
     breaks(monkeypatch)
     hasty = settings(QUICK, max_examples=100, phases=[Phase.generate], print_blob=False)
     with pytest.raises(AssertionError):

@@ -1,11 +1,11 @@
-"""Inside a phase, transactions of different senders commute.
+"""Within a phase, transactions of different senders commute.
 
-Method: whole days of five members, two operators, two price authorities, meters and metering
-operators are signed once, with open orders and with sealed ones, up to their carbon. Then each
-phase's transactions are merged at random, every sender's own in their order, and the whole row is
-cut into blocks anywhere, also across phases. Market root, verdicts, postings, bills and events must
-be the same for every order, every cut, any header time, height and engine. Broken twins of the
-rules show that the property would notice.
+Method: whole days are signed once, with open and with sealed orders, from registration to carbon
+allotment. The senders are five members, two operators, two price authorities, meters and metering
+operators. Each phase's transactions are then interleaved at random, preserving each sender's order,
+and split into blocks anywhere, even across phases. Market root, verdicts, postings, bills and
+events must not depend on order, block boundaries, header time, height or engine. Mutants show that
+these checks can fail.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ NEXT = SLOT + LENGTH_S
 LATE_S = NEXT + LENGTH_S + 3_600
 
 DECIDING = (*VALIDATORS, "val-4", "val-5", "val-6")
-"""Of whom members elect some."""
+"""The candidates in the validator election."""
 PARTIES = [
     *((name, Role.VALIDATOR) for name in DECIDING[len(VALIDATORS) :]),
     (SECOND, Role.OPERATOR),
@@ -110,8 +110,8 @@ GENESIS = {
 
 
 @dataclass(frozen=True)
-class Sort:
-    """Which day: its chance, and the rules of its market."""
+class DaySpec:
+    """The seed and market rules that determine a day."""
 
     seed: int
     tie: TieRule
@@ -121,16 +121,16 @@ class Sort:
 
 @dataclass(frozen=True)
 class Outcome:
-    """Everything that the order of transactions must not touch."""
+    """All results that must be independent of transaction order."""
 
     market_root: bytes
     verdicts: dict[bytes, list[Verdict]]
-    """By transaction id; several when an unknown sender's transaction comes again."""
+    """Verdicts by transaction id; several if an unknown sender's transaction recurs."""
     postings: dict[bytes, bytes]
     documents: list[Document]
     events: list[Event]
     validators: list[tuple[str, int]]
-    """Who decides after the day, with which weight."""
+    """The voting validators after the day, with their weights."""
 
 
 Segment = list[Signed]
@@ -138,9 +138,9 @@ Segment = list[Signed]
 
 
 class DayWriter:
-    """Signs a day. What it draws at random depends on the seed alone."""
+    """Signs the transactions of a day, deterministically from the seed."""
 
-    def __init__(self, sort: Sort) -> None:
+    def __init__(self, sort: DaySpec) -> None:
         self.bench = Bench(GENESIS[sort.tie, sort.sealed, sort.settlement], SimulatedKeys(7))
         self.seed = sort.seed
         self.sealed = sort.sealed
@@ -148,7 +148,7 @@ class DayWriter:
         self.chance_of_carbon = Random(sort.seed)
         self.chance_of_ballots = Random(sort.seed)
         self.seals: dict[int, list[tuple[str, int, OrderPayload]]] = defaultdict(list)
-        """(member, nonce, order) of what may be revealed, by slot."""
+        """(member, nonce, order) of the sealed orders in each slot."""
         self.parts: dict[int, list[MemberCarbon]] = {}
         """Everybody's carbon, by slot."""
         self.segments: list[Segment] = []
@@ -193,7 +193,7 @@ class DayWriter:
         )
 
     def orders(self, first_s: int) -> None:
-        """Ties on purpose: few prices, few times; some beyond funds, caps and bands."""
+        """Sign orders with many ties; some exceed funds, order limits or price bands."""
         bench, chance = self.bench, self.chance
         for member in MEMBERS:
             for _ in range(chance.randrange(1, 4)):
@@ -228,7 +228,7 @@ class DayWriter:
                 self.send(bench.withdraw(member, chance.choice([1, UNIT // 3, UNIT])))
 
     def reveals(self, first_s: int, share: float) -> None:
-        """Most of what was sealed, some twice, some as something else."""
+        """Reveal a share of the sealed orders, some twice and some with changed content."""
         bench, chance = self.bench, self.chance
         for member, nonce, order in self.seals[first_s]:
             if chance.random() < share:
@@ -239,7 +239,7 @@ class DayWriter:
                     self.send(bench.reveal(member, nonce, shown, slot_s=first_s))
 
     def curtailments(self, first_s: int) -> None:
-        """Two operators who want different things of the same trades."""
+        """Sign conflicting curtailments of the same trades by two operators."""
         bench, chance = self.bench, self.chance
         for sender in (OPERATOR, SECOND, OPERATOR):
             trades = chance.sample(range(3), chance.choice([1, 1, 2]))
@@ -253,7 +253,7 @@ class DayWriter:
             )
 
     def batches(self, versions: Iterable[int]) -> None:
-        """Both slots in one transaction, by whom the meters name."""
+        """Sign reading batches of up to two slots, sent by the metering operator."""
         bench, chance = self.bench, self.chance
         for version in versions:
             for owner in MEMBERS[:4]:
@@ -288,22 +288,22 @@ class DayWriter:
         self.parts[first_s] = parts
 
     def sums_of_carbon(self, first_s: int) -> None:
-        """Two operators' sums of which both would fit, and two that do not add up."""
+        """Sign a valid and an unbalanced set of slot totals for each of two operators."""
         bench, chance = self.bench, self.chance_of_carbon
         parts, operators = self.parts[first_s], (OPERATOR, SECOND)
-        drawn_wh = sum(each.load_wh for each in parts)
+        drawn_wh = sum(member_part.load_wh for member_part in parts)
         for sender, lost_wh in zip(operators, (0, 5), strict=True):
             lost = (lost_wh, lost_wh * IMPORT_MG_PER_KWH)
             good = sums(parts, drawn_wh + lost_wh, lost=lost)
             torn = msgspec.structs.replace(good, lost_ug=good.lost_ug + 1)
-            for told in (good, torn):
+            for totals in (good, torn):
                 time = chance.randrange(3)
                 self.send(
-                    bench.slot_carbon(told, sender=sender, first_s=first_s, submitted_ms=time)
+                    bench.slot_carbon(totals, sender=sender, first_s=first_s, submitted_ms=time)
                 )
 
     def changes(self) -> None:
-        """What waits for the next barrier beside the trading."""
+        """Sign deferred changes to accounts, roles, meters and keys."""
         bench, chance = self.bench, self.chance
         self.send(
             *(bench.deposit(member, UNIT, sender=OPERATOR) for member in MEMBERS[:3]),
@@ -341,7 +341,7 @@ class DayWriter:
                 self.send(self.bench.write(member, Kind.BALLOT, CastBallot(), Ballot(named)))
 
     def votes(self) -> None:
-        """Two validators who want different things: nothing comes of it."""
+        """Sign conflicting phase votes of two validators, which have no effect."""
         for validator, more_s in zip(VALIDATORS, (0, 1), strict=False):
             self.send(
                 self.bench.phase(
@@ -381,7 +381,7 @@ def withdrawal(amount_nano: int) -> tuple[msgspec.Struct, msgspec.Struct]:
 
 
 @cache
-def day(sort: Sort) -> list[Segment]:
+def day(sort: DaySpec) -> list[Segment]:
     """Two slots from registration to the end: thirteen barriers, fifteen with sealed orders."""
     writer = DayWriter(sort)
     writer.registrations()
@@ -438,8 +438,8 @@ def sender_of(transaction: Signed) -> str:
     return decode(Envelope, transaction[0]).sender
 
 
-def merged(segment: Segment, chance: Random) -> Segment:
-    """The segment in another order that keeps each sender's own."""
+def interleave(segment: Segment, chance: Random) -> Segment:
+    """Return a random interleaving of the segment that preserves each sender's order."""
     *within, ending = segment
     queues = defaultdict(list)
     for transaction in within:
@@ -451,7 +451,7 @@ def merged(segment: Segment, chance: Random) -> Segment:
 
 
 def blocks(row: Segment, chance: Random) -> list[Segment]:
-    """The row cut at random: from one block for all to one for each, with empty ones between."""
+    """Split transactions into blocks at random, from one block in all to one block each."""
     share = chance.choice([0.0, 0.02, 0.1, 0.5, 1.0])
     cut: list[Segment] = [[]]
     for transaction in row:
@@ -461,8 +461,8 @@ def blocks(row: Segment, chance: Random) -> list[Segment]:
     return cut
 
 
-def play(rows: list[Segment], sort: Sort, engine: str = "embedded", time_s: int = 0) -> Outcome:
-    """Decided blocks, executed whatever is in them."""
+def play(rows: list[Segment], sort: DaySpec, engine: str = "embedded", time_s: int = 0) -> Outcome:
+    """Execute these blocks as committed, without admission checks."""
     genesis = GENESIS[sort.tie, sort.sealed, sort.settlement]
     application = Application(genesis, engine_of(genesis, engine), verify_once)
     application.init_chain()
@@ -492,36 +492,36 @@ def play(rows: list[Segment], sort: Sort, engine: str = "embedded", time_s: int 
     return replace(outcome, market_root=application.state_map.root, validators=validators)
 
 
-def as_written(sort: Sort) -> Outcome:
+def as_written(sort: DaySpec) -> Outcome:
     """One transaction per block."""
     return play([[sent] for segment in day(sort) for sent in segment], sort)
 
 
-def permuted(sort: Sort, chance: Random) -> Outcome:
-    row = [sent for segment in day(sort) for sent in merged(segment, chance)]
+def run_permutation(sort: DaySpec, chance: Random) -> Outcome:
+    row = [sent for segment in day(sort) for sent in interleave(segment, chance)]
     engine = chance.choice(["embedded", "raft", "pbft"])
     return play(blocks(row, chance), sort, engine, chance.randrange(10**6))
 
 
 DAYS = [
-    *(Sort(seed, tie) for tie in TieRule for seed in range(3)),
-    *(Sort(seed, TieRule.TIME, sealed=True) for seed in range(3)),
-    *(Sort(seed, TieRule.PRO_RATA, bool(seed), Settlement.METERED) for seed in range(2)),
+    *(DaySpec(seed, tie) for tie in TieRule for seed in range(3)),
+    *(DaySpec(seed, TieRule.TIME, sealed=True) for seed in range(3)),
+    *(DaySpec(seed, TieRule.PRO_RATA, bool(seed), Settlement.METERED) for seed in range(2)),
 ]
 
 
 @pytest.mark.parametrize("sort", DAYS, ids=str)
-def test_orders_cuts_times_heights_and_engines_change_nothing(sort: Sort) -> None:
+def test_orders_cuts_times_heights_and_engines_change_nothing(sort: DaySpec) -> None:
     """Twelve permutations of each of eleven days."""
     expected = as_written(sort)
     chance = Random(1_000 + sort.seed)
     for _ in range(12):
-        assert permuted(sort, chance) == expected
+        assert run_permutation(sort, chance) == expected
 
 
-def test_the_days_are_worth_permuting() -> None:
-    """Trades, corrections, refusals of all sorts, claims that win and lose, in every phase."""
-    told: set[Verdict] = set()
+def test_the_days_cover_the_relevant_verdicts_and_bill_lines() -> None:
+    """The days include trades, corrections, many rejections and competing deferred changes."""
+    verdicts_seen: set[Verdict] = set()
     ends: set[int] = set()
     lines: set[LineKind] = set()
     shown: set[Verdict] = set()
@@ -547,10 +547,10 @@ def test_the_days_are_worth_permuting() -> None:
             if decode(Envelope, raw).kind == Kind.REVEAL
             for verdict in outcome.verdicts[sha256(raw)]
         }
-        told |= {verdict for verdicts in outcome.verdicts.values() for verdict in verdicts}
+        verdicts_seen |= {verdict for verdicts in outcome.verdicts.values() for verdict in verdicts}
         ends |= {event.verdict for event in outcome.events}
         assert len(outcome.documents) > 10
-    assert told >= {
+    assert verdicts_seen >= {
         Verdict.ACCEPTED,
         Verdict.UNKNOWN_SENDER,
         Verdict.BAD_SIGNATURE,
@@ -601,7 +601,7 @@ def test_the_days_are_worth_permuting() -> None:
     assert lines == {kind for kind in LineKind if kind < LineKind.TRANSFER}
 
 
-# Broken twins
+# Mutants
 
 Patch = pytest.MonkeyPatch
 
@@ -620,29 +620,29 @@ def at_once(kind: Kind) -> Callable[[Patch], None]:
     return lambda patch: patch.setitem(KINDS, kind, twin)
 
 
-def as_they_came(self: Draft, name: str) -> list[str]:
+def group_by_arrival(self: Draft, name: str) -> list[str]:
     """`Draft.group` in the order in which keys first arrived."""
     keys = [key for key in self.state.group(name) if self.entry(key) is not None]
     return keys + [key for key in self._listed.get(name, {}) if key not in keys]
 
 
-def unsorted(rows: Iterable[object], **_: object) -> list[object]:
+def keep_order(rows: Iterable[object], **_: object) -> list[object]:
     return list(rows)
 
 
 def claims_by_arrival(patch: Patch) -> None:
-    patch.setattr(Draft, "group", as_they_came)
-    patch.setattr(deferred, "sorted", unsorted, raising=False)
+    patch.setattr(Draft, "group", group_by_arrival)
+    patch.setattr(deferred, "sorted", keep_order, raising=False)
 
 
 def queue_by_arrival(patch: Patch) -> None:
-    patch.setattr(Draft, "group", as_they_came)
-    patch.setattr(clearing, "sorted", unsorted, raising=False)
+    patch.setattr(Draft, "group", group_by_arrival)
+    patch.setattr(clearing, "sorted", keep_order, raising=False)
 
 
 def deposits_lost_by_arrival(patch: Patch) -> None:
-    patch.setattr(Draft, "group", as_they_came)
-    patch.setattr(sealed_orders, "sorted", unsorted, raising=False)
+    patch.setattr(Draft, "group", group_by_arrival)
+    patch.setattr(sealed_orders, "sorted", keep_order, raising=False)
 
 
 def the_last_word_counts(patch: Patch) -> None:
@@ -650,7 +650,7 @@ def the_last_word_counts(patch: Patch) -> None:
         chosen = {reading.meter: reading for reading in found}
         return [chosen[meter] for meter in sorted(chosen)]
 
-    patch.setattr(readings, "sorted", unsorted, raising=False)
+    patch.setattr(readings, "sorted", keep_order, raising=False)
     for module in (readings, settling):
         patch.setattr(module, "choose_readings", last)
 
@@ -664,7 +664,7 @@ def a_fresh_salt_for_every_write(patch: Patch) -> None:
     patch.setattr(Draft, "derived_salt", derived_salt)
 
 
-TWINS: dict[str, Callable[[Patch], None]] = {
+MUTANTS: dict[str, Callable[[Patch], None]] = {
     **{
         f"{kind.name.lower()} at once": at_once(kind)
         for kind in (
@@ -686,12 +686,12 @@ TWINS: dict[str, Callable[[Patch], None]] = {
 }
 
 
-@pytest.mark.parametrize("twin", TWINS)
-def test_a_broken_twin_is_caught(twin: str, monkeypatch: Patch) -> None:
-    TWINS[twin](monkeypatch)
+@pytest.mark.parametrize("twin", MUTANTS)
+def test_a_mutant_is_caught(twin: str, monkeypatch: Patch) -> None:
+    MUTANTS[twin](monkeypatch)
     caught = False
     for sort in (sort for sort in DAYS if sort.tie == TieRule.TIME and not caught):
         expected = as_written(sort)
         chance = Random(sort.seed)
-        caught = any(permuted(sort, chance) != expected for _ in range(10))
+        caught = any(run_permutation(sort, chance) != expected for _ in range(10))
     assert caught

@@ -1,8 +1,8 @@
-"""Nothing appears or vanishes: money, escrow, energy and carbon balance whatever anybody sends.
+"""Money, escrow, energy and carbon balance under any sequence of transactions.
 
-Method: hypothesis makes rows of sensible, senseless and forbidden transactions. The bench draws
-the auditor's sums after every block; here also: no accepted order or withdrawal goes beyond its
-sender's limit, and once all slots are final nothing is held for anybody.
+Method: Hypothesis generates valid, invalid and unauthorized transactions, and the bench checks the
+audit invariants after every block. In addition, no accepted order or withdrawal may exceed its
+sender's limit, and no escrow may remain once all slots are final.
 """
 
 from __future__ import annotations
@@ -100,7 +100,7 @@ def reading(
 
 
 def drawn_by_all(wh: int, lost_ug: int) -> SlotCarbon:
-    """Sums of a slot in which each member used so much from outside."""
+    """Return the totals of a slot in which every member imported `wh` from the grid."""
     mine = part(load=(wh, wh * IMPORT_MG_PER_KWH))
     return sums([mine] * len(MEMBERS), wh * len(MEMBERS), lost=(0, lost_ug))
 
@@ -191,7 +191,7 @@ orders = st.builds(
     st.sampled_from(SLOTS),
     st.integers(0, 3),
 )
-"""Those that mostly are accepted, so that there is something to trade."""
+"""Orders that are usually accepted, so that trades occur."""
 
 
 sealed_orders = st.builds(
@@ -203,8 +203,8 @@ sealed_orders = st.builds(
 seals = st.tuples(st.sampled_from(MEMBERS), st.sampled_from(SLOTS), sealed_orders)
 
 
-def opened(deposit_nano: int = 0, settlement: Settlement = Settlement.FIRM) -> Bench:
-    """Three members of three modes; both slots are open."""
+def open_bench(deposit_nano: int = 0, settlement: Settlement = Settlement.FIRM) -> Bench:
+    """Return a bench with two open slots and one member in each account mode."""
     keys = SimulatedKeys(7)
     genesis = with_carbon(genesis_with(keys, sealed_deposit_nano=deposit_nano))
     bench = Bench(settled_by(settlement, genesis), keys)
@@ -219,7 +219,7 @@ def opened(deposit_nano: int = 0, settlement: Settlement = Settlement.FIRM) -> B
 
 
 def send(bench: Bench, write: Sent) -> Verdict:
-    """One transaction in a block of its own, with a nonce that fits whatever was refused before."""
+    """Execute one transaction in its own block, after resynchronizing all nonces."""
     for party in [*MEMBERS, *(f"{member}.meter" for member in MEMBERS), METERING, OPERATOR]:
         bench.wallet.resume(party, bench.party(party).nonce)
     sent = write(bench)
@@ -236,7 +236,7 @@ def send(bench: Bench, write: Sent) -> Verdict:
 
 
 def finish(bench: Bench, way: tuple[Phase, ...] = WAY) -> None:
-    """Everything that owes a reading reports, and all slots become final."""
+    """Submit all missing readings and move all slots to final."""
     for start_s in SLOTS:
         while (phase := bench.slot(start_s).phase) != Phase.FINAL:
             if phase == Phase.DELIVERED:
@@ -265,11 +265,11 @@ def finish(bench: Bench, way: tuple[Phase, ...] = WAY) -> None:
     st.lists(orders, min_size=4, max_size=12),
     st.lists(st.lists(transactions, max_size=6), min_size=len(WAY), max_size=len(WAY)),
 )
-def test_whatever_is_sent_all_sums_stay_zero(
+def test_balances_hold_under_arbitrary_transactions(
     settlement: Settlement, placed: list[Sent], between: list[list[Sent]]
 ) -> None:
-    """Both slots walk on, as far as they may, with anything in between."""
-    bench = opened(settlement=settlement)
+    """Advance both slots as far as possible, with arbitrary transactions in between."""
+    bench = open_bench(settlement=settlement)
     for write in placed:
         send(bench, write)
     for phase, writes in zip(WAY, between, strict=True):
@@ -287,11 +287,11 @@ def test_whatever_is_sent_all_sums_stay_zero(
     st.lists(transactions, max_size=6),
     st.sampled_from([0, 5, 70, 10**6]),
 )
-def test_carbon_can_be_allotted_after_whatever_was_sent(
+def test_carbon_can_be_allotted_after_arbitrary_transactions(
     settlement: Settlement, placed: list[Sent], between: list[Sent], load_wh: int
 ) -> None:
-    """Once a last reading is in, and everybody's part says the same."""
-    bench = opened(settlement=settlement)
+    """The allotment succeeds once the members' parts match their last readings."""
+    bench = open_bench(settlement=settlement)
     for write in placed:
         send(bench, write)
     for phase in WAY[:3]:
@@ -318,7 +318,7 @@ def test_carbon_can_be_allotted_after_whatever_was_sent(
 
 
 def last_reading(bench: Bench, member: str, load_wh: int, phase: Phase) -> Signed:
-    """A version above all others; the later, the higher."""
+    """Sign a reading whose version exceeds all generated ones, and rises with the phase."""
     return bench.reading(member, load_wh, version=100 + phase)
 
 
@@ -335,8 +335,8 @@ def test_with_sealed_orders_all_sums_stay_zero(
     between: list[list[Sent]],
     deposit_nano: int,
 ) -> None:
-    """Some are never revealed, some cannot be paid; whatever is sent in between."""
-    bench = opened(deposit_nano)
+    """Some orders are never revealed, and some are not funded."""
+    bench = open_bench(deposit_nano)
     kept = []
     for member, slot_s, order in placed:
         write = partial(Bench.seal, sender=member, order=order, slot_s=slot_s)
@@ -356,7 +356,7 @@ def test_with_sealed_orders_all_sums_stay_zero(
     assert bench.system("fund") >= 0
 
 
-# Broken twins
+# Mutants
 
 
 def cancelling_keeps_the_order(call: Call, body: CancelOrder, _: None) -> Verdict:
@@ -448,17 +448,17 @@ def sealed_day(bench: Bench) -> None:
         (a_seal_that_is_free, "escrow: accounts hold "),
     ],
 )
-def test_a_broken_twin_of_sealing_is_caught(
+def test_a_sealed_order_mutant_is_caught(
     twin: Callable[[pytest.MonkeyPatch], None], found: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     twin(monkeypatch)
-    bench = opened(UNIT // 4)
+    bench = open_bench(UNIT // 4)
     with pytest.raises((AssertionError, InvariantError), match=found):
         sealed_day(bench)
 
 
-def test_the_same_sealed_day_without_a_twin_balances() -> None:
-    bench = opened(UNIT // 4)
+def test_the_sealed_day_balances_without_a_mutant() -> None:
+    bench = open_bench(UNIT // 4)
     sealed_day(bench)
     assert bench.system("fund") == UNIT // 4 + 1
     assert bench.bill("bob").lost_deposits_nano == -UNIT // 4
@@ -486,16 +486,16 @@ def usual_day(bench: Bench) -> list[Verdict]:
         (escrow_that_settlement_forgets, "escrow: accounts hold "),
     ],
 )
-def test_a_broken_twin_is_caught(
+def test_a_mutant_is_caught(
     twin: Callable[[pytest.MonkeyPatch], None], found: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     twin(monkeypatch)
-    bench = opened()
+    bench = open_bench()
     with pytest.raises(AssertionError, match=found):
         usual_day(bench)
 
 
-def test_the_same_day_without_a_twin_balances() -> None:
-    bench = opened()
+def test_the_day_balances_without_a_mutant() -> None:
+    bench = open_bench()
     assert usual_day(bench) == [Verdict.ACCEPTED] * 4
     assert bench.system("fund") == 1

@@ -1,9 +1,8 @@
-"""What holds in a slot of an order book however many gates it has, and whoever pays the fee.
+"""Invariants of an order book slot, for any number of gates and any fee payer.
 
-Method: members with much and with little money order at random on both sides, cancel, and
-curtailment takes part of what they trade; then no meter sees anything, which is the worst that
-contracts can cost. The ledger must never miss a unit of money, and none of them may end in debt.
-Twins of the rules that are wrong in one place must fall through.
+Method: members with large and small deposits place random orders on both sides and cancel some, and
+trades are curtailed. All meters then read zero, the worst case for the cost of contracts. Money
+must balance, and no member may end in debt. Mutants with one fault must fail these checks.
 """
 
 from __future__ import annotations
@@ -35,7 +34,7 @@ def play_all() -> None:
 
 
 def play(seed: int) -> None:
-    """Trade one slot, and check what it came to."""
+    """Trade one slot and check its settlement."""
     chance, keys = Random(seed), SimulatedKeys(7)
     genesis = genesis_with(keys)
     market = genesis.markets[0]
@@ -74,7 +73,7 @@ def play(seed: int) -> None:
 
 
 def trade(bench: Bench, chance: Random) -> None:
-    """Send orders and take some back; many are refused."""
+    """Submit random orders and cancellations, many of which are rejected."""
     sent = []
     for name in MEMBERS * 2:
         side, price = chance.choice(list(Side)), 10_000 * chance.randint(8, 30)
@@ -93,7 +92,7 @@ def test_gates_add_up(seed: int) -> None:
     play(seed)
 
 
-# Broken twins
+# Mutants
 
 Patch = pytest.MonkeyPatch
 
@@ -117,7 +116,7 @@ def sellers_that_hold_nothing(patch: Patch) -> None:
 
 
 @pytest.mark.parametrize("twin", [a_fee_on_each_trade, sellers_that_hold_nothing])
-def test_a_broken_twin_is_caught(twin: Callable[[Patch], None], monkeypatch: Patch) -> None:
+def test_a_mutant_is_caught(twin: Callable[[Patch], None], monkeypatch: Patch) -> None:
     twin(monkeypatch)
     with pytest.raises(AssertionError):
         play_all()

@@ -1,11 +1,10 @@
-"""Where metered energy decides, nobody pays more than without the market.
+"""Under metered settlement, nobody pays more than without the market.
 
-Method: random slots on a ledger, a tariff each: with windows, without room for a price, with a
-feed-in that costs money. Members order what has nothing to do with what their meters see, some of
-it sealed and never revealed. They may buy at one gate and sell at the next. The grid cuts trades,
-and readings come late. Then every member's bills are held against the same readings at the tariff,
-and all gains against what shared energy is worth. Twins of the rules that are wrong in one place
-must fall through.
+Method: random slots run on a ledger, each with its own tariff: time-of-use, without a price band,
+or with a negative feed-in price. Orders are unrelated to the readings, and some are sealed and
+never revealed. Members may buy at one gate and sell at the next. Trades are curtailed, and readings
+arrive late. Each bill is then compared with the same readings at the tariff, and the total gain
+with the value of the shared energy. Mutants with one fault must fail these checks.
 """
 
 from __future__ import annotations
@@ -63,7 +62,7 @@ TARIFFS = [
     SlotTariff(320_000, -20_001, 0, "north", DAY),
     SlotTariff(80_000, 320_000, 50_000, "north", DAY),
 ]
-"""Usual, evening, no room, feeding in costs money, an old plant that is paid more than retail."""
+"""Tariffs: normal, evening, empty price band, negative feed-in, and feed-in above retail."""
 DEPOSIT = UNIT // 100
 SEEDS = range(6)
 PAYERS = (FeePayer.BUYER, FeePayer.SELLER, FeePayer.SHARED)
@@ -90,7 +89,7 @@ class Day:
         self.bench = Bench(msgspec.structs.replace(genesis, markets=markets), keys)
 
     def play(self) -> None:
-        """From registration to the end of corrections."""
+        """Run the day from registration to the end of corrections."""
         bench = self.bench
         for member in MEMBERS:
             bench.accept(
@@ -103,7 +102,7 @@ class Day:
             orders = self._orders()
             self._move(Phase.CLOSED)
             if self.sealed:
-                shown = [one for one in orders if self.chance.random() < 0.8]
+                shown = [entry for entry in orders if self.chance.random() < 0.8]
                 bench.decide(*(bench.reveal(*order, slot_s=start_s) for start_s, order in shown))
                 self._move(Phase.REVEALED)
             self._move(Phase.CLEARED)
@@ -131,7 +130,7 @@ class Day:
         self.bench.move(phase, slots=len(TARIFFS))
 
     def _orders(self) -> list[tuple[int, tuple[str, int, OrderPayload]]]:
-        """Return (slot, (member, nonce, order)) of those that were taken."""
+        """Submit random orders and return (slot, (member, nonce, order)) for each."""
         chance, bench, taken = self.chance, self.bench, []
         for start_s, tariff in zip(self.starts, TARIFFS, strict=True):
             low, high = price_limits(self.payer, tariff)
@@ -166,7 +165,7 @@ class Day:
         return sent
 
     def check(self) -> None:
-        """Hold all bills against the readings so far."""
+        """Check all bills against the readings so far."""
         alone: dict[str, int] = defaultdict(int)
         worth = 0
         for start_s, tariff in zip(self.starts, TARIFFS, strict=True):
@@ -192,7 +191,7 @@ class Day:
         assert gained == worth, "the gain is not what was shared"
 
     def _billed_nano(self, member: str) -> int:
-        """All lines but those of lost deposits."""
+        """Return a member's total billed amount, excluding forfeited deposits."""
         bill = self.bench.bill(member)
         note = self.bench.entry(credit_key(member, DAY))
         change = note.value.change.total_nano if note and isinstance(note.value, CreditNote) else 0
@@ -201,14 +200,14 @@ class Day:
 
 @pytest.mark.parametrize("sealed", [False, True])
 @pytest.mark.parametrize("seed", SEEDS)
-def test_nobody_pays_more_and_all_gain_what_is_shared(seed: int, sealed: bool) -> None:
+def test_nobody_pays_more_and_the_gain_equals_the_shared_value(seed: int, sealed: bool) -> None:
     """Source: the theorem of docs/adr/036-metered-energy-decides.md."""
     day = Day(Random(seed), sealed, 1 + seed % 3, PAYERS[seed // 2 % 3])
     day.play()
     assert all(day.bench.account(member)[1] == 0 for member in MEMBERS)
 
 
-# Broken twins
+# Mutants
 
 Patch = pytest.MonkeyPatch
 
@@ -216,28 +215,32 @@ Patch = pytest.MonkeyPatch
 def registers_by_their_difference(patch: Patch) -> None:
     honest = metered_volume.registers_of
 
-    def seen(readings: list[Reading]) -> Registers:
+    def net_registers(readings: list[Reading]) -> Registers:
         net_wh = honest(readings).surplus_wh - honest(readings).need_wh
         return Registers(max(0, net_wh), max(0, -net_wh))
 
-    patch.setattr(metered_volume, "registers_of", seen)
+    patch.setattr(metered_volume, "registers_of", net_registers)
 
 
 def contracts_that_are_firm(patch: Patch) -> None:
-    def in_full(*found: object) -> dict[int, int]:
-        contracts = found[3]
+    def in_full(*arguments: object) -> dict[int, int]:
+        contracts = arguments[3]
         assert isinstance(contracts, dict)
-        return {one.trade: deliverable_wh(one) for held in contracts.values() for one in held}
+        return {
+            contract.trade: deliverable_wh(contract)
+            for held in contracts.values()
+            for contract in held
+        }
 
     patch.setattr(metered_volume, "_counted_wh", in_full)
 
 
 def a_price_beyond_the_band(patch: Patch) -> None:
-    """Sharing at retail, on which the fee comes."""
+    """Price shared energy at retail, so that the network fee comes on top."""
     honest = metered_volume.exchange_lines
 
-    def at_retail(*found: Any) -> list[BillLine]:
-        return honest(*found[:4], 2 * found[5].retail_micro_per_kwh, found[5])
+    def at_retail(*arguments: Any) -> list[BillLine]:
+        return honest(*arguments[:4], 2 * arguments[5].retail_micro_per_kwh, arguments[5])
 
     patch.setattr(metered_volume, "exchange_lines", at_retail)
 
@@ -267,7 +270,7 @@ def late_readings_that_settle_one_member(patch: Patch) -> None:
         late_readings_that_settle_one_member,
     ],
 )
-def test_a_broken_twin_is_caught(twin: Callable[[Patch], None], monkeypatch: Patch) -> None:
+def test_a_mutant_is_caught(twin: Callable[[Patch], None], monkeypatch: Patch) -> None:
     twin(monkeypatch)
     with pytest.raises((AssertionError, InvariantError)):
         Day(Random(1), sealed=False).play()

@@ -1,4 +1,4 @@
-"""Certified clearing on random windows: fast against slow, and what always holds."""
+"""Certified clearing on random windows: comparison with a reference, and invariants."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ from gridpact.markets.microgrid.exact.reference import (
 
 @given(st.data())
 def test_costs_and_bounds_are_those_of_the_plain_sums(data: st.DataObject) -> None:
-    """Up to the largest prices, energies and duals that are let in: nothing wraps."""
+    """Nothing overflows, even at the largest permitted prices, energies and duals."""
     terms, bids = data.draw(windows())
     window = window_of(terms, bids)
     plan = data.draw(rough_plans(window))
     rows, balance = data.draw(duals(window))
-    found = cost_terms(window, plan)
+    actual = cost_terms(window, plan)
     periods = range(window.periods)
     for number, bid in enumerate(bids):
         parts = [
@@ -50,8 +50,8 @@ def test_costs_and_bounds_are_those_of_the_plain_sums(data: st.DataObject) -> No
             for period in periods
             for part in cost_parts_plain(terms, bid, plan.tolist(), number, period)
         ]
-        assert exact_sums(found)[number] == sum(parts)
-        assert exact_sums(np.abs(found))[number] == sum(map(abs, parts))
+        assert exact_sums(actual)[number] == sum(parts)
+        assert exact_sums(np.abs(actual))[number] == sum(map(abs, parts))
     for trade in (True, False):
         bounds = lower_bounds_pico(window if trade else without_trade(window), rows, balance)
         for number, bid in enumerate(bids):
@@ -131,7 +131,7 @@ def test_dispatch_is_the_best_of_all_uses(data: st.DataObject) -> None:
     green = data.draw(st.integers(0, place.most))
     costs = []
     ranges = (place.demand, load - place.demand, place.export_max, most)
-    for demanded, other, export, turbine in product(*(range(one + 1) for one in ranges)):
+    for demanded, other, export, turbine in product(*(range(limit + 1) for limit in ranges)):
         buy = load - demanded - other - turbine
         if buy < 0 or not 0 <= green - demanded - other - export <= place.renewable:
             continue
@@ -164,13 +164,13 @@ def test_turbines_of_places_stop_where_the_grid_is_cheaper() -> None:
 
 @pytest.mark.parametrize("seed", range(6))
 def test_solved_rounded_and_repaired_is_certified_within_a_millionth(seed: int) -> None:
-    """Microgrids of some MW; the plain twin of the check agrees in other tests."""
+    """The microgrids have a few MW; other tests compare the verifier with its reference."""
     microgrids, periods = (2, 4, 7, 12, 3, 5)[seed], (24, 24, 24, 24, 48, 7)[seed]
-    found = solve_window(*random_bids(microgrids, periods, seed))
+    solution = solve_window(*random_bids(microgrids, periods, seed))
     weights = [1] * microgrids
-    verdict = verify(found.terms, found.bids, weights, found.certificate, GAP_PPB_DEFAULT)
+    verdict = verify(solution.terms, solution.bids, weights, solution.certificate, GAP_PPB_DEFAULT)
     assert verdict is ClearingVerdict.ACCEPTED
-    assert sum(found.certificate.alone_cost_nano) > sum(found.certificate.cost_nano)
+    assert sum(solution.certificate.alone_cost_nano) > sum(solution.certificate.cost_nano)
 
 
 amounts = st.integers(-(10**18), 10**18)
@@ -182,16 +182,16 @@ members = st.lists(st.tuples(amounts, st.integers(0, 50)), min_size=1, max_size=
 @given(members)
 def test_transfers_sum_to_zero_and_are_the_rule_to_a_nano(rows: list[tuple[int, int]]) -> None:
     savings, weights = [list(column) for column in zip(*rows, strict=True)]
-    found = transfers_nano(savings, weights)
+    transfers = transfers_nano(savings, weights)
     surplus, whole = sum(savings), sum(weights)
-    assert sum(found) == 0
-    for transfer, saving, weight in zip(found, savings, weights, strict=True):
+    assert sum(transfers) == 0
+    for transfer, saving, weight in zip(transfers, savings, weights, strict=True):
         assert abs(1000 * whole * transfer - (weight * surplus - whole * saving)) < 1000 * whole
 
 
 @given(members, st.randoms(use_true_random=False))
 def test_transfers_follow_their_microgrids(rows: list[tuple[int, int]], chance: object) -> None:
-    """In another order each gets the same, to the nano that equal remainders may cost."""
+    """Reordering changes a transfer by at most one nano, and only when remainders tie."""
     order = list(range(len(rows)))
     chance.shuffle(order)  # type: ignore[attr-defined]
     first = transfers_nano([row[0] for row in rows], [row[1] for row in rows])
@@ -215,9 +215,9 @@ def test_money_in_another_unit_gives_transfers_in_that_unit(
 
 
 def test_savings_telescope_over_the_day() -> None:
-    """What is paid by the fall of savings still to come adds up to the first window's savings."""
+    """Paying each decrease in remaining savings adds up to the first window's savings."""
     still = [[900, -100], [650, 40], [10, 5], [0, 0]]
-    paid = [savings_pico(one, later) for one, later in pairwise(still)]
+    paid = [savings_pico(earlier, later) for earlier, later in pairwise(still)]
     assert [sum(column) for column in zip(*paid, strict=True)] == still[0]
 
 
@@ -272,9 +272,9 @@ def test_packing_is_exact(rows: list[list[int]]) -> None:
 
 @given(st.binary(max_size=40))
 def test_bytes_that_unpack_are_the_only_ones_for_their_numbers(data: bytes) -> None:
-    found = unpack(data, (1, 3))
-    if found is not None:
-        assert pack(found) == data
+    unpacked = unpack(data, (1, 3))
+    if unpacked is not None:
+        assert pack(unpacked) == data
 
 
 @given(st.lists(st.integers(0, 5), min_size=3, max_size=3), st.data())
@@ -282,6 +282,6 @@ def test_tampered_bytes_are_other_numbers_or_none(row: list[int], data: st.DataO
     columns = np.array([row], np.int64) << data.draw(st.sampled_from((0, 7, 8, 31, 56)))
     packed = bytearray(pack(columns))
     packed[data.draw(st.integers(0, len(packed) - 1))] ^= data.draw(st.integers(1, 255))
-    found = unpack(bytes(packed), columns.shape)
-    assert found is None or (found != columns).any()
-    assert found is None or pack(found) == bytes(packed)
+    unpacked = unpack(bytes(packed), columns.shape)
+    assert unpacked is None or (unpacked != columns).any()
+    assert unpacked is None or pack(unpacked) == bytes(packed)

@@ -1,4 +1,4 @@
-"""What holds in every order-book market on every book; registering a market is enough.
+"""Properties of every registered order book market, on arbitrary books.
 
 Method: compiled and Python matching must both equal a reference implementation, and the result is
 checked against the definitions below. Mutants that are wrong in one place must fail those checks.
@@ -36,30 +36,32 @@ from gridpact.ledger.orderbook.orders import Orders
 
 MATCH = {name: load(market.match) for name, market in order_books().items()}
 every_market = pytest.mark.parametrize("market", MATCH)
-AT_THE_CURVES = [name for name, one in order_books().items() if load(one.report).at_the_curves]
+AT_THE_CURVES = [
+    name for name, market in order_books().items() if load(market.report).at_the_curves
+]
 """Markets that trade the volume where the curves meet, and better prices first."""
 markets_at_the_curves = pytest.mark.parametrize("market", AT_THE_CURVES)
 markets_that_split = pytest.mark.parametrize(
     "market", [name for name in AT_THE_CURVES if name not in TIES]
 )
 
-# The checks: from a book and its result to complaints
+# Checks, which return the problems of a result
 
 
 def check_volumes(book: Book, result: Matching, tie: TieRule) -> list[str]:
-    """What is traded and what is left make up what was submitted, on both sides."""
-    found = ["a trade of nothing"] if (result.trades.energy_wh < 1).any() else []
+    """Traded plus remaining energy equals submitted energy, on both sides."""
+    problems = ["a trade of nothing"] if (result.trades.energy_wh < 1).any() else []
     left = result.remaining_bid_wh, result.remaining_offer_wh
     for orders, traded, rest in zip(book, filled_energy_wh(book, result), left, strict=True):
         if (rest < 0).any():
-            found.append("traded more than submitted")
+            problems.append("traded more than submitted")
         if (orders.energy_wh != np.array(traded, np.int64) + rest).any():
-            found.append("traded and left is not submitted")
-    return found
+            problems.append("traded and left is not submitted")
+    return problems
 
 
 def check_no_crossing_pair(book: Book, result: Matching, tie: TieRule) -> list[str]:
-    """After stage 1 no offer that has something left asks what a bid with something left pays."""
+    """After stage 1, no remaining offer is priced at or below a remaining bid."""
     sides = zip(book, filled_energy_wh(book, result, stage=1), strict=True)
     bids, offers = (
         orders.price_micro_per_kwh[orders.energy_wh > np.array(traded, np.int64)]
@@ -81,7 +83,7 @@ def check_prices(book: Book, result: Matching, tie: TieRule) -> list[str]:
     """Every price lies between the quotes of the pair; in a second stage, between the limits."""
     bids, offers = book
     trades = result.trades
-    found = []
+    problems = []
     for stage, bid, offer, price_sum in zip(
         trades.stage, trades.bid, trades.offer, trades.price_sum_micro_per_kwh, strict=True
     ):
@@ -89,12 +91,12 @@ def check_prices(book: Book, result: Matching, tie: TieRule) -> list[str]:
         if stage == 2:
             least, most = offers.limit_micro_per_kwh[offer], bids.limit_micro_per_kwh[bid]
         if not 2 * least <= price_sum <= 2 * most:
-            found.append(f"a trade at {price_sum} / 2 outside {least}..{most}")
-    return found
+            problems.append(f"a trade at {price_sum} / 2 outside {least}..{most}")
+    return problems
 
 
 def check_money(book: Book, result: Matching, tie: TieRule) -> list[str]:
-    """Buyers pay what sellers get, but for the half nano that a trade cannot split."""
+    """Payments equal receipts, except for the indivisible half nano of a trade."""
     trades = result.trades
     sums = trades.price_sum_micro_per_kwh.tolist()
     amounts = zip(
@@ -112,8 +114,8 @@ def check_money(book: Book, result: Matching, tie: TieRule) -> list[str]:
 
 
 def check_ties(book: Book, result: Matching, tie: TieRule) -> list[str]:
-    """Better prices are served first; within a price, the rule says who."""
-    found = []
+    """Better prices are filled first, and the tie rule applies within a price level."""
+    problems = []
     for orders, traded, sign in zip(
         book, filled_energy_wh(book, result, stage=1), (-1, 1), strict=True
     ):
@@ -125,17 +127,17 @@ def check_ties(book: Book, result: Matching, tie: TieRule) -> list[str]:
             energy = {row: int(orders.energy_wh[row]) for row in rows}
             total, got = sum(energy.values()), sum(traded[row] for row in rows)
             if short and got:
-                found.append("served behind a better price that was not filled")
+                problems.append("served behind a better price that was not filled")
             short = short or got < total
             if tie == TieRule.TIME:
                 queue = sorted(rows, key=lambda row: (orders.submitted_ms[row], orders.rank[row]))
                 full = [row for row in queue if traded[row] == energy[row]]
                 after = queue[len(full) + 1 :]
                 if full != queue[: len(full)] or any(traded[row] for row in after):
-                    found.append("served behind an earlier order that was not filled")
+                    problems.append("served behind an earlier order that was not filled")
             elif any(abs(traded[row] * total - got * energy[row]) >= total for row in rows):
-                found.append("a share a whole Wh away from the exact one")
-    return found
+                problems.append("a share a whole Wh away from the exact one")
+    return problems
 
 
 CHECKS = (
@@ -196,7 +198,7 @@ def test_large_books(market: str, levels: int, energy_max: int, tie: TieRule) ->
         assert check_ties((sides[0], sides[1]), result, TIES.get(market, tie)) == []
 
 
-# What a change of the book may change
+# Effects of changes to the book
 
 
 @every_market
@@ -221,7 +223,7 @@ def test_rows_in_another_order_give_the_same_trades(
     assert before.remaining_offer_wh[new_offers].tolist() == after.remaining_offer_wh.tolist()
 
 
-def halved(book: Book, side: int, row: int, data: st.DataObject) -> Book:
+def split_order(book: Book, side: int, row: int, data: st.DataObject) -> Book:
     """The same book with one order in two parts, the second at the end under a new id."""
     energy = int(book[side].energy_wh[row])
     part = data.draw(st.integers(1, energy - 1), label="part")
@@ -236,7 +238,7 @@ def halved(book: Book, side: int, row: int, data: st.DataObject) -> Book:
 def test_splitting_an_order_off_the_margin_changes_nobody_else(
     market: str, book: Book, tie: TieRule, data: st.DataObject
 ) -> None:
-    """Of an order whose price level is filled whole or not at all, two halves get what it got."""
+    """If its price level is filled completely or not at all, the parts get the same total."""
     side = data.draw(st.sampled_from([0, 1]), label="side")
     orders = book[side]
     before = filled_energy_wh(book, MATCH[market](*book, tie), stage=1)
@@ -251,7 +253,7 @@ def test_splitting_an_order_off_the_margin_changes_nobody_else(
     if not candidates:
         return
     row = data.draw(st.sampled_from(candidates), label="row")
-    split_book = halved(book, side, row, data)
+    split_book = split_order(book, side, row, data)
     after = filled_energy_wh(split_book, MATCH[market](*split_book, tie), stage=1)
     after[side][row] += after[side].pop()
     assert after == before
@@ -262,13 +264,13 @@ def test_splitting_an_order_off_the_margin_changes_nobody_else(
 def test_splitting_an_order_at_the_margin_moves_others_by_one_wh_at_most(
     market: str, book: Book, data: st.DataObject
 ) -> None:
-    """Under pro rata there is nothing to gain but what cannot be divided."""
+    """Under pro rata, splitting can gain only rounding remainders."""
     side = data.draw(st.sampled_from([0, 1]), label="side")
     rows = np.flatnonzero(book[side].energy_wh > 1).tolist()
     if not rows:
         return
     row = data.draw(st.sampled_from(rows), label="row")
-    split_book = halved(book, side, row, data)
+    split_book = split_order(book, side, row, data)
     before = filled_energy_wh(book, MATCH[market](*book, TieRule.PRO_RATA), stage=1)
     after = filled_energy_wh(split_book, MATCH[market](*split_book, TieRule.PRO_RATA), stage=1)
     after[side][row] += after[side].pop()
@@ -339,11 +341,11 @@ def test_equal_orders_at_the_margin_differ_by_one_wh(
     assert max(sold) - min(sold) <= 1
 
 
-# Broken twins: each is wrong in one place, and the checks see it
+# Mutants, each with one fault that the checks must detect
 
 
 def strictly_below(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Trades while the offer asks less than the bid pays, instead of no more."""
+    """Trades only if the offer is strictly below the bid."""
     dearer = replace(offers, price_micro_per_kwh=offers.price_micro_per_kwh + 1)
     result = match_quotes(bids, dearer, tie)
     sums = result.trades.price_sum_micro_per_kwh - 1
@@ -351,7 +353,7 @@ def strictly_below(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
 
 
 def first_come(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Serves the queue of a price from the front where it should split."""
+    """Uses time priority where it should split pro rata."""
     return match_quotes(bids, offers, TieRule.TIME)
 
 
@@ -366,7 +368,7 @@ def at_the_next_price(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     return replace(result, trades=replace(result.trades, price_sum_micro_per_kwh=sums))
 
 
-TWINS = {
+MUTANTS = {
     strictly_below: (TieRule.PRO_RATA, {check_intersection, check_no_crossing_pair}),
     first_come: (TieRule.PRO_RATA, {check_ties}),
     always_pro_rata: (TieRule.TIME, {check_ties}),
@@ -374,9 +376,9 @@ TWINS = {
 }
 
 
-@pytest.mark.parametrize("twin", TWINS)
-def test_broken_twin_is_seen(twin: Match) -> None:
-    tie, wanted = TWINS[twin]
+@pytest.mark.parametrize("twin", MUTANTS)
+def test_a_mutant_is_caught(twin: Match) -> None:
+    tie, wanted = MUTANTS[twin]
     random = Random(7)
     caught = set()
     for _ in range(50):

@@ -1,6 +1,6 @@
-"""Whatever members prefer: how much each trades stays, and wishes are met before others are served.
+"""Preferences never change a member's traded energy, and are served before indifferent buyers.
 
-Method: random sides with few names and areas; the twin that ignores all wishes must fail.
+Method: random sides with few names and areas. A mutant that ignores preferences must fail.
 """
 
 from __future__ import annotations
@@ -42,60 +42,60 @@ standings = st.dictionaries(
 sides = st.lists(st.tuples(st.sampled_from(NAMES), st.integers(1, 9)), max_size=8)
 
 
-def balanced(sold: Side, bought: Side) -> tuple[Side, Side]:
-    """Give the side with less energy one member more, so that both have the same."""
+def balance_sides(sold: Side, bought: Side) -> tuple[Side, Side]:
+    """Add a member to the side with less energy, so that both sides are equal."""
     more = sum(wh for _, wh in sold) - sum(wh for _, wh in bought)
     if more > 0:
         return sold, [*bought, ("other", more)]
     return ([*sold, ("other", -more)] if more else sold), bought
 
 
-def passed_over(
-    sold: Side, bought: Side, members: dict[str, SellerChoice], found: list[tuple[int, int, int]]
+def unmet_preferences(
+    sold: Side, bought: Side, members: dict[str, SellerChoice], matches: list[tuple[int, int, int]]
 ) -> list[str]:
-    """Who wanted energy that somebody got who does not care."""
+    """List the preferences left unmet although an indifferent buyer got matching energy."""
     pairs = [
         (members.get(sold[s][0], NO_CHOICE), members.get(bought[b][0], NO_CHOICE))
-        for s, b, _ in found
+        for s, b, _ in matches
     ]
-    careless = [
+    indifferent = [
         seller
         for seller, buyer in pairs
         if not buyer.preference.near and not buyer.preference.green
     ]
-    complaints = []
+    unmet = []
     for seller, buyer in pairs:
         wants = buyer.preference
         if wants.near and wants.area and seller.preference.area != wants.area:
-            complaints += ["near" for other in careless if other.preference.area == wants.area]
+            unmet += ["near" for other in indifferent if other.preference.area == wants.area]
         if wants.green and not wants.near and not seller.is_green:
-            complaints += ["green" for other in careless if other.is_green]
-    return complaints
+            unmet += ["green" for other in indifferent if other.is_green]
+    return unmet
 
 
 @given(sold=sides, bought=sides, members=standings)
-def test_energies_stay_and_wishes_come_first(
+def test_energies_are_unchanged_and_preferences_come_first(
     sold: Side, bought: Side, members: dict[str, SellerChoice]
 ) -> None:
-    sold, bought = balanced(sold, bought)
-    found = partners(sold, bought, members)
+    sold, bought = balance_sides(sold, bought)
+    matches = partners(sold, bought, members)
     for place, side in ((0, sold), (1, bought)):
         sums: Counter[int] = Counter()
-        for pair in found:
+        for pair in matches:
             assert pair[2] > 0
             sums[pair[place]] += pair[2]
         assert [sums[row] for row in range(len(side))] == [wh for _, wh in side]
-    assert passed_over(sold, bought, members, found) == []
+    assert unmet_preferences(sold, bought, members, matches) == []
 
 
-def test_who_ignores_wishes_is_seen() -> None:
+def test_a_mutant_that_ignores_preferences_is_caught() -> None:
     sold, bought = [("elm-1", 5), ("oak-1", 5)], [("oak-2", 5), ("elm-2", 5)]
     members = {
         "elm-1": SellerChoice(Preference("elm", 0, 0), is_green=True),
         "oak-2": SellerChoice(Preference("oak", 0, 0), is_green=False),
         "elm-2": SellerChoice(Preference("elm", 1, 0), is_green=False),
     }
-    assert passed_over(sold, bought, members, partners(sold, bought, {})) == ["near"]
+    assert unmet_preferences(sold, bought, members, partners(sold, bought, {})) == ["near"]
 
 
 @pytest.mark.parametrize("market", MATCH)
@@ -128,7 +128,7 @@ def test_no_market_trades_more_or_beyond_its_quotes(
 
 
 def money(result: Matching, column: str, side: Orders) -> list[int]:
-    """Twice what each order comes to."""
+    """Return twice the traded amount of each order."""
     trades = result.trades
     sums = [0] * len(side)
     for row, wh, price in zip(

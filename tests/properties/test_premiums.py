@@ -1,8 +1,9 @@
-"""Whatever members trade and state: premiums move certificates, and nobody is worse off.
+"""Premiums reallocate certificates, and leave nobody worse off.
 
-Method: hypothesis makes up one slot with sellers who have roofs or not. The ledger clears, issues
-and pays; the same slot without premiums is the yardstick. A certificate is worth to a member what
-it stated. A broken twin, which leaves certificates where they were too, is found by the audit.
+Method: Hypothesis generates one slot with certified and uncertified sellers. The ledger clears,
+issues and pays, and the same slot without premiums is the baseline. A member values a certificate
+at its stated premium. The audit must catch a mutant that copies certificates instead of moving
+them.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from gridpact.ledger.certificates.premiums import shares_of
 from gridpact.ledger.rules.interfaces import Sale
 
 SELLERS, BUYERS = ("roof-1", "roof-2", "wind"), ("ann", "bob", "cem", "dan")
-"""Of the sellers all but the last have certificates."""
+"""All sellers except the last receive certificates."""
 RATES = st.integers(0, 3)
 WH = st.integers(1, 9)
 SALES = st.lists(
@@ -36,34 +37,36 @@ PREMIUMS = st.dictionaries(st.sampled_from(BUYERS), st.integers(1, 3))
 
 
 def sums(sales: list[Sale], certified_wh: dict[str, int], premiums: dict[str, int]) -> Counter[str]:
-    """Certificates by member when each seller gets as many as stated."""
-    found: Counter[str] = Counter()
+    """Return each buyer's certificates, given each seller's certified energy."""
+    received: Counter[str] = Counter()
     left = dict(certified_wh)
     for sale, shares in zip(sales, shares_of(sales, certified_wh, premiums), strict=True):
         assert sum(share.energy_wh for share in shares) == sale.energy_wh
         for share in shares:
             count = min(share.energy_wh, left.get(sale.seller, 0))
             left[sale.seller] = left.get(sale.seller, 0) - count
-            found[share.taker] += count
-    return +found
+            received[share.taker] += count
+    return +received
 
 
 @given(SALES, st.dictionaries(st.sampled_from(SELLERS[:2]), st.integers(0, 20)), PREMIUMS)
 def test_the_highest_premiums_are_served_first(
     sales: list[Sale], certified_wh: dict[str, int], premiums: dict[str, int]
 ) -> None:
-    plain, found = sums(sales, certified_wh, {}), sums(sales, certified_wh, premiums)
+    baseline, actual = sums(sales, certified_wh, {}), sums(sales, certified_wh, premiums)
     bought: Counter[str] = Counter()
     for sale in sales:
         bought[sale.buyer] += sale.energy_wh
-    assert found.total() == plain.total()
-    assert all(found[name] <= bought[name] for name in bought)
-    for one in BUYERS:
+    assert actual.total() == baseline.total()
+    assert all(actual[name] <= bought[name] for name in bought)
+    for buyer in BUYERS:
         for other in BUYERS:
-            if premiums.get(one, 0) > premiums.get(other, 0):
-                assert found[one] == bought[one] or not found[other]
+            if premiums.get(buyer, 0) > premiums.get(other, 0):
+                assert actual[buyer] == bought[buyer] or not actual[other]
     for rate in set(premiums.values()) | {0}:  # equal ones take nothing from each other
-        changes = {found[name] - plain[name] for name in BUYERS if premiums.get(name, 0) == rate}
+        changes = {
+            actual[name] - baseline[name] for name in BUYERS if premiums.get(name, 0) == rate
+        }
         assert not (min(changes, default=0) < 0 < max(changes, default=0))
 
 
@@ -119,27 +122,27 @@ def play(sold: dict[str, int], orders: Orders, turns: list[tuple[str, ...]]) -> 
 def test_nobody_is_worse_off(sold: dict[str, int], orders: Orders) -> None:
     both = SELLERS[:2]
     without = play(sold, {name: (wh, 0) for name, (wh, _) in orders.items()}, [both])
-    found = play(sold, orders, [both])
-    assert found == play(sold, orders, [both[1:], both[:1]])
-    assert sum(found.nano.values()) == sum(without.nano.values())
-    for name, nano in found.nano.items():
+    outcome = play(sold, orders, [both])
+    assert outcome == play(sold, orders, [both[1:], both[:1]])
+    assert sum(outcome.nano.values()) == sum(without.nano.values())
+    for name, nano in outcome.nano.items():
         premium = orders.get(name, (0, 0))[1]
-        gained = found.held[name] - without.held[name]
+        gained = outcome.held[name] - without.held[name]
         earned = nano - without.nano[name]
         assert premium * gained + earned >= 0
         assert earned >= -premium * max(0, gained)
         assert earned > 0 or gained >= 0  # nobody gives up certificates for nothing
 
 
-def test_a_wh_that_two_hold_is_found_with_premiums_too(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Broken twin: who takes certificates over gets them, and they stay where they were."""
+def test_a_wh_held_twice_is_detected_with_premiums_too(monkeypatch: pytest.MonkeyPatch) -> None:
+    """In this mutant the new owner gets the certificates, and the old owner keeps them."""
 
-    def copied(bundle: Bundle, counts: list[int]) -> tuple[Bundle | None, Bundle | None]:
+    def copy_bundle(bundle: Bundle, counts: list[int]) -> tuple[Bundle | None, Bundle | None]:
         return split(bundle, counts)[0], bundle
 
     sold = {"roof-1": 5, "roof-2": 5, "wind": 9}
     orders = {"ann": (9, 0), "bob": (5, 2), "cem": (5, 3)}
     assert play(sold, orders, [SELLERS[:2]]).held["cem"] == 5
-    monkeypatch.setattr(issuance, "split", copied)
+    monkeypatch.setattr(issuance, "split", copy_bundle)
     with pytest.raises(AssertionError, match="held twice"):
         play(sold, orders, [SELLERS[:2]])

@@ -1,4 +1,4 @@
-"""Quorums: that what must share a member does, counted out for small groups."""
+"""Quorum intersection, checked exhaustively for small groups."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ Weights = dict[str, int]
 
 def subsets(names: str | list[str]) -> list[frozenset[str]]:
     sizes = range(len(names) + 1)
-    return [frozenset(found) for found in chain(*(combinations(names, size) for size in sizes))]
+    return [frozenset(subset) for subset in chain(*(combinations(names, size) for size in sizes))]
 
 
 def weigh(members: frozenset[str], weights: Weights) -> int:
@@ -42,14 +42,14 @@ def weigh(members: frozenset[str], weights: Weights) -> int:
 
 
 def meet_by_trying(old: Weights, new: Weights) -> bool:
-    """Every pair of sets, one a majority before, one after, shares a member."""
+    """Return whether every old majority intersects every new majority, by brute force."""
     everybody = sorted(old.keys() | new.keys())
     before = [s for s in subsets(everybody) if 2 * weigh(s, old) > sum(old.values())]
     after = [s for s in subsets(everybody) if 2 * weigh(s, new) > sum(new.values())]
-    return all(one & other for one in before for other in after)
+    return all(first & second for first in before for second in after)
 
 
-def test_a_majority_is_more_than_half_and_a_byzantine_quorum_more_than_half_and_the_liars() -> None:
+def test_majority_and_byzantine_quorum_thresholds() -> None:
     for total in range(1, 30):
         for weight in range(total + 1):
             assert majority(weight, total) == (weight > total / 2)
@@ -62,25 +62,25 @@ def test_a_majority_is_more_than_half_and_a_byzantine_quorum_more_than_half_and_
 
 
 def test_always_meet_is_exact_for_all_weights_up_to_three_of_three() -> None:
-    found = {True: 0, False: 0}
+    counts = {True: 0, False: 0}
     for old in product(range(1, 4), repeat=3):
         for new in product(range(4), repeat=3):
-            one = dict(zip("abc", old, strict=True))
-            other = {name: weight for name, weight in zip("abc", new, strict=True) if weight}
-            if other:
-                assert always_meet(one, other) == meet_by_trying(one, other), (one, other)
-                found[always_meet(one, other)] += 1
-    assert min(found.values()) > 100
+            before = dict(zip("abc", old, strict=True))
+            after = {name: weight for name, weight in zip("abc", new, strict=True) if weight}
+            if after:
+                assert always_meet(before, after) == meet_by_trying(before, after), (before, after)
+                counts[always_meet(before, after)] += 1
+    assert min(counts.values()) > 100
 
 
 def test_always_meet_is_exact_where_members_come_and_go() -> None:
     random = Random(1)
     for _ in range(1_500):
-        one = {name: random.randint(1, 9) for name in NAMES if random.random() < 0.7}
-        other = {name: random.randint(1, 9) for name in NAMES if random.random() < 0.7}
-        if one and other:
-            assert always_meet(one, other) == meet_by_trying(one, other), (one, other)
-            assert always_meet(one, other) == always_meet(other, one)
+        before = {name: random.randint(1, 9) for name in NAMES if random.random() < 0.7}
+        after = {name: random.randint(1, 9) for name in NAMES if random.random() < 0.7}
+        if before and after:
+            assert always_meet(before, after) == meet_by_trying(before, after), (before, after)
+            assert always_meet(before, after) == always_meet(after, before)
 
 
 def test_one_validator_by_one_always_meets() -> None:
@@ -101,7 +101,9 @@ def test_a_check_that_would_take_too_long_says_no() -> None:
     ("members", "share"),
     [(5, (5, 12)), (7, (25, 42)), (9, (72, 88)), (11, (94, 100))],
 )
-def test_drift_of_five_percent_parts_majorities(members: int, share: tuple[int, int]) -> None:
+def test_five_percent_weight_drift_allows_disjoint_majorities(
+    members: int, share: tuple[int, int]
+) -> None:
     """8, 33, 80, 99.8 % at 5, 7, 9, 11: weights of 100 that each drift by up to 5.
 
     This is the reason for the joint configuration.
@@ -118,7 +120,7 @@ def test_drift_of_five_percent_parts_majorities(members: int, share: tuple[int, 
 
 
 def meets_scaled(old: Weights, new: Weights) -> bool:
-    """By trying subsets: old and new have different units here."""
+    """Check intersection by brute force, since the old and new weights differ in scale."""
     names = sorted(old)
     total_old, total_new = sum(old.values()), sum(new.values())
     for mask in range(1 << len(names)):
@@ -131,7 +133,7 @@ def meets_scaled(old: Weights, new: Weights) -> bool:
 
 
 def sets_of(rule: QuorumRule, configuration: Configuration) -> tuple[list[frozenset[str]], ...]:
-    """(those that elect, those that decide) under one configuration."""
+    """Return the election quorums and the commit quorums of a configuration."""
     membership = Membership(configuration, rule)
     names = sorted(membership.members)
     elect = [chosen for chosen in subsets(names) if membership.elects(chosen)]
@@ -143,7 +145,7 @@ def sets_of(rule: QuorumRule, configuration: Configuration) -> tuple[list[frozen
 def test_elections_meet_elections_and_decisions_through_every_step_of_a_change(
     rule: QuorumRule,
 ) -> None:
-    """Old, joint, new: sets that elect or decide under neighbours share a member."""
+    """Quorums of consecutive configurations (old, joint, new) intersect."""
     random = Random(3)
     for _ in range(60):
         old = {name: random.randint(1, 4) for name in random.sample("abcde", random.randint(1, 4))}
@@ -153,15 +155,15 @@ def test_elections_meet_elections_and_decisions_through_every_step_of_a_change(
         steps = [first, step] + ([configuration_of(2, new)] if step.is_joint else [])
         assert steps[-1].voters == voters_of(new)
         assert not steps[-1].is_joint
-        for one, other in [*pairwise(steps), *((s, s) for s in steps)]:
-            elect, decide = sets_of(rule, one)
-            elect_next, decide_next = sets_of(rule, other)
+        for current, following in [*pairwise(steps), *((s, s) for s in steps)]:
+            elect, decide = sets_of(rule, current)
+            elect_next, decide_next = sets_of(rule, following)
             assert elect
             assert decide
             for chosen in elect:
-                assert all(chosen & each for each in (*elect_next, *decide_next))
+                assert all(chosen & quorum for quorum in (*elect_next, *decide_next))
             for chosen in elect_next:
-                assert all(chosen & each for each in decide)
+                assert all(chosen & quorum for quorum in decide)
 
 
 def test_flexible_quorum_of_thirteen_elects_with_eighteen_of_thirty() -> None:
@@ -173,7 +175,7 @@ def test_flexible_quorum_of_thirteen_elects_with_eighteen_of_thirty() -> None:
 
 
 def test_levels_are_the_largest_that_the_inequality_allows() -> None:
-    """(20 + L) / 20 < n/f - 1, half of that for lies."""
+    """The inequality is (20 + L) / 20 < n/f - 1, with half the bound for Byzantine faults."""
     for members in range(1, 40):
         for faulty in range(1, members + 1):
             for faults, share in ((Faults.CRASH, 1), (Faults.BYZANTINE, 2)):
@@ -207,7 +209,7 @@ def test_weights_of_any_scores_tolerate_the_faults_they_are_made_for() -> None:
     }
 
 
-def test_heavy_weights_that_would_stop_or_fool_the_others_are_not_taken() -> None:
+def test_weights_that_break_fault_tolerance_are_rejected() -> None:
     held = {"a": 1, "b": 1, "c": 1, "d": 1}
     assert not tolerates({"a": 2, "b": 1, "c": 1}, 1, Faults.CRASH)  # exactly half
     assert tolerates({"a": 2, "b": 2, "c": 1}, 1, Faults.CRASH)

@@ -1,9 +1,9 @@
 """The cheapest offers serve requests, and nobody pays more than without the market.
 
-Method: random slots on a ledger with one to three gates. Members request and offer what has little
-to do with what their meters see, and the grid cuts contracts. Then contracts are held against the
-offers, and bills against the same readings at the tariff. A gate that accepts in another order, and
-a division that believes contracts, must fall through.
+Method: random slots with one to three gates run on a ledger. Requests and offers are unrelated to
+the readings, and contracts are curtailed. Contracts are compared with the offers, and bills with
+the same readings at the tariff. Mutants that accept offers in another order, or that ignore
+readings, must fail.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ class Slot:
         self.bench.settle(self.metered_wh)
 
     def without_nano(self, name: str) -> int:
-        """What the same reading comes to at the tariff."""
+        """Return the value of a member's reading at the tariff, without the market."""
         wh = self.metered_wh[name]
         return wh * (TARIFF.feed_in_micro_per_kwh if wh > 0 else TARIFF.retail_micro_per_kwh)
 
@@ -96,15 +96,15 @@ def check_slots() -> None:
         Slot(seed).check()
 
 
-def test_a_division_that_believes_contracts_falls_through(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As if every meter had seen all that its owner asked for."""
+def test_a_settlement_that_ignores_readings_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The mutant assumes that every contracted Wh was also metered."""
     monkeypatch.setattr(delivery, "registers_of", lambda _: Registers(10**6, 10**6))
     with pytest.raises(AssertionError, match="more than meters saw"):
         check_slots()
 
 
 def check_gate(accept: Callable[[Orders, Orders, TieRule], Matching], seed: int) -> None:
-    """Hold one gate against what the paper says of it."""
+    """Check one gate against the matching rules of the paper."""
     chance = Random(seed)
     sides = [
         Orders.of(
@@ -117,19 +117,19 @@ def check_gate(accept: Callable[[Orders, Orders, TieRule], Matching], seed: int)
         sides[0] = replace(sides[0], price_micro_per_kwh=np.full(len(sides[0]), MOST))
         sides[0] = replace(sides[0], limit_micro_per_kwh=sides[0].price_micro_per_kwh)
     requests, offers = sides
-    found = accept(requests, offers, TieRule.PRO_RATA)
-    trades = found.trades
+    result = accept(requests, offers, TieRule.PRO_RATA)
+    trades = result.trades
     prices = trades.price_sum_micro_per_kwh // 2
     assert (prices == offers.price_micro_per_kwh[trades.offer]).all(), "another price than offered"
     assert (prices <= requests.price_micro_per_kwh[trades.bid]).all(), "above what a request pays"
     assert (np.diff(prices) >= 0).all(), "not from the cheapest"
-    from_grid_wh = int(found.remaining_bid_wh.sum())
+    from_grid_wh = int(result.remaining_bid_wh.sum())
     assert int(trades.energy_wh.sum()) + from_grid_wh == int(requests.energy_wh.sum())
-    left = offers.price_micro_per_kwh[found.remaining_offer_wh > 0]
+    left = offers.price_micro_per_kwh[result.remaining_offer_wh > 0]
     if len(left) and len(prices):
         assert prices.max() <= left.min(), "a cheaper offer is left"
     if len(left) and from_grid_wh:
-        waiting = requests.price_micro_per_kwh[found.remaining_bid_wh > 0]
+        waiting = requests.price_micro_per_kwh[result.remaining_bid_wh > 0]
         assert waiting.max() < left.min(), "an offer is left that would have served a request"
 
 
@@ -143,21 +143,21 @@ def check_gates(accept: Callable[[Orders, Orders, TieRule], Matching]) -> None:
         check_gate(accept, seed)
 
 
-def test_a_gate_that_accepts_in_the_order_of_names_falls_through() -> None:
+def test_a_gate_that_accepts_in_name_order_is_caught() -> None:
     def by_name(requests: Orders, offers: Orders, tie: TieRule) -> Matching:
         alike = np.full(len(offers), LEAST)
-        found = matching.accept_offers(
+        result = matching.accept_offers(
             requests, replace(offers, price_micro_per_kwh=alike, limit_micro_per_kwh=alike), tie
         )
-        prices = offers.price_micro_per_kwh[found.trades.offer]
-        return replace(found, trades=replace(found.trades, price_sum_micro_per_kwh=2 * prices))
+        prices = offers.price_micro_per_kwh[result.trades.offer]
+        return replace(result, trades=replace(result.trades, price_sum_micro_per_kwh=2 * prices))
 
     with pytest.raises(AssertionError, match="not from the cheapest"):
         check_gates(by_name)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_contracts_pay_what_was_offered_and_suggested_prices_stay_in_the_band(seed: int) -> None:
+def test_contracts_pay_the_offer_price_and_suggestions_stay_in_the_band(seed: int) -> None:
     chance = Random(seed)
     bench = RequestBench(*MEMBERS)
     offers = {
@@ -165,9 +165,9 @@ def test_contracts_pay_what_was_offered_and_suggested_prices_stay_in_the_band(se
     }
     bench.gate({name: (chance.randrange(1, 900), MOST) for name in CONSUMERS}, offers)
     for name, (energy_wh, price) in offers.items():
-        sold = [one for one in bench.contracts(name) if one.side == Side.OFFER]
-        assert {one.price_sum_micro_per_kwh for one in sold} <= {2 * price}
-        assert sum(one.energy_wh for one in sold) <= energy_wh
+        sold = [contract for contract in bench.contracts(name) if contract.side == Side.OFFER]
+        assert {contract.price_sum_micro_per_kwh for contract in sold} <= {2 * price}
+        assert sum(contract.energy_wh for contract in sold) <= energy_wh
     assert all(LEAST <= price <= MOST for price in bench.recent().prices_micro_per_kwh)
 
 
@@ -181,10 +181,10 @@ def test_the_order_in_which_members_send_changes_nothing(seed: int) -> None:
         offers = {name: (chance.randrange(1, 900), 150_000) for name in GENERATORS}
         order = Random(shuffled)
         for _ in range(2):
-            bench.gate(*(mixed(side, order) for side in (requests, offers)))
+            bench.gate(*(shuffle_side(side, order) for side in (requests, offers)))
         roots.add(bench.market_root)
     assert len(roots) == 1
 
 
-def mixed(side: Asked, order: Random) -> Asked:
+def shuffle_side(side: Asked, order: Random) -> Asked:
     return {name: side[name] for name in order.sample(list(side), len(side))}

@@ -1,7 +1,7 @@
-"""What holds for scores whatever happened, and the formulas against exact fractions.
+"""Score invariants, and the score formulas compared with exact fractions.
 
-Method: boards, deals and rounds are drawn at random; a dumb twin evaluates [XIONG23], eq. (14)-(18)
-in fractions, and the integers must lie less than one unit below it.
+Method: scores, contracts and rounds are drawn at random. A reference evaluates [XIONG23], eq.
+(14)-(18) in fractions, and the integer results must be less than one unit below it.
 """
 
 from __future__ import annotations
@@ -136,10 +136,10 @@ def test_the_order_of_arrival_does_not_matter(
     shuffled, names = list(traded), list(board)
     random.shuffle(shuffled)
     random.shuffle(names)
-    one = after_trades(board, traded, {})
-    other = after_trades({name: board[name] for name in names}, shuffled, {})
-    assert [(name, encode(parts)) for name, parts in one.items()] == [
-        (name, encode(parts)) for name, parts in other.items()
+    original = after_trades(board, traded, {})
+    reordered = after_trades({name: board[name] for name in names}, shuffled, {})
+    assert [(name, encode(parts)) for name, parts in original.items()] == [
+        (name, encode(parts)) for name, parts in reordered.items()
     ]
 
 
@@ -147,7 +147,7 @@ def test_the_order_of_arrival_does_not_matter(
 def test_credit_and_volume_are_the_formulas_rounded_down(
     board: Board, traded: list[Delivery]
 ) -> None:
-    """The twin reads eq. (14)-(18) word for word, in fractions."""
+    """The reference evaluates eq. (14)-(18) literally, in fractions."""
     after = after_trades(board, traded, {})
     total = sum(deal.contracted_wh for deal in traded)
     contracted = dict.fromkeys(NAMES, 0)
@@ -165,6 +165,6 @@ def test_credit_and_volume_are_the_formulas_rounded_down(
         else:
             exact = held + (SCORE_MAX_MICRO - held) * share
         assert 0 <= exact - after[name].credit_micro < 1
-        off = Fraction(min(delivered[each] for each in traders), 2)
-        span = max(contracted[each] for each in traders) - off
+        off = Fraction(min(delivered[trader] for trader in traders), 2)
+        span = max(contracted[trader] for trader in traders) - off
         assert 0 <= SCORE_MAX_MICRO * (delivered[name] - off) / span - after[name].volume_micro < 1

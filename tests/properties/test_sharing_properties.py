@@ -1,7 +1,6 @@
-"""What holds for every sharing key on all energies: no meter gets more than it takes, and all
-together no more than was fed in.
+"""No sharing key allocates more than a meter consumes, or more in total than was fed in.
 
-Twins that are wrong in one place must fall through the same checks.
+Mutants with one fault must fail the same checks.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ ENERGY = st.integers(0, 2**31 - 1) | st.integers(0, 12)
 
 @st.composite
 def cases(draw: st.DrawFn) -> Case:
-    """Some meters with energies, and rules of any key."""
+    """Draw meters, their energies, and rules with any sharing key."""
     count = draw(st.integers(1, 6))
     meters = [f"m{number}" for number in range(count)]
     key = draw(st.sampled_from(SharingKey))
@@ -57,45 +56,49 @@ def split(
     return Community(rules, meters).split(0, fed_in, taken)
 
 
-def complaints(case: Case, found: Allocation) -> set[str]:
-    """What is wrong with an allocation."""
+def violations(case: Case, allocation: Allocation) -> set[str]:
+    """Return the properties that an allocation violates."""
     rules, _, fed_in, taken = case
     wrong = set()
-    if any(not 0 <= part <= whole for part, whole in zip(found.allocated_wh, taken, strict=True)):
+    if any(
+        not 0 <= part <= whole for part, whole in zip(allocation.allocated_wh, taken, strict=True)
+    ):
         wrong.add("more than taken")
-    if any(not 0 <= part <= whole for part, whole in zip(found.shared_wh, fed_in, strict=True)):
+    if any(
+        not 0 <= part <= whole for part, whole in zip(allocation.shared_wh, fed_in, strict=True)
+    ):
         wrong.add("more than fed in")
-    if sum(found.allocated_wh) != sum(found.shared_wh):
+    if sum(allocation.allocated_wh) != sum(allocation.shared_wh):
         wrong.add("lost")
     if rules.key in (SharingKey.DYNAMIC, SharingKey.PRIORITY, SharingKey.STATIC_THEN_DYNAMIC):
         parts = [
             sum(
-                wh * one.percent // 100
-                for wh, one in zip(energy, rules.participations, strict=True)
+                wh * participation.percent // 100
+                for wh, participation in zip(energy, rules.participations, strict=True)
             )
             for energy in (fed_in, taken)
         ]
-        if sum(found.allocated_wh) != min(parts):
+        if sum(allocation.allocated_wh) != min(parts):
             wrong.add("less than possible")
     return wrong
 
 
 @given(cases())
 def test_every_wh_has_two_sides_and_nobody_gets_too_much(case: Case) -> None:
-    assert complaints(case, split(*case)) == set()
+    assert violations(case, split(*case)) == set()
 
 
 def _without_limit(
     rules: SharingRules, meters: Sequence[str], fed_in: Sequence[int], taken: Sequence[int]
 ) -> Allocation:
-    """Twin: a share is given whether it is taken or not."""
+    """Mutant that allocates a share even if it is not consumed."""
     return Allocation([sum(fed_in) // len(meters)] * len(meters), list(fed_in))
 
 
 def _each_rounded(
     rules: SharingRules, meters: Sequence[str], fed_in: Sequence[int], taken: Sequence[int]
 ) -> Allocation:
-    """Twin: every part is rounded down by itself."""
+    """Mutant that rounds every share down independently."""
     whole = min(sum(fed_in), sum(taken))
     allocated = [whole * wh // max(1, sum(taken)) for wh in taken]
     return Allocation(allocated, [whole * wh // max(1, sum(fed_in)) for wh in fed_in])
@@ -104,27 +107,27 @@ def _each_rounded(
 @pytest.mark.parametrize(
     ("twin", "seen"), [(_without_limit, "more than taken"), (_each_rounded, "lost")]
 )
-def test_wrong_twins_are_seen(twin: Split, seen: str) -> None:
+def test_mutants_are_caught(twin: Split, seen: str) -> None:
     meters = ["a", "b", "c"]
     members = [Participation(meter, 0, ALWAYS_S, 100, 1) for meter in meters]
     case = (SharingRules(SharingKey.DYNAMIC, MIDDLE, members, []), meters, [10, 0, 0], [2, 3, 8])
-    assert seen in complaints(case, twin(*case))
-    assert complaints(case, split(*case)) == set()
+    assert seen in violations(case, twin(*case))
+    assert violations(case, split(*case)) == set()
 
 
 PRICE = st.integers(0, 400_000)
 
 
 def losers(price: int | None, tariff: SlotPrices) -> set[str]:
-    """Who would do better with the grid alone."""
+    """Return the sides that would be better off with the grid tariff."""
     if price is None:
         return set()
-    found = set()
+    sides = set()
     if price < tariff.feed_in_micro_per_kwh:
-        found.add("who feeds in")
+        sides.add("who feeds in")
     if price + tariff.network_fee_micro_per_kwh > tariff.retail_micro_per_kwh:
-        found.add("who takes")
-    return found
+        sides.add("who takes")
+    return sides
 
 
 @given(st.builds(SlotPrices, PRICE, st.integers(-100_000, 400_000), PRICE), PRICE | st.just(MIDDLE))
@@ -138,5 +141,5 @@ def test_nobody_loses_by_the_price(tariff: SlotPrices, agreed: int) -> None:
 
 @pytest.mark.parametrize(("agreed", "loser"), [(50_000, "who feeds in"), (290_000, "who takes")])
 def test_a_price_as_agreed_would_make_losers(agreed: int, loser: str) -> None:
-    """Twin: the price of the rules, wherever the tariffs are."""
+    """The mutant uses the agreed price without clamping it to the tariff band."""
     assert losers(agreed, SlotPrices(300_000, 80_000, 20_000)) == {loser}

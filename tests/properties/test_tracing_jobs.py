@@ -1,10 +1,10 @@
-"""Traces that are handed out keep money, strikes and order, whatever anybody does.
+"""Outsourced tracing jobs conserve money and commute, under arbitrary transactions.
 
-Method: two grid companies, two substations and four providers do sensible, senseless and forbidden
-things at random; the bench draws the auditor's sums after every block. The same transactions are
-then merged in other orders inside each phase, cut into other blocks, and must come to the same
-state. In scripted jobs what the chain pays is held against the pure machine. Broken twins show that
-the properties would notice.
+Method: two grid operators, two substations and four providers send valid, invalid and unauthorized
+transactions at random, and the bench checks the audit invariants after every block. Other
+interleavings within each phase and other block boundaries must give the same state. In scripted
+jobs, the ledger's payments are compared with the pure state machine. Mutants show that these checks
+can fail.
 """
 
 from __future__ import annotations
@@ -40,17 +40,17 @@ OTHER = "other-dso"
 COMPANIES = (DSO, OTHER)
 CLOUDS = PROVIDERS[:4]
 PHASES, QUIET = 50, 10
-"""Phases of a life, and how many of them at the end see nothing but time go by."""
+"""Number of phases in a history, and of final phases in which only time passes."""
 SEEDS = range(4)
 
 Wish = tuple[str, Callable[[], Signed]]
-"""(sender, what it then signs)"""
+"""(sender, function that signs its transaction)"""
 Outcome = tuple[bytes, dict[bytes, Verdict]]
-"""Market root, and what each transaction was told."""
+"""The market root, and the verdict of each transaction."""
 
 
-class Life:
-    """Phases of a random life; what it draws depends on the seed alone."""
+class History:
+    """A random history of phases, determined by the seed."""
 
     def __init__(self, seed: int) -> None:
         self.chance = Random(seed)
@@ -68,7 +68,7 @@ class Life:
             )
 
     def play(self, wishes: list[Wish], *, last: bool) -> None:
-        """One phase in one block: wishes, and what ends it."""
+        """Execute one phase in one block: these transactions, then the phase change."""
         bench, chance = self.bench, self.chance
         chance.shuffle(wishes)
         segment = [write() for _, write in wishes]
@@ -80,10 +80,10 @@ class Life:
         result = bench.decide(*segment)
         assert result.receipts[-1].verdict == Verdict.ACCEPTED
         self.segments.append(segment)
-        self.told |= {each.transaction: Verdict(each.verdict) for each in result.receipts}
+        self.told |= {receipt.transaction: Verdict(receipt.verdict) for receipt in result.receipts}
 
     def jobs(self) -> list[tuple[str, int, TraceJob]]:
-        """All jobs there ever were, with company and nonce."""
+        """Return (grid operator, nonce, job) for all open and ended jobs."""
         found = []
         for key, entry in self.bench.application.state.entries.items():
             if isinstance(entry.value, TraceJob):
@@ -126,7 +126,7 @@ class Life:
         return [*wishes, *(wish for wish in others if chance.random() < 0.3)]
 
     def about(self, company: str, number: int, job: TraceJob) -> list[Wish]:
-        """What everybody might send about one job, whether it is wanted or not."""
+        """Draw transactions that any party might send about a job, valid or not."""
         bench, chance = self.bench, self.chance
         if job.need is TraceNeed.NOTHING and chance.random() < 0.9:
             return []
@@ -137,9 +137,11 @@ class Life:
             what = chance.choice("RRW")
             wishes.append((who, lambda w=who, a=what: bench.answer(w, number, a, company)))
         done = [place for place, run in enumerate(job.runs) if run.result]
-        said = {(each.one, each.other) for each in job.same}
-        judged = {each.run for each in job.right}
-        same = {pair: chance.random() < 0.5 for pair in combinations(done, 2) if pair not in said}
+        compared = {(finding.one, finding.other) for finding in job.same}
+        judged = {finding.run for finding in job.right}
+        same = {
+            pair: chance.random() < 0.5 for pair in combinations(done, 2) if pair not in compared
+        }
         right = {place: chance.random() < 0.5 for place in done if place not in judged}
         if chance.random() < 0.1:
             same |= {(0, 9): True}
@@ -150,19 +152,19 @@ class Life:
 
 
 @cache
-def life(seed: int) -> Life:
-    return Life(seed)
+def life(seed: int) -> History:
+    return History(seed)
 
 
-def replayed(seed: int, chance: Random | None) -> Outcome:
-    """The life once more, each phase's transactions merged at random, or as they were."""
+def replay(seed: int, chance: Random | None) -> Outcome:
+    """Replay a history, with random interleavings unless `chance` is None."""
     lived = life(seed)
     bench = lived.bench
     application = Application(bench.genesis, engine_of(bench.genesis), verify_once)
     application.restore(lived.start.items(), 1, sha256(b"start"))
-    told = {}
+    verdicts = {}
     for segment in lived.segments:
-        row = segment if chance is None else merged(segment, chance)
+        row = segment if chance is None else interleave(segment, chance)
         for block in blocks(row, chance):
             candidates = []
             for raw, sealed in block:
@@ -178,12 +180,14 @@ def replayed(seed: int, chance: Random | None) -> Outcome:
             )
             result = application.finalize_block(proposal, candidates)
             application.commit(result)
-            told |= {each.transaction: Verdict(each.verdict) for each in result.receipts}
-    return application.state_map.root, told
+            verdicts |= {
+                receipt.transaction: Verdict(receipt.verdict) for receipt in result.receipts
+            }
+    return application.state_map.root, verdicts
 
 
 def blocks(row: list[Signed], chance: Random | None) -> list[list[Signed]]:
-    """The row cut at random into blocks; in one piece without chance."""
+    """Split transactions into random blocks, or into one if `chance` is None."""
     if chance is None or not row:
         return [row]
     cuts = sorted(chance.choices(range(len(row) + 1), k=chance.randrange(4)))
@@ -191,8 +195,8 @@ def blocks(row: list[Signed], chance: Random | None) -> list[list[Signed]]:
     return [row[first:last] for first, last in pairwise(ends)]
 
 
-def merged(segment: list[Signed], chance: Random) -> list[Signed]:
-    """Another order that keeps each sender's own; what ends the phase stays last."""
+def interleave(segment: list[Signed], chance: Random) -> list[Signed]:
+    """Interleave at random, preserving each sender's order; the phase change stays last."""
     *within, ending = segment
     queues = defaultdict(list)
     for signed in within:
@@ -205,8 +209,10 @@ def merged(segment: list[Signed], chance: Random) -> list[Signed]:
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_every_nano_is_accounted_for(seed: int) -> None:
-    """The bench has drawn the sums after every block. Here: nothing is held once all have ended,
-    and each account has what payments of its jobs say, with deposits and withdrawals."""
+    """No escrow remains after all jobs end, and balances match the jobs' payments.
+
+    The bench has also checked the audit invariants after every block.
+    """
     lived = life(seed)
     bench = lived.bench
     expected = dict.fromkeys((*COMPANIES, *CLOUDS), 0)
@@ -227,8 +233,8 @@ def test_every_nano_is_accounted_for(seed: int) -> None:
         assert held[company][0] - start == expected[company]
 
 
-def test_lives_are_worth_it() -> None:
-    """All ends, refusals of all sorts, strikes and money."""
+def test_the_histories_cover_the_relevant_states_and_verdicts() -> None:
+    """The histories cover failed and completed jobs, rejections, strikes and penalties."""
     jobs = [job for seed in SEEDS for _, _, job in life(seed).jobs()]
     told = {verdict for seed in SEEDS for verdict in life(seed).told.values()}
     assert {job.state for job in jobs} >= {
@@ -256,10 +262,10 @@ def test_lives_are_worth_it() -> None:
 @pytest.mark.parametrize("seed", SEEDS)
 def test_senders_commute_inside_a_phase(seed: int) -> None:
     expected = life(seed).bench.market_root, life(seed).told
-    assert replayed(seed, None) == expected
+    assert replay(seed, None) == expected
     chance = Random(seed)
     for _ in range(3):
-        assert replayed(seed, chance) == expected
+        assert replay(seed, chance) == expected
 
 
 letters = st.text("RRUVW-", min_size=2, max_size=2)
@@ -272,20 +278,20 @@ letters = st.text("RRUVW-", min_size=2, max_size=2)
     st.sampled_from(TraceMode),
     st.lists(st.sampled_from(["UR", "VR", "WR", "UV", "VW"]), max_size=3),
 )
-def test_the_chain_does_what_the_machine_says(
+def test_the_ledger_matches_the_state_machine(
     answers: list[str], centre: str, mode: TraceMode, close: list[str]
 ) -> None:
     script = dict(zip(PROVIDERS, answers, strict=False)) | {CENTRE: centre}
     assert_as_the_machine(TraceBench(), script, mode, tuple(close))
 
 
-# Broken twins
+# Mutants
 
 Patch = pytest.MonkeyPatch
 
 
 def hired_at_once(patch: Patch) -> None:
-    """The last package moves the job, and not the barrier."""
+    """The last package advances the job immediately, instead of at the barrier."""
     rule = KINDS[Kind.TRACE_PACKAGE]
 
     @wraps(rule.handler)
@@ -312,16 +318,16 @@ def seen_at_once(patch: Patch) -> None:
 
 
 @pytest.mark.parametrize("twin", [hired_at_once, seen_at_once])
-def test_a_broken_twin_is_caught(twin: Callable[[Patch], None], monkeypatch: Patch) -> None:
+def test_a_mutant_is_caught(twin: Callable[[Patch], None], monkeypatch: Patch) -> None:
     for seed in SEEDS:
         life(seed)
     twin(monkeypatch)
     chance = Random(1)
-    assert any(replayed(seed, None) != replayed(seed, chance) for seed in SEEDS)
+    assert any(replay(seed, None) != replay(seed, chance) for seed in SEEDS)
 
 
 def test_money_that_is_not_posted_is_noticed(monkeypatch: Patch) -> None:
-    """A job that says that it holds nothing, while the account still does."""
+    """In this mutant a job releases its escrow without a posting to the account."""
     monkeypatch.setattr(tracing_steps, "_legs", lambda *_: [])
     with pytest.raises(AssertionError, match="escrow"):
         TraceBench().play({PROVIDERS[0]: "R", PROVIDERS[1]: "R"})

@@ -1,8 +1,8 @@
-"""The fast trees agree with their definitions, and proofs show what is true and nothing else.
+"""The Merkle trees match their definitions, and proofs verify only true claims.
 
-Method: deliberately dumb twins, written down from the definitions with no thought of speed, on
-content that hypothesis makes up. For the state map the keys are their own hashes, chosen so that
-paths share long stems, which honest key hashes almost never do.
+Method: reference implementations, written directly from the definitions, run on content from
+Hypothesis. For the state map, keys are their own hashes and are chosen to share long prefixes,
+which real key hashes almost never do.
 """
 
 from __future__ import annotations
@@ -29,24 +29,24 @@ from gridpact.ledger.kernel.trees import (
 # Trees over lists
 
 
-def dumb_root(data: list[bytes]) -> bytes:
+def reference_root(data: list[bytes]) -> bytes:
     """MTH(D[n]) as RFC 6962, section 2.1, defines it."""
     if not data:
         return sha256(b"").digest()
     if len(data) == 1:
         return sha256(b"\x00" + data[0]).digest()
     k = half(len(data))
-    return sha256(b"\x01" + dumb_root(data[:k]) + dumb_root(data[k:])).digest()
+    return sha256(b"\x01" + reference_root(data[:k]) + reference_root(data[k:])).digest()
 
 
-def dumb_path(index: int, data: list[bytes]) -> list[bytes]:
+def reference_path(index: int, data: list[bytes]) -> list[bytes]:
     """PATH(m, D[n]) as RFC 6962, section 2.1.1, defines it."""
     if len(data) == 1:
         return []
     k = half(len(data))
     if index < k:
-        return [*dumb_path(index, data[:k]), dumb_root(data[k:])]
-    return [*dumb_path(index - k, data[k:]), dumb_root(data[:k])]
+        return [*reference_path(index, data[:k]), reference_root(data[k:])]
+    return [*reference_path(index - k, data[k:]), reference_root(data[:k])]
 
 
 def half(size: int) -> int:
@@ -66,7 +66,7 @@ def test_roots_and_growing_trees_agree_with_the_definition(data: list[bytes]) ->
     grown = Frontier()
     for leaf in hashes:
         grown = grown.append(leaf)
-    assert merkle_root(hashes) == grown.root() == dumb_root(data)
+    assert merkle_root(hashes) == grown.root() == reference_root(data)
 
 
 @given(lists.filter(bool), st.data())
@@ -78,7 +78,7 @@ def test_inclusion_proofs_agree_with_the_definition_and_show_one_thing(
     root = merkle_root(hashes)
     index = draw.draw(st.integers(0, size - 1))
     proof = inclusion_proof(hashes, index)
-    assert proof == dumb_path(index, data)
+    assert proof == reference_path(index, data)
     assert verify_inclusion(hashes[index], index, size, proof, root)
 
     for other in range(-1, size + 1):
@@ -86,31 +86,31 @@ def test_inclusion_proofs_agree_with_the_definition_and_show_one_thing(
             assert not verify_inclusion(hashes[index], other, size, proof, root)
         if other in range(size) and other != index:
             assert not verify_inclusion(hashes[other], index, size, proof, root)
-    for wrong in spoiled_list(proof, draw.draw(st.integers(0, 255))):
+    for wrong in tampered_list_proofs(proof, draw.draw(st.integers(0, 255))):
         assert not verify_inclusion(hashes[index], index, size, wrong, root)
 
 
-def spoiled_list(proof: list[bytes], bit: int) -> Iterator[list[bytes]]:
-    """Every sibling with a flipped bit, left out or doubled; neighbours exchanged."""
+def tampered_list_proofs(proof: list[bytes], bit: int) -> Iterator[list[bytes]]:
+    """Yield the proof with each sibling changed, removed, duplicated or swapped."""
     yield [*proof, bytes(32)]
     yield [bytes(32), *proof]
     for place, sibling in enumerate(proof):
         before, after = proof[:place], proof[place + 1 :]
-        yield [*before, flipped(sibling, bit), *after]
+        yield [*before, flip_bit(sibling, bit), *after]
         yield [*before, *after]
         yield [*before, sibling, sibling, *after]
         if after:
             yield [*before, after[0], sibling, *after[1:]]
 
 
-def flipped(value: bytes, bit: int) -> bytes:
+def flip_bit(value: bytes, bit: int) -> bytes:
     return (int.from_bytes(value, "big") ^ 1 << bit).to_bytes(len(value), "big")
 
 
 # The state map
 
 
-def dumb_map_root(content: Mapping[bytes, bytes], depth: int = 0) -> bytes:
+def reference_map_root(content: Mapping[bytes, bytes], depth: int = 0) -> bytes:
     """Root of the subtree with this content, all of whose keys agree on `depth` bits."""
     if not content:
         return bytes(32)
@@ -121,7 +121,7 @@ def dumb_map_root(content: Mapping[bytes, bytes], depth: int = 0) -> bytes:
     for key, value in content.items():
         bit = key[depth // 8] >> 7 - depth % 8 & 1
         halves[bit][key] = value
-    left, right = (dumb_map_root(part, depth + 1) for part in halves)
+    left, right = (reference_map_root(part, depth + 1) for part in halves)
     return sha256(b"\x04" + left + right).digest()
 
 
@@ -143,7 +143,7 @@ POOL = [
     *(number((1 << 256) - 1 - value) for value in range(6)),
     *(sha256(number(value)).digest() for value in range(16)),
 ]
-"""Stems of up to 255 bits on either side, and ordinary paths."""
+"""Keys with common prefixes of up to 255 bits on either side, and ordinary keys."""
 keys = st.sampled_from(POOL)
 contents = st.sampled_from([bytes([letter]) * 32 for letter in b"abc"])
 batches = st.lists(st.dictionaries(keys, st.none() | contents, max_size=24), max_size=6)
@@ -163,7 +163,7 @@ def test_the_map_agrees_with_the_definition_and_old_maps_stay(
         tree, content = history[-1]
         history.append((tree.updated(batch), apply(content, batch)))
     for tree, content in history:
-        assert tree.root == dumb_map_root(content)
+        assert tree.root == reference_map_root(content)
         assert len(tree) == len(content)
 
 
@@ -177,7 +177,7 @@ def test_large_batches_agree_with_the_definition() -> None:
         }
         batch |= {random.randbytes(32): random.randbytes(32) for _ in range(size - len(old))}
         tree, content = tree.updated(batch), apply(content, batch)
-        assert tree.root == dumb_map_root(content)
+        assert tree.root == reference_map_root(content)
         assert len(tree) == len(content)
 
 
@@ -217,19 +217,19 @@ def test_every_key_is_proven_present_or_absent(content: dict[bytes, bytes]) -> N
 def test_only_the_one_proof_of_a_true_claim_is_accepted(
     content: dict[bytes, bytes], key: bytes, bit: int
 ) -> None:
-    """Spoiled proofs, and proofs lent to other keys, neither show a lie nor a truth twice."""
+    """Neither a tampered proof nor another key's proof verifies; each claim has one proof."""
     tree = StateMap.empty().updated(content)
     honest = {other: tree.prove(other) for other in POOL}
-    for proof in (honest[key], *spoiled(honest[key], bit)):
-        for claimed in (key, flipped(key, bit), *POOL[::5]):
+    for proof in (honest[key], *tampered_map_proofs(honest[key], bit)):
+        for claimed in (key, flip_bit(key, bit), *POOL[::5]):
             true = tree.prove(claimed)
             for claim in (None, content.get(claimed), b"a" * 32):
                 accepted = verify_map_proof(tree.root, claimed, claim, proof)
                 assert accepted == (claim == content.get(claimed) and proof == true)
 
 
-def spoiled(proof: MapProof, bit: int) -> Iterator[MapProof]:
-    """Siblings changed, left out, doubled, added; the end of the path exchanged."""
+def tampered_map_proofs(proof: MapProof, bit: int) -> Iterator[MapProof]:
+    """Yield the proof with siblings changed, removed, duplicated or added, or another leaf."""
     siblings, other = proof.siblings, proof.other
     some = b"s" * 32
     for extra in (None, some, bytes(32)):
@@ -237,7 +237,7 @@ def spoiled(proof: MapProof, bit: int) -> Iterator[MapProof]:
         yield MapProof((extra, *siblings), other)
     for place in {0, 1, len(siblings) // 2, len(siblings) - 1} & set(range(len(siblings))):
         before, sibling, after = siblings[:place], siblings[place], siblings[place + 1 :]
-        yield MapProof((*before, flipped(sibling or bytes(32), bit), *after), other)
+        yield MapProof((*before, flip_bit(sibling or bytes(32), bit), *after), other)
         yield MapProof((*before, some if sibling is None else None, *after), other)
         yield MapProof((*before, bytes(32), *after), other)
         yield MapProof((*before, *after), other)
@@ -245,8 +245,8 @@ def spoiled(proof: MapProof, bit: int) -> Iterator[MapProof]:
     yield MapProof(siblings[1:], MapLeaf(some, some))
     if other:
         yield MapProof(siblings, None)
-        yield MapProof(siblings, MapLeaf(flipped(other.key_hash, bit), other.content))
-        yield MapProof(siblings, MapLeaf(other.key_hash, flipped(other.content, bit)))
+        yield MapProof(siblings, MapLeaf(flip_bit(other.key_hash, bit), other.content))
+        yield MapProof(siblings, MapLeaf(other.key_hash, flip_bit(other.content, bit)))
         yield MapProof(siblings, MapLeaf(other.content, other.key_hash))
     else:
         yield MapProof(siblings, MapLeaf(some, some))

@@ -1,6 +1,6 @@
-"""Divisions and splits against exact fractions and against a deliberately dumb twin.
+"""Integer divisions and splits, compared with exact fractions and a simple reference.
 
-Method: every number is drawn well beyond 64 bits, so that a float anywhere would show.
+Method: numbers are drawn well beyond 64 bits, so that any use of floats would show.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ weights = st.lists(st.one_of(st.integers(0, 4), natural), min_size=1, max_size=1
 
 
 @given(whole)
-def test_what_fits_is_what_64_bits_can_hold(value: int) -> None:
+def test_fits_int64_accepts_exactly_the_64_bit_range(value: int) -> None:
     assert fits_int64(value) == (min(max(value, INT64_MIN), INT64_MAX) == value)
 
 
@@ -55,22 +55,22 @@ def test_exact_division_undoes_multiplication(quotient: int, denominator: int) -
 
 
 def faults(total: int, shares: list[int], parts: list[int]) -> set[str]:
-    """What is wrong with a split."""
+    """Return the properties that a split violates."""
     exact = [Fraction(total * share, sum(shares)) for share in shares]
-    found = set()
+    violations = set()
     if sum(parts) != total:
-        found.add("sum")
+        violations.add("sum")
     if any(abs(part - due) >= 1 for part, due in zip(parts, exact, strict=True)):
-        found.add("proportion")
+        violations.add("proportion")
     if any(part and not share for part, share in zip(parts, shares, strict=True)):
-        found.add("gift")
+        violations.add("gift")
     given_up = [due - part for part, due in zip(parts, exact, strict=True)]
     raised = [i for i, lack in enumerate(given_up) if lack < 0]
     lowered = [i for i, lack in enumerate(given_up) if lack > 0]
     remainder = [due - due.__floor__() for due in exact]
     if any((-remainder[up], up) > (-remainder[down], down) for up in raised for down in lowered):
-        found.add("order")
-    return found
+        violations.add("order")
+    return violations
 
 
 @given(natural, weights.filter(any))

@@ -1,4 +1,4 @@
-"""What tests with real processes share."""
+"""Fixtures for tests that start real processes."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ HANG_MS = 1000 * HANG_S
 
 @pytest.fixture
 def cometbft() -> None:
-    """The real program is there: `make cometbft` builds it."""
+    """Skip the test unless the CometBFT binary is available; `make cometbft` builds it."""
     try:
         find_program()
     except InputError as error:
@@ -30,9 +30,9 @@ def cometbft() -> None:
 
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
-    """Debian's Chromium, which connects to nothing by itself: `apt-get install chromium`.
+    """Launch Debian's Chromium (`apt-get install chromium`) without background networking.
 
-    While it runs, this thread has an event loop: make ledgers before.
+    While it runs, this thread has an event loop, so create ledgers first.
     """
     program = shutil.which("chromium")
     if program is None:

@@ -1,4 +1,4 @@
-"""A broken validator: it gives a receipt for whatever it has taken in."""
+"""A mutant validator that returns receipts before its transactions are committed."""
 
 from __future__ import annotations
 

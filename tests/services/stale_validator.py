@@ -1,4 +1,4 @@
-"""A broken validator: it reads from its own ledger without asking how far the others are."""
+"""A mutant validator that serves reads from its own ledger without a read barrier."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from gridpact.node.replica.engine import ReplicaEngine
 
 
 async def _at_once(_: ReplicaEngine) -> None:
-    """No barrier."""
+    """Skip the read barrier."""
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Orders that come in over HTTP beside one validator, decided by all of a real network."""
+"""An order submitted to one validator's HTTP API is committed by the whole network."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ MEMBERS = Workload(1, 2, validators=validator_names(4))
 
 @pytest.fixture
 def network(tmp_path: Path) -> Iterator[Devnet]:
-    """Four validators, and a slot in which members can trade."""
-    found = Devnet.create(tmp_path / "net", MEMBERS.genesis, "pbft")
-    found.start()
-    asyncio.run(open_slot(found))
-    yield found
-    found.stop()
+    """Start four validators and open a slot."""
+    net = Devnet.create(tmp_path / "net", MEMBERS.genesis, "pbft")
+    net.start()
+    asyncio.run(open_slot(net))
+    yield net
+    net.stop()
 
 
 async def open_slot(network: Devnet) -> None:
@@ -46,13 +46,13 @@ def test_an_order_at_one_validator_is_on_all_ledgers(network: Devnet) -> None:
     site = validator_site(network.homes["validator-1"])
     with TestClient(make_app(site, ["testserver.local"])) as client:
         order = {"envelope": b64encode(envelope).decode(), "payload": b64encode(payload).decode()}
-        answer = client.post("/api/ledger/transactions", json={"transactions": [order]})
+        response = client.post("/api/ledger/transactions", json={"transactions": [order]})
     site.accounts.close()
-    assert answer.json()["outcomes"][0]["verdict"] == "accepted"
+    assert response.json()["outcomes"][0]["verdict"] == "accepted"
     asyncio.run(network.until_equal())
     for name in network.homes:
         store = LedgerStore.open(network.ledger(name), writable=False)
-        found = store.find_transaction(sha256(envelope))
+        stored = store.find_transaction(sha256(envelope))
         store.close()
-        assert found is not None, name
-        assert found[1].verdict == Verdict.ACCEPTED
+        assert stored is not None, name
+        assert stored[1].verdict == Verdict.ACCEPTED

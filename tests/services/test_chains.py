@@ -1,4 +1,4 @@
-"""Communities on real validators, anchored in a master chain that checks their decisions."""
+"""Child chains on real validators, anchored in a parent chain that verifies their commits."""
 
 from __future__ import annotations
 
@@ -31,23 +31,24 @@ generation_mg_per_kwh = 30_000
 
 
 async def trade(communities: Communities, above: dict[str, int]) -> dict[str, int]:
-    """Start everything, put orders on each community, anchor them, and stop.
+    """Start all chains, submit orders to each community, anchor them, and stop.
 
     Args:
-        communities: at rest.
-        above: heights that were anchored before.
+        communities: The chains, all stopped.
+        above: The heights that were anchored before.
+
     Returns:
-        Height of the last anchored block of each.
+        The height of each community's last anchored block.
     """
     for network in communities.networks.values():
         network.start()
     try:
         engine = await communities.master.connect()
         for network in communities.slaves.values():
-            door = await network.connect()
-            workload = await workload_of(network, door)
-            await send(door, workload.orders(20))
-            await door.close()
+            client = await network.connect()
+            workload = await workload_of(network, client)
+            await send(client, workload.orders(20))
+            await client.close()
         anchorers = await begin_anchoring(communities, engine)
         heights = await anchorers.anchor()
         async with asyncio.timeout(HANG_S):  # the next decision proves a block
@@ -71,34 +72,36 @@ def test_communities_are_anchored_over_restarts_of_all_chains(tmp_path: Path) ->
     master = again.master.ledger()
     assert audit_ledger(master).ok
     for name, network in again.slaves.items():
-        slave, other = (LedgerStore.open(one, writable=False) for one in (network.ledger(), master))
+        slave, other = (
+            LedgerStore.open(path, writable=False) for path in (network.ledger(), master)
+        )
         with closing(slave), closing(other):
             assert compare_anchors(slave, other) == (second[name], "")
 
 
 def test_communities_trade_a_day_and_are_traced_over_both_levels(tmp_path: Path) -> None:
-    """Afterwards no chain runs: anchors and the job are checked with what lies in the folders."""
+    """Anchors and the tracing job are verified from the files, after all chains have stopped."""
     scenario, out = write_scenario(tmp_path, SCENARIO + PHYSICS), tmp_path / "net"
     text = re.sub(r'(id = "home-(.)")', r'\1\nbus = "bus-4\2"', scenario.read_text())
     scenario.write_text(text)
     chains = ("--chains", 2, "--validators", 1)
     done = call("devnet", *chains, "--trade", scenario, "--out", out, "--json")
     assert done.code == 0, done.err
-    found = done.json
-    assert found["trace"]["state"] == "done"
-    assert found["trace"]["load_t_per_h"] > 0
+    report = done.json
+    assert report["trace"]["state"] == "done"
+    assert report["trace"]["load_t_per_h"] > 0
     master, proof = out / "master" / "validator-1", tmp_path / "job.proof"
-    for name, traded_wh in found["traded_wh"].items():
+    for name, traded_wh in report["traded_wh"].items():
         assert traded_wh > 0
-        assert found["anchored"][name] == found["heights"][name] - 1, "the last proves it"
+        assert report["anchored"][name] == report["heights"][name] - 1, "the last proves it"
         done = call("audit", out / name / "validator-1", "--anchored", master)
         assert done.code == 0, done.err
         share = share_of(name, out / "trace", SEED)
         assert len(share.loads) > 1
         assert {bus.partition("/")[0] for bus, _ in share.loads} == {name}
-    decided = found["heights"]["master"] - 1
+    decided = report["heights"]["master"] - 1
     assert call("prove", master, "--decision", decided, "-o", proof).code == 0
     record = call("verify", proof, "--validators", master, "--json").json["record"]
-    assert call("prove", master, "--state", found["trace"]["job"], "-o", proof).code == 0
+    assert call("prove", master, "--state", report["trace"]["job"], "-o", proof).code == 0
     done = call("verify", proof, "--root", record)
     assert done.code == 0, done.err

@@ -1,4 +1,4 @@
-"""The page on which members check their documents, in a real browser, next to `gridpact verify`."""
+"""The invoice checker page in a real browser, compared with `gridpact verify`."""
 
 from __future__ import annotations
 
@@ -37,8 +37,8 @@ PERIOD, SEED = "2026-11", 17
 
 
 @dataclass
-class Issued:
-    """A community's documents of November: 1 is cancelled by 4, and 5 is in its place."""
+class Invoices:
+    """A community's November invoices; number 4 cancels number 1, and number 5 replaces it."""
 
     home: Path
     code: str
@@ -47,13 +47,13 @@ class Issued:
         return self.home / DOCUMENTS / PERIOD / f"2026-{number:04}.pdf"
 
     def sent(self) -> Sent:
-        """Ada's invoice, which can be changed."""
+        """Return Ada's invoice in a form that forgeries can modify."""
         return Sent.document(self.file(1).read_bytes(), self.code)
 
 
 @pytest.fixture(scope="module")
-def issued(tmp_path_factory: pytest.TempPathFactory) -> Issued:
-    """Ada was to pay 10 cents for a kWh, not 12; each member pays 1.50 EUR a month."""
+def issued(tmp_path_factory: pytest.TempPathFactory) -> Invoices:
+    """Bill Ada at 12 ct/kWh, then correct it to 10 ct/kWh; the monthly fee is 1.50 EUR."""
     office = new_office(tmp_path_factory.mktemp("sonnfeld"))
     path = office.folder / SETTINGS
     path.write_text(re.sub(r"(?m)^fee_per_month = .*", "fee_per_month = 1.5", path.read_text()))
@@ -65,12 +65,12 @@ def issued(tmp_path_factory: pytest.TempPathFactory) -> Issued:
     columns = "Name;Zählpunkt;Richtung;Preis ct/kWh"
     join(office, f"{columns}\nAda Moser;{ADA};Verbrauch;10\n{SUNS[:-1]}\n")
     close(office, PERIOD, key, TODAY)
-    return Issued(office.folder, read_bills(office, PERIOD)[0].documents[0].check_code)
+    return Invoices(office.folder, read_bills(office, PERIOD)[0].documents[0].check_code)
 
 
 @pytest.fixture(scope="module")
-def page(issued: Issued, browser: Browser) -> Iterator[Page]:
-    """The page as members have it: a file on the disk of a phone."""
+def page(issued: Invoices, browser: Browser) -> Iterator[Page]:
+    """Open the checker as a local file, at the screen size of a phone."""
     path = issued.home / "check.html"
     assert call("checker", path).code == 0
     context = browser.new_context(locale="en-GB", viewport={"width": 390, "height": 844})
@@ -80,8 +80,8 @@ def page(issued: Issued, browser: Browser) -> Iterator[Page]:
     context.close()
 
 
-def checked(page: Page, data: bytes, code: str) -> tuple[str, str]:
-    """Check a file as a member does; return the reason of a refusal, and all that is said."""
+def check_file(page: Page, data: bytes, code: str) -> tuple[str, str]:
+    """Submit a file and a check code; return the rejection reason and the displayed text."""
     page.set_input_files("#file", {"name": "x.pdf", "mimeType": "", "buffer": data})
     page.fill("#code", code)
     page.click("button")
@@ -89,8 +89,8 @@ def checked(page: Page, data: bytes, code: str) -> tuple[str, str]:
     return result.get_attribute("data-reason") or "", result.text_content() or ""
 
 
-def forged(issued: Issued) -> Iterator[tuple[str, bytes, str]]:
-    """Return name, file and typed code of each forgery."""
+def forgeries(issued: Invoices) -> Iterator[tuple[str, bytes, str]]:
+    """Yield the name, file and check code of each forgery."""
     for name, forge in FORGERIES.items():
         sent = issued.sent()
         forge(sent, Random(SEED))
@@ -98,21 +98,21 @@ def forged(issued: Issued) -> Iterator[tuple[str, bytes, str]]:
 
 
 def beginning(message: str) -> str:
-    """What a refusal says before it quotes a library."""
+    """Return the part of a rejection message that precedes any library error text."""
     return message.partition(": ")[0]
 
 
 def test_forgeries_are_refused_for_the_reason_that_verify_names(
-    issued: Issued, page: Page, tmp_path: Path
+    issued: Invoices, page: Page, tmp_path: Path
 ) -> None:
-    for name, data, code in forged(issued):
+    for name, data, code in forgeries(issued):
         path = tmp_path / name
         path.write_bytes(data)
-        told = call("verify", path, "--root", code)
-        reason, _ = checked(page, data, code)
+        result = call("verify", path, "--root", code)
+        reason, _ = check_file(page, data, code)
         message = page.locator("#result dd").text_content() or "nothing"
-        assert (name, told.code > 0, reason != "") == (name, True, True)
-        assert f": {beginning(message)}" in told.err, name
+        assert (name, result.code > 0, reason != "") == (name, True, True)
+        assert f": {beginning(message)}" in result.err, name
 
 
 def test_an_invoice_in_francs_with_prices_by_time_of_day_is_proved(
@@ -122,12 +122,12 @@ def test_an_invoice_in_francs_with_prices_by_time_of_day_is_proved(
     month(office)
     invoice = close_period(office, PERIOD)[0]
     path = office.folder / DOCUMENTS / PERIOD / f"{invoice.number}.pdf"
-    reason, text = checked(page, path.read_bytes(), invoice.check_code)
+    reason, text = check_file(page, path.read_bytes(), invoice.check_code)
     assert (reason, "CHF/kWh" in text, "€" in text) == ("", True, False)
     assert "28.11" in text  # 120 kWh at 0.12 and at 0.08, a fee of 2, and 8.1 % VAT
 
 
-TWINS = {
+MUTATIONS = {
     "siblings[0] === null": "false",
     "sibling && same(sibling, EMPTY)": "false",
     "other ? null : sha256": "sha256",
@@ -137,7 +137,7 @@ TWINS = {
     "number <= HIGHEST": "true",
     "reader.at === data.length": "true",
 }
-"""Checks that are no call of `must`, and what is there once they are lost."""
+"""Mutations for the checks that do not call `must`: original code and its replacement."""
 KEEP = """sent => {
   const bytes = (file) => Uint8Array.from(atob(file), (letter) => letter.charCodeAt(0));
   globalThis.cases = sent.map(([file, code]) => [bytes(file), code]);
@@ -154,34 +154,40 @@ RUN = """async ([source, expected]) => {
 
 
 def without_a_check(script: str) -> Iterator[tuple[str, str]]:
-    """Return each check of a script, and the script without it."""
-    for old, new in TWINS.items():
+    """Yield each check of a script with a mutant of the script that lacks it."""
+    for old, new in MUTATIONS.items():
         assert script.count(old) == 1, old
         yield old, script.replace(old, new)
     for module in ("check.js", "proof.js", "document.js"):
         start = script.index(f'modules["{module}"] =')
         source = script[start:].partition("\nmodules[")[0]
-        for found in re.finditer(r"(?<=  )(?:must|readable)\(", source):
-            at, stop, depth = start + found.start(), start + found.end(), 1
+        for match in re.finditer(r"(?<=  )(?:must|readable)\(", source):
+            at, stop, depth = start + match.start(), start + match.end(), 1
             while depth:
                 depth += {"(": 1, ")": -1}.get(script[stop], 0)
                 stop += 1
             yield script[at:stop], script[:at] + "void 0" + script[stop:]
 
 
-def test_a_page_that_lost_a_check_lets_a_forgery_pass(issued: Issued, browser: Browser) -> None:
-    """Or gives another reason than `verify`."""
+def test_removing_any_check_changes_the_result_for_a_forgery(
+    issued: Invoices, browser: Browser
+) -> None:
+    """Each mutant accepts a forgery, or rejects it for a different reason."""
     page = browser.new_page()
-    cases = [[b64encode(data).decode(), code] for _, data, code in forged(issued)]
+    cases = [[b64encode(data).decode(), code] for _, data, code in forgeries(issued)]
     page.evaluate(KEEP, cases)
     script = _script("check.js")
-    sound = page.evaluate(RUN, [script, None])
-    assert "proved" not in sound
-    twins = dict(without_a_check(script))
-    assert len(twins) > 30
-    kept = [check for check, twin in twins.items() if page.evaluate(RUN, [twin, sound]) == sound]
+    expected = page.evaluate(RUN, [script, None])
+    assert "proved" not in expected
+    mutants = dict(without_a_check(script))
+    assert len(mutants) > 30
+    survivors = [
+        check
+        for check, mutant in mutants.items()
+        if page.evaluate(RUN, [mutant, expected]) == expected
+    ]
     page.close()
-    assert kept == []
+    assert survivors == []
 
 
 SHOWN = {
@@ -191,21 +197,21 @@ SHOWN = {
     4: ["takes back 2026-0001 in full", "Cancellation 2026-0004", "Ada Moser", "proved"],
     5: ["Not everything is proved", "in place of 2026-0001", "proved: 28.80", "proof: -4.80"],
 }
-"""What the page says of each document, in English."""
+"""Expected English text for each invoice number."""
 
 
-def test_documents_are_proved_in_words(issued: Issued, page: Page) -> None:
+def test_documents_are_proved_in_words(issued: Invoices, page: Page) -> None:
     """Each amount that `verify` prints is on the page."""
     for number, words in SHOWN.items():
-        told = call("verify", issued.file(number), "--root", issued.code)
-        reason, text = checked(page, issued.file(number).read_bytes(), issued.code)
-        assert (told.code, reason) == (0, "")
-        wanted = [*words, "November 2026", *re.findall(r"-?\d+\.\d\d", told.out)]
+        result = call("verify", issued.file(number), "--root", issued.code)
+        reason, text = check_file(page, issued.file(number).read_bytes(), issued.code)
+        assert (result.code, reason) == (0, "")
+        wanted = [*words, "November 2026", *re.findall(r"-?\d+\.\d\d", result.out)]
         assert [word for word in wanted if word not in text] == []
 
 
-def test_an_invoice_has_the_lines_of_what_was_taken(issued: Issued, page: Page) -> None:
-    """Whoever also sells finds the rest on a credit note."""
+def test_an_invoice_shows_only_consumption_lines(issued: Invoices, page: Page) -> None:
+    """Sales are left out, because they appear on the member's credit note."""
     sent = issued.sent()
     more = [(LineKind.SALE, 10**9), (LineKind.GRID_IMPORT, -(10**9))]
     sent.rewrite(
@@ -214,37 +220,37 @@ def test_an_invoice_has_the_lines_of_what_was_taken(issued: Issued, page: Page) 
             *(replace(lines[0], kind=kind, amount_nano=amount) for kind, amount in more),
         ]
     )
-    reason, text = checked(page, sent.file(), sent.code)
+    reason, text = check_file(page, sent.file(), sent.code)
     assert (reason, "See all 30 lines" in text, "to members" in text) == ("", True, False)
 
 
 def test_a_saved_proof_reads_as_verify_prints_it(
-    issued: Issued, page: Page, tmp_path: Path
+    issued: Invoices, page: Page, tmp_path: Path
 ) -> None:
-    """Also one that a member has no bill."""
+    """This includes a proof that a member has no bill."""
     for name in ("bill/m2/2026-11", "bill/m9/2026-11"):
         path = tmp_path / "bill.proof"
         proved = call("prove", issued.home / LEDGER, "--state", name, "-o", path)
         root = proved.out.split("--root ")[1].split()[0]
-        told = call("verify", path, "--root", root)
-        reason, text = checked(page, path.read_bytes(), root)
-        assert (told.code, reason) == (0, "")
+        result = call("verify", path, "--root", root)
+        reason, text = check_file(page, path.read_bytes(), root)
+        assert (result.code, reason) == (0, "")
         if "m9" in name:
             assert "there is no bill of m9 for 2026-11" in text
         else:
-            assert "you get 22.500000000 EUR" in told.out
+            assert "you get 22.500000000 EUR" in result.out
             assert "You get22.50\N{NO-BREAK SPACE}€" in text
             assert "fees, taxes and rounding" in text
 
 
 @contextmanager
 def server(pages: dict[str, bytes]) -> Iterator[tuple[str, list[str]]]:
-    """Serve pages on this machine; yield the address, and what is asked for."""
-    asked: list[str] = []
+    """Serve pages on the loopback interface; yield the address and the requested paths."""
+    requested: list[str] = []
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
-            asked.append(self.path)
+            requested.append(self.path)
             body = pages.get(self.path.partition("?")[0])
             self.send_response(404 if body is None else 200)
             kind = "text/html" if self.path.startswith("/check") else "application/pdf"
@@ -253,18 +259,18 @@ def server(pages: dict[str, bytes]) -> Iterator[tuple[str, list[str]]]:
             self.wfile.write(body or b"")
 
         def log_message(self, *_: object) -> None:
-            """Keep quiet."""
+            """Suppress request logging."""
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as found:
-        Thread(target=found.serve_forever, daemon=True).start()
-        yield f"http://127.0.0.1:{found.server_port}", asked
-        found.shutdown()
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as httpd:
+        Thread(target=httpd.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{httpd.server_port}", requested
+        httpd.shutdown()
 
 
 def test_only_the_page_of_a_server_connects_and_only_to_it(
-    issued: Issued, page: Page, browser: Browser
+    issued: Invoices, page: Page, browser: Browser
 ) -> None:
-    """It has the document chosen already. The code is typed, whatever the address says."""
+    """The served page preloads the invoice, but never takes the check code from the URL."""
     pdf = issued.file(1).read_bytes()
     pages = {"/check": checker_page("documents/").encode(), "/documents/2026-0001.pdf": pdf}
     with server(pages) as (address, asked):
@@ -288,18 +294,18 @@ def test_only_the_page_of_a_server_connects_and_only_to_it(
     assert asked[-1] == "/documents/..%2F2026-0002.pdf"
 
 
-def test_pages_without_the_browsers_hashes_have_their_own(issued: Issued, browser: Browser) -> None:
-    """Browsers keep theirs from pages that came unencrypted."""
+def test_the_checker_works_without_web_crypto(issued: Invoices, browser: Browser) -> None:
+    """Browsers provide `crypto.subtle` only in secure contexts."""
     context = browser.new_context(locale="fr-FR")
     context.add_init_script("Object.defineProperty(Crypto.prototype, 'subtle', {value: undefined})")
     page = context.new_page()
     page.goto((issued.home / "check.html").as_uri())
     assert page.evaluate("crypto.subtle === undefined")
     data = issued.file(1).read_bytes()
-    assert "The energy on this document is right" in checked(page, data, issued.code)[1]
+    assert "The energy on this document is right" in check_file(page, data, issued.code)[1]
     changed = issued.sent()
     FORGERIES["a_changed_bill"](changed, Random(SEED))
-    assert checked(page, changed.file(), changed.code)[0] == "forged"
+    assert check_file(page, changed.file(), changed.code)[0] == "forged"
     page.select_option("#language", "de")
     assert "Der Beweis in der Datei ist falsch" in page.inner_text("#result")
     context.close()
@@ -318,5 +324,5 @@ def test_both_checkers_prove_days_from_bills_of_a_former_period_length(page, tmp
         ({august: last.source_proofs[1]}, "forged"),
     ):
         path.write_bytes(page_with(files | changes))
-        assert checked(page, path.read_bytes(), code)[0] == reason
+        assert check_file(page, path.read_bytes(), code)[0] == reason
         assert call("verify", path, "--root", code).code == bool(reason)

@@ -1,4 +1,4 @@
-"""A day of trade on the real CometBFT: the state of the embedded engine, and nothing lost.
+"""A trading day on real CometBFT loses nothing and ends in the embedded engine's state.
 
 `make cometbft` builds the program; without it these tests are skipped, except in CI.
 """
@@ -60,18 +60,18 @@ TIMING = Timing(commit_ms=100, propose_ms=1000)
 SLOT_LENGTH_S = 4 * 3600
 """A day of six slots: each takes half a dozen blocks."""
 SILENCE_S = 3.0
-"""Many times what a block takes."""
+"""Time without a commit that counts as a stall; many times the block interval."""
 
 
 class Recorder:
-    """An engine port that notes what was sent, so that another engine may be sent the same."""
+    """An engine wrapper that records transactions for replay on another engine."""
 
     def __init__(self, engine: EnginePort) -> None:
         self.engine = engine
         self.genesis_hash = engine.genesis_hash
         self.sent: list[tuple[bytes, bytes]] = []
         self.after: dict[int, Callable[[], None]] = {}
-        """What happens when so many have been sent."""
+        """Callbacks, keyed by the number of submitted transactions that triggers them."""
         self.values, self.query, self.receipts = engine.values, engine.query, engine.receipts
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
@@ -95,7 +95,7 @@ async def trade(
     keys: SimulatedKeys,
     after: dict[int, Callable[[], None]] | None = None,
 ) -> list[tuple[bytes, bytes]]:
-    """The day; returns what was sent."""
+    """Trade the day and return the submitted transactions."""
     recorder = Recorder(engine)
     recorder.after |= after or {}
     profiles = load_profiles(scenario)
@@ -118,7 +118,7 @@ async def embedded_root(folder: Path, genesis: Genesis, sent: list[tuple[bytes, 
 
 
 class Others:
-    """Validators in processes of their own, each a session that can be killed as a whole."""
+    """Validator processes, each in its own session so that it can be killed with its children."""
 
     def __init__(self, homes: list[Path]) -> None:
         self.homes = homes
@@ -145,14 +145,14 @@ class Others:
 
 
 async def until_at(store: LedgerStore, home: Path) -> None:
-    """Wait until another validator's ledger is as far as this one."""
+    """Wait until another validator's ledger has reached this store's height."""
     async with asyncio.timeout(HANG_S):
         while height_of(home) < store.height():  # noqa: ASYNC110  (another process's file)
             await asyncio.sleep(0.1)
 
 
 def height_of(home: Path) -> int:
-    """0 also while the ledger is being made, or replaced by a restored one."""
+    """Return the ledger height, or 0 while the ledger is being created or restored."""
     try:
         other = LedgerStore.open(home / "ledger", writable=False)
     except (InputError, StoreError):
@@ -166,8 +166,8 @@ def height_of(home: Path) -> int:
 def records(home: Path) -> list[bytes]:
     store = LedgerStore.open(home / "ledger", writable=False)
     try:
-        found = map(store.record_bytes, range(1, store.height() + 1))
-        return [data for data in found if data is not None]
+        rows = map(store.record_bytes, range(1, store.height() + 1))
+        return [data for data in rows if data is not None]
     finally:
         store.close()
 
@@ -205,16 +205,18 @@ async def alone(home: Path) -> AsyncIterator[CometbftValidator]:
         await validator.close()
 
 
-async def taken(validator: CometbftValidator, signed: Signed) -> asyncio.Task[list[Outcome]]:
-    """Submit a transaction; the task ends with its receipt."""
+async def submit_tracked(
+    validator: CometbftValidator, signed: Signed
+) -> asyncio.Task[list[Outcome]]:
+    """Submit a transaction and return a task that waits for its receipt."""
     assert await validator.engine.submit(*signed) == Verdict.ACCEPTED
     return asyncio.create_task(validator.engine.receipts([sha256(signed[0])]))
 
 
-async def decided(*waiting: asyncio.Task[list[Outcome]]) -> None:
+async def await_commit(*pending: asyncio.Task[list[Outcome]]) -> None:
     async with asyncio.timeout(HANG_S):
-        for told in await asyncio.gather(*waiting):
-            assert [receipt.verdict for receipt in told] == [Verdict.ACCEPTED]
+        for receipts in await asyncio.gather(*pending):
+            assert [receipt.verdict for receipt in receipts] == [Verdict.ACCEPTED]
 
 
 @pytest.fixture
@@ -224,26 +226,28 @@ def bench() -> Bench:
     return Bench(decided_by(["validator-0"], keys), keys)
 
 
-def test_what_was_taken_is_decided_after_cometbft_was_killed(tmp_path: Path, bench: Bench) -> None:
-    """It begins with an empty mempool; what the sender sends next follows."""
+def test_admitted_transactions_commit_after_cometbft_is_killed(
+    tmp_path: Path, bench: Bench
+) -> None:
+    """CometBFT restarts with an empty mempool; the sender's next transaction commits too."""
 
     async def run() -> None:
         (home,) = write_homes(tmp_path / "net", bench.genesis, timing=TIMING)
         async with alone(home) as validator:
             for name in ("bob", "dan", "fay"):
-                first = await taken(validator, bench.register(name))
+                first = await submit_tracked(validator, bench.register(name))
                 while not (validator.adapter._nonces or first.done()):  # noqa: ASYNC110
                     await asyncio.sleep(0)
                 assert validator.process.pid is not None
                 os.kill(validator.process.pid, signal.SIGKILL)
-                await decided(first, await taken(validator, bench.register(f"{name}-2")))
+                await await_commit(
+                    first, await submit_tracked(validator, bench.register(f"{name}-2"))
+                )
 
     asyncio.run(run())
 
 
-def test_a_phase_that_waits_for_its_time_leaves_cometbft_at_rest(
-    tmp_path: Path, bench: Bench
-) -> None:
+def test_a_future_phase_change_stays_out_of_the_mempool(tmp_path: Path, bench: Bench) -> None:
     """With anything in its mempool CometBFT would make a block in each tenth of a second."""
 
     async def run() -> None:
@@ -252,8 +256,10 @@ def test_a_phase_that_waits_for_its_time_leaves_cometbft_at_rest(
         rpc = RpcClient(settings.host, settings.rpc_port)
         async with alone(home) as validator:
             in_an_hour = int(time.time()) + 3600
-            early = await taken(validator, bench.phase(Phase.OPEN, not_before_s=in_an_hour))
-            await decided(await taken(validator, bench.tariff()))
+            early = await submit_tracked(
+                validator, bench.phase(Phase.OPEN, not_before_s=in_an_hour)
+            )
+            await await_commit(await submit_tracked(validator, bench.tariff()))
             async with asyncio.timeout(HANG_S):  # it counts the decided one for a moment
                 while (await rpc.call("num_unconfirmed_txs"))["total"] != "0":  # noqa: ASYNC110
                     await asyncio.sleep(0.01)
@@ -264,10 +270,8 @@ def test_a_phase_that_waits_for_its_time_leaves_cometbft_at_rest(
     asyncio.run(run())
 
 
-def test_a_cometbft_older_than_the_ledger_is_told_to_the_operator(
-    tmp_path: Path, bench: Bench
-) -> None:
-    """Its folder alone comes from a backup."""
+def test_cometbft_data_older_than_the_ledger_is_reported(tmp_path: Path, bench: Bench) -> None:
+    """Only CometBFT's data folder is restored from a backup."""
 
     async def run() -> None:
         (home,) = write_homes(tmp_path / "net", bench.genesis, timing=TIMING)
@@ -275,7 +279,7 @@ def test_a_cometbft_older_than_the_ledger_is_told_to_the_operator(
         for name in ("ann", "bob"):
             async with alone(home) as validator:
                 assert not validator.health().is_well, "before CometBFT answers"
-                await decided(await taken(validator, bench.register(name)))
+                await await_commit(await submit_tracked(validator, bench.register(name)))
             if not backup.exists():
                 shutil.copytree(data, backup)
         shutil.rmtree(data)
@@ -310,11 +314,11 @@ class Network:
             await until_at(self.first.engine.store, home)
 
     async def trusted(self) -> tuple[int, str]:
-        """Height and hash of a block, as an operator would read them off a screen."""
+        """Return a trusted block height and hash for state sync."""
         settings = read_settings(self.homes[0])
         rpc = RpcClient(settings.host, settings.rpc_port)
-        found = await rpc.call("commit", height=str(self.first.adapter.height - 1))
-        header = found["signed_header"]
+        response = await rpc.call("commit", height=str(self.first.adapter.height - 1))
+        header = response["signed_header"]
         return int(header["header"]["height"]), header["commit"]["block_id"]["hash"]
 
 
@@ -385,10 +389,10 @@ def test_records_name_the_weights_with_which_cometbft_decided_them(tmp_path: Pat
             counted = []
             for height in map(str, range(1, network.first.adapter.height + 1)):
                 if (await rpc.call("block", height=height))["block"]["data"]["txs"]:
-                    found = (await rpc.call("validators", height=height))["validators"]
+                    validators = (await rpc.call("validators", height=height))["validators"]
                     powers = [
                         (by_key[base64.b64decode(v["pub_key"]["value"])], int(v["voting_power"]))
-                        for v in found
+                        for v in validators
                     ]
                     counted.append(validators_id(EngineState("", 0, 0, sorted(powers))))
         stored = [decode(Record, data).validators for data in records(network.homes[0])]
@@ -399,7 +403,7 @@ def test_records_name_the_weights_with_which_cometbft_decided_them(tmp_path: Pat
 
 
 def wipe(home: Path) -> None:
-    """Lose everything but the keys and what was signed last."""
+    """Delete everything except the keys and the last sign state."""
     data = home / "cometbft" / "data"
     for path in data.iterdir():
         if path.is_dir():
@@ -419,7 +423,7 @@ def held_payloads(home: Path) -> dict[bytes, bytes]:
 
 
 def test_two_of_four_down_stop_the_chain_without_loss(tmp_path: Path) -> None:
-    """One down: it goes on. Two down: nothing is acknowledged. One back: what waited is decided."""
+    """With one validator down the chain continues, and with two it stalls until one returns."""
     keys = SimulatedKeys(7)
     genesis = decided_by([f"validator-{number}" for number in range(4)], keys)
     bench = Bench(genesis, keys)
@@ -429,18 +433,18 @@ def test_two_of_four_down_stop_the_chain_without_loss(tmp_path: Path) -> None:
             others = network.others
 
             async def sent(participant: str) -> asyncio.Task[list[Outcome]]:
-                return await taken(network.first, bench.register(participant))
+                return await submit_tracked(network.first, bench.register(participant))
 
-            await decided(await sent("ann"))
+            await await_commit(await sent("ann"))
             await network.all_there()
             others.kill(network.homes[3])
-            await decided(await sent("bob"))
+            await await_commit(await sent("bob"))
             others.kill(network.homes[2])
             waiting = await sent("cyd")
             _, pending = await asyncio.wait([waiting], timeout=SILENCE_S)
             assert pending == {waiting}
             others.start(network.homes[2])
-            await decided(waiting, await sent("dan"))
+            await await_commit(waiting, await sent("dan"))
             others.start(network.homes[3])
             await network.all_there()
         chain = records(network.homes[0])

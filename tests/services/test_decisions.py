@@ -1,4 +1,4 @@
-"""Decisions of real validators, proved to somebody who has two public files of one of them."""
+"""Commits of real validators, verified offline with two public files of one validator."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Members elect the validators that decide; the others follow, on real processes."""
+"""Elected validators vote and the others follow, in real processes."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ TOMORROW = 96
 
 
 class Trade:
-    """Days of one slot each, and who led when a phase was handed in."""
+    """Trades days of one slot each, and records the leader at every phase change."""
 
     def __init__(self, network: Devnet, members: Workload) -> None:
         self.network, self.members = network, members
         self.leaders: dict[Phase, str] = {}
-        """Of the last day."""
+        """Leader at each phase change of the most recent day."""
 
     async def hand_in(self, engine: EnginePort, batch: Sequence[Signed]) -> None:
         assert set(await send(engine, batch)) == {Verdict.ACCEPTED}
 
     async def elect(self, engine: EnginePort, names: list[str]) -> None:
-        """Two of three members want these to decide."""
+        """Cast ballots in which two of the three members vote for these validators."""
         wanted = (names, names, [FOLLOWER, *DELEGATES])
         await self.hand_in(engine, list(map(self.members.ballot, self.members.members, wanted)))
 
@@ -46,7 +46,7 @@ class Trade:
                 if phase == Phase.METERED:
                     await self.hand_in(engine, self.members.readings(slot))
                 if phase == Phase.SETTLED:
-                    # four delegates would be through since the clearing, and the first leads again
+                    # With four delegates, the rotation would return to the clearing's leader.
                     await self.hand_in(engine, self.members.withdrawals(1))
                 self.leaders[phase] = (await engine.status()).leader
                 await self.hand_in(engine, [self.members.move(phase, slot)])
@@ -54,7 +54,7 @@ class Trade:
             await engine.close()
 
     async def run(self) -> int:
-        """Elect on the first day; trade the second one at the door of who was not elected."""
+        """Hold the election on day one, and trade day two through the unelected validator."""
         self.network.start()
         try:
             engine = await self.network.connect(DELEGATES[0])
@@ -77,8 +77,8 @@ class Trade:
             self.network.stop()
 
 
-def traded(folder: Path, engine: str) -> tuple[Trade, int]:
-    """Both days, and the height of the ledger that all have then."""
+def trade_two_days(folder: Path, engine: str) -> tuple[Trade, int]:
+    """Trade both days; return the driver and the common ledger height."""
     members = Workload(1, 3, validators=(FOLLOWER, *DELEGATES), voting="elected")
     trade = Trade(Devnet.create(folder / "net", members.genesis, engine), members)
     height = asyncio.run(trade.run())
@@ -90,7 +90,7 @@ def traded(folder: Path, engine: str) -> tuple[Trade, int]:
 
 def test_elected_delegates_take_turns_and_prove_their_decisions(tmp_path: Path) -> None:
     """[AEPS22], 2.2: a set of delegates decides, and each leads for one block."""
-    trade, height = traded(tmp_path, "sdbft")
+    trade, height = trade_two_days(tmp_path, "sdbft")
     assert set(trade.leaders.values()) <= set(DELEGATES)
     assert trade.leaders[Phase.CLEARED] != trade.leaders[Phase.SETTLED]
 
@@ -107,11 +107,11 @@ def test_elected_delegates_take_turns_and_prove_their_decisions(tmp_path: Path) 
         assert done.json["height"] == decided
 
 
-def test_who_is_not_elected_follows_pbft(tmp_path: Path) -> None:
-    trade, _ = traded(tmp_path, "pbft")
+def test_an_unelected_validator_follows_pbft(tmp_path: Path) -> None:
+    trade, _ = trade_two_days(tmp_path, "pbft")
     assert set(trade.leaders.values()) == {DELEGATES[0]}
 
 
 @pytest.mark.usefixtures("cometbft")
-def test_who_is_not_elected_follows_cometbft(tmp_path: Path) -> None:
-    traded(tmp_path, "cometbft")
+def test_an_unelected_validator_follows_cometbft(tmp_path: Path) -> None:
+    trade_two_days(tmp_path, "cometbft")

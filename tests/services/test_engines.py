@@ -1,7 +1,7 @@
-"""The same day on every engine: one market state root.
+"""The same day ends in the same market state root on every consensus engine.
 
-Nothing of a network's timing may reach the state: how transactions fall into blocks, who leads, and
-how many decide differ from engine to engine.
+Network timing must not affect the state: block boundaries, leaders and quorum sizes differ between
+engines.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from gridpact.node.cometbft import find_program
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 
-def _installed() -> list[str]:
+def _available_engines() -> list[str]:
     engines = ["embedded", *NETWORK_ENGINES]  # "memory" leaves no ledger
     try:
         find_program()
@@ -32,10 +32,10 @@ def _installed() -> list[str]:
     return engines
 
 
-def test_one_day_has_one_market_root_whatever_decides(tmp_path: Path) -> None:
+def test_a_day_has_the_same_market_root_on_every_engine(tmp_path: Path) -> None:
     scenario = write_scenario(tmp_path)
     roots, records, chains = {}, {}, set()
-    for engine in _installed():
+    for engine in _available_engines():
         out = tmp_path / engine
         done = call("run", scenario, "--engine", engine, "--out", out, "--json")
         assert done.code == 0, done.err
@@ -52,7 +52,7 @@ def test_one_day_has_one_market_root_whatever_decides(tmp_path: Path) -> None:
     assert len(set(records.values())) == len(records)
 
 
-def test_microgrids_bargain_alike_whatever_decides(tmp_path: Path) -> None:
+def test_microgrids_have_the_same_market_root_on_embedded_and_raft(tmp_path: Path) -> None:
     roots = {}
     for engine in ("embedded", "raft"):
         out = tmp_path / engine

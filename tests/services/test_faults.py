@@ -1,4 +1,4 @@
-"""Faults on validators in processes of their own, and twins that do not stand them."""
+"""Fault injection on validator processes, and mutant validators that it must catch."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from gridpact.lab.faults.rounds import FaultReport, FaultRequest, fault_rounds
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 
-TWIN_ROUNDS_MAX = 40
-"""Within so many a twin must be caught; mostly the first is enough, a slow machine needs more."""
+MUTANT_ROUNDS_MAX = 40
+"""Rounds within which a mutant must be caught; usually one, more on a slow machine."""
 HERE = Path(__file__).parent
 
 
@@ -42,10 +42,10 @@ def test_nothing_is_lost_or_wrong(tmp_path: Path, engine: str, faults: tuple[str
     ("twin", "words"),
     [("stale_validator.py", "linearizability"), ("rash_validator.py", "lost: ")],
 )
-def test_a_broken_twin_is_caught(tmp_path: Path, twin: str, words: str) -> None:
-    """Its folder stays, with what was done and seen."""
+def test_a_mutant_is_caught(tmp_path: Path, twin: str, words: str) -> None:
+    """The failing round's folder is kept, with the injected faults and the observed history."""
     program = (sys.executable, str(HERE / twin))
-    for seed in range(5, 5 + TWIN_ROUNDS_MAX):
+    for seed in range(5, 5 + MUTANT_ROUNDS_MAX):
         request = FaultRequest("raft", 3, 1, seed=seed, only=("partition-leader",), program=program)
         report = run(tmp_path, request)
         if report.violations:

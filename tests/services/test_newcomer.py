@@ -19,8 +19,8 @@ from gridpact.node.runtime.ports import free_ports
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 
-async def hand_in(network: Devnet, *batches: list[Signed]) -> int:
-    """Let the first validators decide these; returns the height."""
+async def commit_batches(network: Devnet, *batches: list[Signed]) -> int:
+    """Commit these batches through the first two validators, and return the height."""
     engine = await network.connect("val-1", "val-2")
     try:
         for batch in batches:
@@ -40,7 +40,7 @@ def test_a_newcomer_follows_without_a_restart(tmp_path: Path, engine: str) -> No
     async def grow() -> int:
         network.start()
         try:
-            await hand_in(network, *members.opening(SLOTS))
+            await commit_batches(network, *members.opening(SLOTS))
             running = {name: network.pid(name) for name in network.homes}
             like = network.homes["val-1"]
             done = call(
@@ -53,10 +53,10 @@ def test_a_newcomer_follows_without_a_restart(tmp_path: Path, engine: str) -> No
                 assert done.code == 0, done.err
             network.homes["val-5"] = home
             network.start("val-5")
-            height = await hand_in(network, members.orders(ORDERS))
-            found = await network.until_equal(height=height)
+            height = await commit_batches(network, members.orders(ORDERS))
+            status = await network.until_equal(height=height)
             assert {name: network.pid(name) for name in running} == running
-            return found.height
+            return status.height
         finally:
             network.stop()
 
@@ -66,7 +66,7 @@ def test_a_newcomer_follows_without_a_restart(tmp_path: Path, engine: str) -> No
 
 
 def test_founders_make_their_own_keys(tmp_path: Path) -> None:
-    """Nobody ever has a folder of somebody else: only the genesis file and words about each."""
+    """Founders exchange only the genesis file and their public descriptions, never a folder."""
     names = ("val-1", "val-2", "val-3", "val-4")
     members = Workload(1, 3, validators=names)
     genesis = tmp_path / "genesis.json"

@@ -1,6 +1,6 @@
-"""Who took part in decisions, reported by a run on validators in processes of their own.
+"""Consensus participation, as reported by a run on validator processes.
 
-Goal: members that a leader waited for are credited for each day, and the leader is not.
+Members whose acknowledgement the leader waited for are credited each day; the leader is not.
 """
 
 from __future__ import annotations
@@ -22,11 +22,11 @@ def test_a_run_credits_those_whom_the_leader_waited_for(tmp_path: Path, voting: 
     ledger = tmp_path / "run" / "ledger"
     result = run_scenario(scenario, ledger, engine="weighted-raft")
     reports, part_micro = took_part(ledger)
-    assert [one.number for one in reports] == [*range(1, DAYS + 1)]
-    for one in reports:
-        names = {name for name, _ in one.acknowledged}
+    assert [report.number for report in reports] == [*range(1, DAYS + 1)]
+    for report in reports:
+        names = {name for name, _ in report.acknowledged}
         assert names
-        assert names <= {*HOMES} - {one.leader}
+        assert names <= {*HOMES} - {report.leader}
     assert part_micro == expected_scores(reports)
     assert audit_ledger(ledger).violations == []
     assert result.receipts.keys() == {"ACCEPTED"}

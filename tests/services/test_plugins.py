@@ -1,4 +1,4 @@
-"""The example package: installed as others would install theirs, then used."""
+"""The example plugin package, installed with pip and used through the command line."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
 
 
 def call(installed: dict[str, str], *arguments: object) -> str:
-    """What a command says; it has to succeed."""
+    """Run a command, assert that it succeeds, and return its output."""
     command = [sys.executable, "-m", "gridpact", *map(str, arguments)]
     done = subprocess.run(command, env=installed, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
@@ -55,8 +55,8 @@ def test_a_day_with_market_quotes_and_protocol_of_others(
     )
     scenario.write_text(text)
     options = ("--market", "sellers-price", "--engine", "patient-pbft", "--json")
-    found = json.loads(call(installed, "run", scenario, *options, "--out", tmp_path / "out"))
-    assert found["traded_wh"] > 0
+    summary = json.loads(call(installed, "run", scenario, *options, "--out", tmp_path / "out"))
+    assert summary["traded_wh"] > 0
     assert "audit ok" in call(installed, "audit", tmp_path / "out" / "ledger")
 
 

@@ -1,4 +1,4 @@
-"""Networks of released versions: this one starts their validators, who decide the next block."""
+"""Validator networks of released versions restart on this version and commit a block."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ pytestmark = pytest.mark.slow
 NETWORKS = sorted((Path(__file__).parents[1] / "released").glob("*/*-validators"))
 
 
-def copied(released: Path, folder: Path) -> Devnet:
-    """The folders as their owner has them: keys for nobody else, on ports that are free here."""
+def copy_network(released: Path, folder: Path) -> Devnet:
+    """Copy a released network, with owner-only key permissions and free ports."""
     homes = [shutil.copytree(home, folder / home.name) for home in sorted(released.glob("*/"))]
     names = [home.name for home in homes]
     ports = dict(zip(names, free_ports("127.0.0.1", len(homes)), strict=True))
@@ -53,9 +53,11 @@ def test_there_are_networks() -> None:
 @pytest.mark.service
 @pytest.mark.parametrize("loses_ledger", [False, True])
 @pytest.mark.parametrize("released", NETWORKS, ids=lambda path: f"{path.parent.name}/{path.name}")
-def test_it_restarts_and_decides(released: Path, tmp_path: Path, loses_ledger: bool) -> None:
-    """Also where a validator has its log alone and executes all of it again."""
-    network = copied(released, tmp_path)
+def test_a_released_network_restarts_and_commits(
+    released: Path, tmp_path: Path, loses_ledger: bool
+) -> None:
+    """This holds too when a validator has lost its ledger and must replay its log."""
+    network = copy_network(released, tmp_path)
     following = msgspec.json.decode((released / "next.json").read_bytes(), type=list[Signed])
     before = height_of(network.ledger())
     recorded_hash = audit_ledger(network.ledger()).record_hash

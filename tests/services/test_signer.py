@@ -1,4 +1,4 @@
-"""The signer beside the real CometBFT: it makes blocks, and a restored validator stays silent.
+"""The remote signer with real CometBFT: it signs blocks, but not for a restored validator.
 
 `make cometbft` builds the program; without it these tests are skipped, except in CI.
 """
@@ -34,7 +34,7 @@ pytestmark = [
 
 TIMING = Timing(commit_ms=50, propose_ms=300)
 SILENCE_S = 3.0
-"""Many times what a block takes."""
+"""Time without a commit that counts as a stall; many times the block interval."""
 
 
 class Chain:
@@ -50,7 +50,7 @@ class Chain:
     async def begin(
         self, validator: CometbftValidator, again: int | None = None
     ) -> asyncio.Task[list[Receipt | Refusal]]:
-        """Send a new transaction, or one of before; what comes back waits for its block."""
+        """Submit a new transaction or resubmit number `again`; return a task for its receipt."""
         if again is None:
             self.sent.append(self.bench.register(f"p{len(self.sent)}"))
         envelope, payload = self.sent[-1 if again is None else again]
@@ -58,7 +58,7 @@ class Chain:
         return asyncio.create_task(validator.engine.receipts([sha256(envelope)]))
 
     async def decide(self, validator: CometbftValidator, blocks: int) -> None:
-        """Let so many blocks with a transaction be made."""
+        """Commit this many blocks with one transaction each."""
         for _ in range(blocks):
             async with asyncio.timeout(HANG_S):
                 (receipt,) = await (await self.begin(validator))
@@ -72,7 +72,7 @@ class Chain:
 
 
 def restore(home: Path, copy: Path) -> None:
-    """Put an older copy in the place of everything but the signer's folder."""
+    """Restore everything except the signer's folder from an older copy."""
     for path in home.iterdir():
         if path.name == "signer":
             continue

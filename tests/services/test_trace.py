@@ -1,4 +1,4 @@
-"""What happened on a real network, played again: the same state, and the blocks of its ledgers."""
+"""Replaying the traces of a real network reproduces its states and its ledgers' blocks."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ KILL_AT = 3
 
 
 async def trade(network: Devnet) -> str:
-    """Load, in the middle of which the leader is killed and comes back; returns who that was."""
+    """Kill and restart the leader under load, and return its name."""
     network.start()
     try:
         engine = await network.connect()
@@ -56,7 +56,7 @@ async def trade(network: Devnet) -> str:
 
 
 class Answers:
-    """Signer and verifier that say what they said in a step."""
+    """A signer and verifier that return the results recorded in a trace step."""
 
     def __init__(self) -> None:
         self.step = Step(0, None, [], [], None)
@@ -69,7 +69,7 @@ class Answers:
 
 
 def blocks_in(file: Path) -> list[Block]:
-    """What was decided, by the shortest way there is."""
+    """Return the committed blocks of a trace, with a minimal independent replay."""
     origin, frames = read_trace(file.read_bytes(), str(file))
     answers = Answers()
     replica = replica_of(origin, answers, answers)
@@ -78,12 +78,14 @@ def blocks_in(file: Path) -> list[Block]:
         if isinstance(step, Step):
             answers.step, event, now_ms = step, step.event, step.now_ms
             effects = replica.start(now_ms) if event is None else replica.step(event, now_ms)
-            blocks += [decode(Block, one.payload) for one in effects if isinstance(one, Decide)]
+            blocks += [
+                decode(Block, effect.payload) for effect in effects if isinstance(effect, Decide)
+            ]
     return blocks
 
 
 def check_ledger(folder: Path, blocks: list[Block]) -> int:
-    """Every block of the ledger is the one that was decided; returns how many there are."""
+    """Assert that the ledger holds exactly the committed blocks, and return its height."""
     store = LedgerStore.open(folder, writable=False)
     try:
         height, parent = 0, genesis_hash(store.genesis)
@@ -102,16 +104,16 @@ def check_ledger(folder: Path, blocks: list[Block]) -> int:
         store.close()
 
 
-def test_what_a_network_did_is_done_again(tmp_path: Path) -> None:
+def test_replay_reproduces_a_network_run(tmp_path: Path) -> None:
     network = load_network(tmp_path / "net", "raft", 3, trace=True)
     killed = asyncio.run(trade(network))
 
     files = trace_files(tmp_path / "net")
     assert len(files) == 4
-    found = replay(files)
-    assert [played.difference for played in found.traces] == [""] * 4
-    assert (found.violation, found.unwatched) == ("", "")
-    for played in found.traces:
+    report = replay(files)
+    assert [played.difference for played in report.traces] == [""] * 4
+    assert (report.violation, report.unwatched) == ("", "")
+    for played in report.traces:
         cut = played.where == str(tmp_path / "net" / killed / "trace")
         assert played.ending == ("not closed" if cut else "closed")
         assert played.events > 0
@@ -127,4 +129,4 @@ def test_what_a_network_did_is_done_again(tmp_path: Path) -> None:
     assert result.exit_code == 0
     facts = json.loads(result.stdout)
     assert [trace["same"] for trace in facts["traces"]] == [True] * 4
-    assert facts["decisions"] == len(found.decided)
+    assert facts["decisions"] == len(report.decided)

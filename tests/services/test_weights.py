@@ -1,7 +1,7 @@
-"""Voting weights that follow scores, on validators in processes of their own.
+"""Score-based voting weights on validator processes.
 
-Goal: a market whose validators weigh differently after every settlement round loses nothing when
-they are killed in turn, and comes to the market root of the embedded engine.
+The weights change after every settlement round while validators are killed in turn. Nothing may be
+lost, and the market root must equal that of the embedded engine.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ MARKET = '\n[market]\nmechanism = "bilateral"\nvoting = "scores"\n'
 
 
 def scenario_in(folder: Path) -> Scenario:
-    """Four homes that trade with each other and decide."""
+    """Load a scenario of four households that trade bilaterally and act as validators."""
     text = SCENARIO.replace("2024-03-09", f"2024-03-05\ndays = {DAYS}") + MARKET
     return load_scenario(write_scenario(folder, text))
 
