@@ -32,8 +32,6 @@ class TimeRules:
     fixed_day: Literal["start", "end"] | None = None
     """Set if every day has 24 hours of rows: the end of an interval by which it is placed on the
     wall clock."""
-    sampled: bool = False
-    """Whether rows are register readings at irregular times."""
     any_order: bool = False
     """Whether rows may be unsorted, such as the newest day first with its hours ascending."""
 

@@ -53,9 +53,9 @@ class TimeFormat(_Section, frozen=True):
 
     columns: tuple[str, ...]
     """One column with timestamps, or one with dates and one with the time or interval number."""
-    kind: Literal["timestamp", "unix", "numbered", "across", "sampled"] = "timestamp"
+    kind: Literal["timestamp", "unix", "numbered", "across"] = "timestamp"
     """`numbered` counts a day's intervals from 1; `across` has one row per day and one column per
-    interval; `sampled` has register readings at irregular times, each valid until the next."""
+    interval."""
     label: Literal["start", "end"] = "start"
     """The end of the interval that a timestamp names."""
     zone: str = ""

@@ -28,8 +28,6 @@ if TYPE_CHECKING:
 
 ACROSS_VALUE = "value"
 """Name of the column that holds the cells of a file with one column per interval."""
-SAMPLING_S = 900
-"""Interval at which irregular register readings are sampled, unless the profile states one."""
 _CLOCK = re.compile(r"\d\d?:\d\d")
 _DURATION = re.compile(r"(?:PT)?(\d{1,4}) ?(M|MIN|H)?", re.ASCII | re.IGNORECASE)
 _NUMBERED_S = (3600, 1800, 900, 600, 300, 60)
@@ -76,10 +74,6 @@ def read_times(
         labels, rules = _read_numbered(dates, numbers, rules, file)
     else:
         labels = rows.labels(time_columns)
-    if time.kind == "sampled":
-        texts = [re.sub(r"(?<=:\d\d)\.\d+", "", text) for text in labels.texts]
-        labels = TextColumn(texts, labels.codes)
-        rules = replace(rules, sampled=True, interval_s=rules.interval_s or SAMPLING_S)
     return rows, labels, lambda length_s: replace(rules, interval_s=length_s or rules.interval_s)
 
 

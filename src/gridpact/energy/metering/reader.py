@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
-from gridpact.energy.metering.adapters.eda_report import adapt_reports
 from gridpact.energy.metering.catalogue import recognise
 from gridpact.energy.metering.channels import UNIT_NAMES
 from gridpact.energy.metering.detection.proposal import propose
@@ -88,7 +87,7 @@ def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
     problems: list[Problem] = []
     for path in dict.fromkeys(files):
         try:
-            for table in adapt_reports(open_meter_tables(path, delimiter)):
+            for table in open_meter_tables(path, delimiter):
                 profile, basis = _choose_profile(table, options)
                 placed.append(_place(table, profile, basis, options, policy))
         except AmbiguousFormatError:
@@ -100,16 +99,6 @@ def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
         problems += [problem for table in placed for problem in table.problems.problems()]
         raise InputError(problems or [Problem("files", "no meter file was given")])
     return _assemble(placed, options, policy)
-
-
-def apply_profile(table: Table, profile: FormatProfile, options: ReadOptions) -> MeterData:
-    """Read one table with a profile, and flag every gap as missing.
-
-    Raises:
-        InputError: the profile does not fit the table, or rows are faulty.
-    """
-    policy = read_policy(options.settings)
-    return _assemble([_place(table, profile, "chosen", options, policy)], options, policy)
 
 
 def _choose_profile(table: Table, options: ReadOptions) -> tuple[FormatProfile, Basis]:

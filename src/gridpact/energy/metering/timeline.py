@@ -141,12 +141,7 @@ class Timeline:
         if rules.any_order and (np.diff(times) < 0).any():
             order = np.argsort(times, kind="stable")
             rows, times = rows[order], times[order]
-        if rules.sampled and len(rows):
-            # The state at each boundary is the last one that was recorded up to that instant.
-            first_s = -(-times[0] // self.interval_s) * self.interval_s
-            boundaries = np.arange(first_s, times[-1] + 1, self.interval_s)
-            rows, times = rows[np.searchsorted(times, boundaries, side="right") - 1], boundaries
-        elif (np.diff(times) != self.interval_s).any():
+        if (np.diff(times) != self.interval_s).any():
             kept = self._check_steps(rows, times, np.diff(positions) * self.interval_s)
             rows, times = rows[kept], times[kept]
         starts_s = times - self.interval_s if rules.label is IntervalLabel.END else times

@@ -34,7 +34,6 @@ _QUOTED_LINES_MAX = 1_000
 """Number of lines by which a block grows to close a quoted field; after that the quote is stray."""
 _SEPARATOR_LINE = re.compile(r'"?sep=', re.IGNORECASE)
 """Start of the first line with which Excel declares the delimiter."""
-_DELIMITER_NAMES = {";": "semicolons", ",": "commas", "\t": "tabs", "|": "bars"}
 
 _MalformedRows = list[tuple[int, int]]
 """Line number and number of fields of each row that does not fit the header."""
@@ -61,8 +60,6 @@ class CsvTable(Table):
             if not rows:
                 raise self._syntax_error(reader.line_num, error) from error
         super().__init__(path, rows, known_columns)
-        encoding = self._encoding.removesuffix("-sig")
-        self.form = f"{encoding}, {_DELIMITER_NAMES.get(self.delimiter, '')}"
 
     def compact_rows(
         self, columns: Sequence[str], problems: ProblemLog

@@ -7,12 +7,9 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     import polars as pl
     from numpy.typing import NDArray
 
-    from gridpact.core.quantize import IntArray
 
 _DISTINCT_TEXTS_MAX = 100_000
 """Number of distinct texts in a file's first batch above which some columns are not encoded."""
@@ -55,10 +52,3 @@ def split_distinct(column: pl.Series) -> tuple[pl.Series, NDArray[np.uint32]]:
     indexes = np.zeros(int(keys.max(initial=0)) + 1, dtype=np.uint32)
     indexes[keys] = np.arange(len(keys))
     return distinct.cast(pl.String), indexes[column.to_physical().to_numpy()]
-
-
-def map_distinct(column: pl.Series, convert: Callable[[str], int]) -> IntArray:
-    """Map each cell to a number, calling `convert` once per distinct text."""
-    texts, codes = split_distinct(column)
-    numbers: IntArray = np.array([convert(text) for text in texts.to_list()], dtype=np.int64)
-    return numbers[codes]

@@ -102,9 +102,6 @@ def parse_number(text: str, point: str) -> int | None:
     return whole_from_decimal(min(max(value, Decimal(-(10**13))), Decimal(10**13)), ONE, 1)
 
 
-parse_odd = parse_number
-
-
 def whole_number(text: str) -> int | None:
     """Read a whole number in any form that has all its digits; None for others.
 

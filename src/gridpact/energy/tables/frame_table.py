@@ -24,15 +24,14 @@ class FrameTable(Table):
     """A table whose cells are in a data frame.
 
     Args:
-        form: name of the file format.
         known_columns: names that the header row is expected to have; None if the frame's own
             column names are the header.
     """
 
     def __init__(
-        self, path: Path, frame: pl.DataFrame, form: str, known_columns: Iterable[str] | None = None
+        self, path: Path, frame: pl.DataFrame, known_columns: Iterable[str] | None = None
     ) -> None:
-        self._frame, self.form = frame, form
+        self._frame = frame
         rows = [
             (number, [cell or "" for cell in row])
             for number, row in enumerate(_as_text(frame.head(HEAD_ROWS)).iter_rows(), start=1)
@@ -111,7 +110,7 @@ def read_parquet(path: Path) -> FrameTable:
     except (pa.ArrowException, ArithmeticError, EOFError, LookupError, MemoryError, OSError,
             TypeError, ValueError, pl.exceptions.PolarsError) as error:  # fmt: skip
         raise damaged_file(path.name, "Parquet", error) from error
-    return FrameTable(path, frame, "Parquet")
+    return FrameTable(path, frame)
 
 
 def _check_metadata(name: str, metadata: Any) -> None:

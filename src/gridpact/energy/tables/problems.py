@@ -66,9 +66,6 @@ class ProblemLog:
         return listed
 
 
-Complaints = ProblemLog
-
-
 def unreadable_file(path: Path, error: Exception) -> InputError:
     """Return the error for a file that cannot be opened."""
     reason = error.strerror if isinstance(error, OSError) and error.strerror else str(error)

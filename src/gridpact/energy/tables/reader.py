@@ -10,18 +10,15 @@ from gridpact.core.registry import load
 from gridpact.energy.tables import limits
 from gridpact.energy.tables.csv_table import CsvTable
 from gridpact.energy.tables.frame_table import FrameTable, read_parquet
-from gridpact.energy.tables.header import HEAD_ROWS as HEAD_ROWS  # noqa: PLC0414
 from gridpact.energy.tables.problems import unreadable_file
-from gridpact.energy.tables.table import Table
-from gridpact.energy.tables.table import missing_columns as missing_columns  # noqa: PLC0414
 from gridpact.energy.tables.workbook import read_sheets
 from gridpact.energy.tables.workbook_limits import WORKBOOK_MAGIC
-
-MeterTable = Table
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
+
+    from gridpact.energy.tables.table import Table
 
 _LOCK_PREFIX = "~$"
 """Name prefix of the lock file that Excel creates for an open workbook."""
@@ -56,9 +53,8 @@ def open_tables(
                 for title, table in sheets.items():
                     table.name = f"{path.name} [{title}]"
             return list(sheets.values())
-        suffix = path.suffix.lower()
-        if (plugin := added("meter_formats").get(suffix)) is not None:
-            return [FrameTable(path, load(plugin)(path), suffix.lstrip("."))]
+        if (plugin := added("meter_formats").get(path.suffix.lower())) is not None:
+            return [FrameTable(path, load(plugin)(path))]
         if magic.startswith(b"PAR1"):
             return [read_parquet(path)]
         return [CsvTable(path, delimiter, known_columns)]

@@ -35,8 +35,6 @@ class Table(ABC):
 
     row_term = "row"
     """Term for a row in messages."""
-    form = ""
-    """Human-readable description of the file format."""
 
     def __init__(
         self, path: Path, rows: Sequence[tuple[int, list[str]]], known_columns: Iterable[str]
@@ -75,7 +73,6 @@ class Table(ABC):
         self._normalised_indexes: dict[str, int] = {}
         for i, name in enumerate(map(normalise_name, self.header)):
             self._normalised_indexes[name] = -1 if name in self._normalised_indexes else i
-        self.told, self.place_of, self.place = self.preamble, self.column_index, self.row_term
 
     @abstractmethod
     def compact_rows(

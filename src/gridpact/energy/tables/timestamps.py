@@ -17,7 +17,7 @@ import numpy as np
 from gridpact.core.model import IntervalLabel
 from gridpact.energy.tables import time_notations
 from gridpact.energy.tables.calendar import SECONDS_PER_DAY
-from gridpact.energy.tables.encoded import map_distinct, split_distinct
+from gridpact.energy.tables.encoded import split_distinct
 from gridpact.energy.tables.time_notations import (
     NO_OFFSET,
     SECONDS_PER_HOUR,
@@ -83,9 +83,6 @@ def looks_like_serial_dates(cells: Iterable[str]) -> bool:
     steps = np.diff(times)
     step = int(steps.min())
     return SECONDS_PER_HOUR % step == 0 and 4 * int((steps == step).sum()) > 3 * len(steps)
-
-
-by_text = map_distinct
 
 
 def month_first(labels: Iterable[str] | pl.Series) -> bool | None:

@@ -86,7 +86,7 @@ def _load_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
             sheet = book.load_sheet(title, header_row=None, skip_rows=0, dtypes="string")
             frame = sheet.to_polars()
             if frame.height > 1:
-                sheets[title] = FrameTable(path, frame, "XLSX", known_columns)
+                sheets[title] = FrameTable(path, frame, known_columns)
     except excel.FastExcelError as error:
         raise damaged_file(path.name, "a workbook", error) from error
     return sheets

@@ -27,10 +27,11 @@ from gridpact.energy.metering.series import list_known_columns
 from gridpact.energy.metering.series_names import EXPORT, IMPORT, SUM
 from gridpact.energy.metering.settings import DELIMITERS, REPEATS
 from gridpact.energy.tables.calendar import parse_zone
-from gridpact.energy.tables.reader import missing_columns, open_table
+from gridpact.energy.tables.reader import open_table
+from gridpact.energy.tables.table import missing_columns
 
 if TYPE_CHECKING:
-    from gridpact.energy.tables.reader import MeterTable
+    from gridpact.energy.tables.table import Table
     from gridpact.energy.tables.toml_table import TableReader
 
 SIMBENCH, CSV, PARQUET = "simbench", "csv", "parquet"
@@ -100,7 +101,7 @@ def read_zone(table: TableReader, default: str | None) -> str:
 
 def read_profile_source(
     table: TableReader, folder: Path, time_zone: str
-) -> tuple[ProfileSource, list[MeterTable] | None]:
+) -> tuple[ProfileSource, list[Table] | None]:
     """Read the profile source, and open its files if members refer to their columns.
 
     Paths are relative to `folder`.
@@ -263,11 +264,11 @@ def _explicit_separator(table: TableReader, key: str, sign: str) -> str | None:
     return sign if table.has(key) and not table.faulty(key) else None
 
 
-def _with_values(table: TableReader, source: ProfileSource, file: MeterTable) -> ProfileSource:
+def _with_values(table: TableReader, source: ProfileSource, file: Table) -> ProfileSource:
     """Add the value columns of a long-format file, and report missing columns."""
     if source.time_column and source.layout is not ProfileLayout.AUSGRID:
         times = [source.time_column]
-        if file.place_of(source.time_column) < 0:
+        if file.column_index(source.time_column) < 0:
             times = source.time_column.split(SUM)
         for message in missing_columns(file, times).values():
             table.problem("time_column", message)
@@ -284,11 +285,11 @@ def _with_values(table: TableReader, source: ProfileSource, file: MeterTable) ->
             "import and export; remove one of them",
         )
     if not (value or imported or exported):
-        if file.place_of(DEFAULT_VALUE) >= 0:
+        if file.column_index(DEFAULT_VALUE) >= 0:
             value = DEFAULT_VALUE
         else:
             imported, exported = DEFAULT_IMPORT, DEFAULT_EXPORT
-            if file.place_of(DEFAULT_IMPORT) < 0 and file.place_of(DEFAULT_EXPORT) < 0:
+            if file.column_index(DEFAULT_IMPORT) < 0 and file.column_index(DEFAULT_EXPORT) < 0:
                 table.problem(
                     "value_column",
                     f"is missing, and {file.path.name} has neither {DEFAULT_VALUE} nor "

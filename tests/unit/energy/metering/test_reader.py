@@ -126,13 +126,6 @@ def test_a_register_is_differenced_and_never_taken_for_interval_energy(read):
         read(PLAIN, lines)
 
 
-def test_irregular_register_readings_are_sampled(read):
-    rows = ["00:00:00.000Z,10.0", "00:07:31.250Z,10.1", "00:29:59.900Z,10.4", "00:46:00.100Z,10.5"]
-    lines = ["time,kwh", *(f"2024-06-01T{row}" for row in rows)]
-    data = read(PLAIN + '\ntime.kind = "sampled"', lines, values="total")
-    assert data.series[0].energy_wh[data.series[0].flags == 0].tolist() == [100, 300, 0]
-
-
 def test_quality_codes_become_flags(read):
     lines = hourly(["1,L1", "2,L2", "3,L3", "0,L0", "1,L1"], header="time,kwh,code")
     flags = read(CODED, lines).series[0].flags

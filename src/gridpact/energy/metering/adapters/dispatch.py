@@ -7,6 +7,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from gridpact.energy.metering.adapters import green_button, home_assistant, nem12
+from gridpact.energy.metering.adapters.eda_report import adapt_reports
 from gridpact.energy.tables.frame_table import FrameTable
 from gridpact.energy.tables.header import number_repeats
 from gridpact.energy.tables.limits import COLUMNS_MAX, check_limit
@@ -27,10 +28,10 @@ CELLS_MAX = 30_000_000
 _BATCH_CELLS = 300_000
 _HEAD_BYTES = 8192
 _ADAPTERS = (
-    ("NEM12", nem12.SIGNATURE, nem12.read_rows),
-    ("Green Button XML", green_button.SIGNATURE, green_button.read_rows),
-    ("energy dashboard", home_assistant.ENERGY_SIGNATURE, home_assistant.read_energy_rows),
-    ("state history", home_assistant.HISTORY_SIGNATURE, home_assistant.read_history_rows),
+    (nem12.SIGNATURE, nem12.read_rows),
+    (green_button.SIGNATURE, green_button.read_rows),
+    (home_assistant.ENERGY_SIGNATURE, home_assistant.read_energy_rows),
+    (home_assistant.HISTORY_SIGNATURE, home_assistant.read_history_rows),
 )
 
 
@@ -45,13 +46,13 @@ def open_meter_tables(
     try:
         with path.open("rb") as stream:
             head = stream.read(_HEAD_BYTES).removeprefix(codecs.BOM_UTF8)
-        for form, signature, read_rows in _ADAPTERS:
+        for signature, read_rows in _ADAPTERS:
             if signature.match(head):
                 check_limit(path.name, path.stat().st_size, BYTES_MAX, "bytes")
-                return [FrameTable(path, _build_frame(path.name, read_rows(path)), form)]
+                return [FrameTable(path, _build_frame(path.name, read_rows(path)))]
     except OSError as error:
         raise unreadable_file(path, error) from error
-    return open_tables(path, delimiter, known_columns)
+    return adapt_reports(open_tables(path, delimiter, known_columns))
 
 
 def _build_frame(name: str, rows: Iterator[list[str]]) -> pl.DataFrame:

@@ -113,7 +113,7 @@ class _ReportTable(Table):
             if name not in used and point not in QUALITY_POINTS:
                 self._columns[f"other: {name}"] = name
         header = list(self._columns)
-        self.row_term, self.form = report.row_term, report.form
+        self.row_term = report.row_term
         super().__init__(report.path, [(report.header_line, header)], header)
         self.name = report.name
 

@@ -12,7 +12,7 @@ import pytest
 from gridpact.core.errors import InputError
 from gridpact.energy.metering.catalogue import dump_profile, fits, load_profile
 from gridpact.energy.metering.detection.proposal import propose
-from gridpact.energy.metering.reader import apply_profile
+from gridpact.energy.metering.reader import read_with_gaps
 from gridpact.energy.metering.types import AmbiguousFormatError, Flag, ReadOptions
 from gridpact.energy.tables.reader import open_table
 
@@ -62,9 +62,7 @@ def write(folder: Path, columns, name="data.csv", above=""):
 
 
 def read(path, settings=None):
-    options = ReadOptions(ZONE, settings or {})
-    table = open_table(path)
-    return apply_profile(table, propose(table, options), options)
+    return read_with_gaps([path], ReadOptions(ZONE, settings or {}))
 
 
 def sums(data):
