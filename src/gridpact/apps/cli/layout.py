@@ -38,7 +38,7 @@ PANELS = {
         "route": "gridpact.apps.cli.energy.route:route",
         "outsource": "gridpact.apps.cli.energy.outsource:outsource",
     },
-    "Keeping ledgers and validators": {
+    "Ledger and validator operations": {
         "forget": "gridpact.apps.cli.proofs.personal_data:forget",
         "snapshot": "gridpact.apps.cli.proofs.personal_data:snapshot",
         "restore": "gridpact.apps.cli.proofs.personal_data:restore",
@@ -48,7 +48,7 @@ PANELS = {
         "admit": "gridpact.apps.cli.validators.membership:admit",
         "signer": "gridpact.apps.cli.validators.node:signer",
     },
-    "Laboratory": {
+    "Benchmarks, studies and fault tests": {
         "bench": "gridpact.apps.cli.lab.bench:bench",
         "load": "gridpact.apps.cli.validators.node:load",
         "study": "gridpact.apps.cli.lab.study:study",

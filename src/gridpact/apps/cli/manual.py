@@ -33,13 +33,14 @@ _RENAMED = {
 def manual(
     context: typer.Context,
     page: Annotated[
-        str | None, typer.Argument(help="Name of a page, such as scenario; all names without it.")
+        str | None,
+        typer.Argument(help="Page to show, such as scenario. Omit it to list all pages."),
     ] = None,
     site: Annotated[
         Path | None, typer.Option(help="Write all pages for a browser into this folder.")
     ] = None,
 ) -> None:
-    """Read the manual, offline: here, or in a browser with --site.
+    """Read the manual offline, in the terminal or, with --site, in a browser.
 
     Example: `gridpact manual meter-files`, `gridpact manual --site out/manual`
     """

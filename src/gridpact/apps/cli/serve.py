@@ -23,35 +23,46 @@ ONLY_HERE = (
 def serve(
     what: Annotated[
         Path | None,
-        typer.Argument(help="Folder of a community or a validator, or a scenario to trade."),
+        typer.Argument(help="Folder of a community or a validator, or a scenario to simulate."),
     ] = None,
     demo: Annotated[
-        bool, typer.Option("--demo", help="A village that trades while you watch.")
+        bool, typer.Option("--demo", help="Serve a simulated village that trades live.")
     ] = False,
     speed: Annotated[
-        int, typer.Option(min=1, max=3600, help="Of the village's clock: 60 is an hour a minute.")
+        int,
+        typer.Option(min=1, max=3600, help="Simulation speed; 60 runs one market hour per minute."),
     ] = 60,
     begin: Annotated[
-        int, typer.Option(min=0, max=23, help="Hour of the first day from which people watch.")
+        int,
+        typer.Option(
+            min=0, max=23, help="Hour of the first day at which the live simulation starts."
+        ),
     ] = 8,
     host: Annotated[
-        str, typer.Option(help="Address of this machine; the usual one is for itself only.")
+        str,
+        typer.Option(
+            help="Address to listen on. The default is reachable from this computer only."
+        ),
     ] = "127.0.0.1",
-    port: Annotated[int, typer.Option(min=1, max=65_535)] = 8420,
+    port: Annotated[int, typer.Option(min=1, max=65_535, help="TCP port to listen on.")] = 8420,
     url: Annotated[
-        str, typer.Option(help="What people type, if a proxy passes their requests on.")
+        str, typer.Option(help="Public URL of the web app, if it runs behind a reverse proxy.")
     ] = "",
     proxy: Annotated[
-        list[str] | None, typer.Option(help="Address of a proxy, such as 127.0.0.1.")
+        list[str] | None,
+        typer.Option(help="IP address of a trusted reverse proxy, such as 127.0.0.1. Repeatable."),
     ] = None,
     certificate: Annotated[
-        Path | None, typer.Option(help="For HTTPS without a proxy, with --key.")
+        Path | None,
+        typer.Option(help="TLS certificate file, to serve HTTPS without a proxy. Requires --key."),
     ] = None,
-    key: Annotated[Path | None, typer.Option(help="Of the certificate.")] = None,
+    key: Annotated[
+        Path | None, typer.Option(help="Private key file of the TLS certificate.")
+    ] = None,
     passphrase_file: Passphrase = None,
     mail_password_file: Annotated[Path | None, typer.Option(help=PASSWORD_HELP)] = None,
 ) -> None:
-    """Serve pages on which people see their energy and check their bills.
+    """Run the web app, in which members see their energy and check their invoices.
 
     Example: `gridpact serve sonnfeld`, `gridpact serve --demo`
     """

@@ -51,7 +51,7 @@ def test_switches_do_not_look_as_if_they_took_a_value(command: tuple[str, ...]) 
 
 def test_the_market_of_a_run_has_no_default_beside_the_scenarios_own() -> None:
     shown = call("run", "--help").out
-    assert "scenario's own when left out" in " ".join(shown.replace("│", " ").split())
+    assert "Default: set by the scenario" in " ".join(shown.replace("│", " ").split())
     assert "[default: auction]" not in shown
 
 

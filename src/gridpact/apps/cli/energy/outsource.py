@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import numbered, print_json, print_rows
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem
@@ -25,36 +26,61 @@ NANO = 10**9
 def outsource(
     file: Annotated[
         str,
-        typer.Argument(help="Solved-flow JSON, pandapower JSON, CSV folder, or csv:, pgm:, ..."),
+        typer.Argument(
+            help="Power flow to trace: solved-flow JSON, pandapower JSON, a CSV folder, or a "
+            "network such as csv:FOLDER or pgm:FILE."
+        ),
     ],
     factor: Annotated[
         list[str] | None,
-        typer.Option(help="ID=t/MWh or ID=technology; ID also import, generation."),
+        typer.Option(
+            help="Emission factor of a source, as ID=t/MWh or ID=technology. ID may also be import "
+            "or generation. Repeatable."
+        ),
     ] = None,
     providers: Annotated[
         str,
-        typer.Option(help="What each does, the first two first: honest, zeros, scaled, ..."),
+        typer.Option(
+            help="Comma-separated behaviour of each simulated provider: honest, or one of the "
+            "faults zeros, scaled, single and silent. The first two start the job."
+        ),
     ] = "honest,honest,honest",
-    mode: Annotated[str, typer.Option(help="The check: double or residual.")] = "double",
-    substations: Annotated[int, typer.Option(help="So many package the network.")] = 2,
+    mode: Annotated[
+        str,
+        typer.Option(
+            help="Verification method: double (compare two providers) or residual (substitute the "
+            "result into the equations)."
+        ),
+    ] = "double",
+    substations: Annotated[
+        int,
+        typer.Option(help="Number of substations, each of which packages a part of the network."),
+    ] = 2,
     chains: Annotated[
-        bool, typer.Option("--chains", help="Each substation packages on a chain of its own.")
+        bool, typer.Option("--chains", help="Give each substation its own child chain.")
     ] = False,
     engine: Annotated[
-        str, typer.Option(help=f"What decides on each chain: {', '.join(ENGINES)}.")
+        str, typer.Option(help=f"Consensus engine of each chain: {', '.join(ENGINES)}.")
     ] = ENGINES[0],
-    fee: Annotated[int, typer.Option(help="Of a right result, in whole units.")] = 1,
-    centre_cost: Annotated[int, typer.Option(help="Of the data centre, in whole units.")] = 5,
+    fee: Annotated[
+        int, typer.Option(help="Fee for a correct result, in whole currency units.")
+    ] = 1,
+    centre_cost: Annotated[
+        int, typer.Option(help="Cost of a computation by the data centre, in whole currency units.")
+    ] = 5,
     timeout_s: Annotated[
-        float, typer.Option("--timeout", help="Seconds that a process may work.")
+        float, typer.Option("--timeout", help="Time limit per provider, in seconds.")
     ] = 30.0,
     out: Annotated[
-        Path | None, typer.Option(help="Folder for the ledger; out/outsource-N when left out.")
+        Path | None,
+        typer.Option(help="Folder for the ledger. Default: a new folder out/outsource-N."),
     ] = None,
-    seed: Annotated[int, typer.Option(help="Of the simulated keys.")] = FIRST_SEED,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    seed: Annotated[
+        int, typer.Option(help="Seed from which the simulated keys derive.")
+    ] = FIRST_SEED,
+    as_json: Json = False,
 ) -> None:
-    """Have a flow traced by processes that nobody trusts [SUN23], arbitrated on a ledger.
+    """Delegate carbon tracing to untrusted providers, with arbitration on a ledger [SUN23].
 
     Example: `gridpact outsource flow.json --providers honest,zeros,honest --out out/traced`, then
     `gridpact audit out/traced`

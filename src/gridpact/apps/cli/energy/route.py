@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows
 from gridpact.core.errors import InputError, Problem
 
@@ -22,20 +23,23 @@ SHOWN_MAX = 40
 def route(
     grid: Annotated[str, typer.Argument(help="Network: csv:FOLDER, pandapower:FILE, pgm:FILE.")],
     trades: Annotated[
-        Path, typer.Argument(help="CSV of one slot: trade,seller_bus,buyer_bus,energy_wh.")
+        Path, typer.Argument(help="Trades of one slot (CSV): trade,seller_bus,buyer_bus,energy_wh.")
     ],
     method: Annotated[
-        str, typer.Option(help="greedy: trade by trade; optimal: least loss.")
+        str,
+        typer.Option(
+            help="Routing method: greedy (one trade at a time) or optimal (minimum losses)."
+        ),
     ] = "greedy",
-    slot_length_s: Annotated[int, typer.Option(min=1, max=86_400, help="Length of the slot.")] = (
-        900
-    ),
+    slot_length_s: Annotated[
+        int, typer.Option(min=1, max=86_400, help="Length of the slot, in seconds.")
+    ] = (900),
     outage: Annotated[
-        list[str] | None, typer.Option(help="A branch that has failed; may be repeated.")
+        list[str] | None, typer.Option(help="Id of a branch that is out of service. Repeatable.")
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Route the trades of a slot over a network, and say what cannot be delivered and why.
+    """Route one slot's trades over a network, and report undeliverable energy with the cause.
 
     Example: `gridpact route csv:grid trades.csv` or `gridpact route csv:grid trades.csv --outage
     line-3 --json`

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows
 
 if TYPE_CHECKING:
@@ -29,36 +30,52 @@ def trace(
     file: Annotated[
         str,
         typer.Argument(
-            help="Solved flows (.json, .jsonl), pandapower JSON, CSV folder, or csv:, pgm:, ..."
+            help="Power flows to trace: solved flows (.json, .jsonl), pandapower JSON, a CSV "
+            "folder, or a network such as csv:FOLDER or pgm:FILE."
         ),
     ],
     factor: Annotated[
         list[str] | None,
-        typer.Option(help="ID=t/MWh, ID=LOW..HIGH or ID=technology; ID also import, generation."),
+        typer.Option(
+            help="Emission factor of a source, as ID=t/MWh, ID=LOW..HIGH or ID=technology. ID may "
+            "also be import or generation. Repeatable."
+        ),
     ] = None,
     imports: Annotated[
-        Path | None, typer.Option(help="CSV of the grid's intensity: start,mg_per_kwh.")
+        Path | None,
+        typer.Option(help="Carbon intensity of grid imports over time (CSV): start,mg_per_kwh."),
     ] = None,
     injections: Annotated[
         Path | None,
-        typer.Option(help="CSV of a network's loads: start,bus,load_mw,load_mvar,generated_mw."),
+        typer.Option(
+            help="Load and generation per bus over time (CSV): "
+            "start,bus,load_mw,load_mvar,generated_mw."
+        ),
     ] = None,
     at: Annotated[
-        str | None, typer.Option(help="Start of a single snapshot: 2024-06-01T12:00Z.")
+        str | None, typer.Option(help="Start time of a single snapshot, such as 2024-06-01T12:00Z.")
     ] = None,
-    meters: Annotated[str, typer.Option(help="Load and plant of a bus: gross or net.")] = "gross",
+    meters: Annotated[
+        str,
+        typer.Option(
+            help="Metering of buses with both load and generation: gross (the load draws the bus's "
+            "mix) or net (local generation serves it first)."
+        ),
+    ] = "gross",
     hours: Annotated[
-        float | None, typer.Option(help="Length of a single snapshot; 1 when left out.")
+        float | None, typer.Option(help="Duration of a single snapshot, in hours. Default: 1.")
     ] = None,
     out: Annotated[
-        Path | None, typer.Option(help="Folder for CSV files of buses, loads, sources, branches.")
+        Path | None,
+        typer.Option(help="Folder for CSV tables of buses, loads, sources and branches."),
     ] = None,
     plot: Annotated[
-        Path | None, typer.Option(help="Folder for a page with plots over time, a map, the flows.")
+        Path | None,
+        typer.Option(help="Folder for an HTML report with time series, a map and the flows."),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Trace carbon through solved power flows: buses, loads, losses.
+    """Trace carbon emissions from sources to buses, loads and losses through power flows.
 
     Example: `gridpact trace flow.json`, `gridpact trace year.jsonl --out out/carbon` or
     `gridpact trace csv:grid --injections loads.csv --factor import=0.4`

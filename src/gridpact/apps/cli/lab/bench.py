@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.core.errors import InputError, Problem
 
@@ -34,14 +35,17 @@ WITH_DAYS = ("day", "community", "web")
 
 def bench(
     name: Annotated[
-        str | None, typer.Argument(help=f"One of {', '.join(BENCHES)}; all when left out.")
+        str | None, typer.Argument(help=f"Benchmark to run: {', '.join(BENCHES)}. Default: all.")
     ] = None,
     days: Annotated[
-        int | None, typer.Option(help="Of `bench day`, `community` and `web`; 365 is a year.")
+        int | None,
+        typer.Option(help="Days to simulate, for the benchmarks `day`, `community` and `web`."),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Measure speed; absolute figures depend on the machine, ratios less.
+    """Run performance benchmarks.
+
+    Absolute figures depend on the machine; ratios to the baselines depend on it less.
 
     Example: `gridpact bench clearing` or `gridpact bench day --days 30`
     """

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, progress_bar
 from gridpact.consensus.engines import NETWORK_ENGINES
 from gridpact.core.errors import InputError, Problem
@@ -23,19 +24,28 @@ COLUMNS = "{:<20}{:>7}{:>14}{:>9}{:>10}{:>6}{:>12}"
 
 
 def chaos(
-    engine: Annotated[str, typer.Option(help=f"One of: {', '.join(NETWORK_ENGINES)}.")] = "raft",
-    validators: Annotated[int, typer.Option(min=LEAST_VALIDATORS, help="Processes.")] = 3,
-    rounds: Annotated[int, typer.Option(min=1, help="One fault each.")] = 200,
-    seed: Annotated[int, typer.Option(min=0, help="Root of all chance.")] = 1,
+    engine: Annotated[
+        str, typer.Option(help=f"Consensus engine: {', '.join(NETWORK_ENGINES)}.")
+    ] = "raft",
+    validators: Annotated[
+        int, typer.Option(min=LEAST_VALIDATORS, help="Number of validator processes.")
+    ] = 3,
+    rounds: Annotated[
+        int, typer.Option(min=1, help="Number of rounds, each with one fault.")
+    ] = 200,
+    seed: Annotated[int, typer.Option(min=0, help="Random seed.")] = 1,
     first: Annotated[
-        int, typer.Option(min=0, help="Number of the first round, to repeat a later one.")
+        int, typer.Option(min=0, help="Number of the first round; use it to repeat a failed round.")
     ] = 0,
-    faults: Annotated[str | None, typer.Option(help="Only these, by comma.")] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    faults: Annotated[
+        str | None, typer.Option(help="Comma-separated faults to inject. Default: all.")
+    ] = None,
+    as_json: Json = False,
 ) -> None:
-    """Kill, stop and cut off real validators while clients work: nothing may be lost or wrong.
+    """Crash, pause and partition real validators under load, and check that nothing is lost.
 
-    Exit code 1 when something was; then the folder with ledgers, logs and what clients saw stays.
+    If data is lost or wrong, the exit code is 1 and the folder with the ledgers, logs and client
+    histories is kept.
 
     Example: `gridpact chaos --engine raft --validators 3 --rounds 20`
     """

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, progress_bar
 from gridpact.core.errors import InputError, Problem
 
@@ -24,20 +25,24 @@ if TYPE_CHECKING:
 
 
 def fuzz(
-    count: Annotated[int, typer.Option(min=1, help="Broken ones to send.")] = 100_000,
-    seed: Annotated[int, typer.Option(min=0, help="Root of all chance.")] = 1,
+    count: Annotated[int, typer.Option(min=1, help="Number of invalid inputs to send.")] = 100_000,
+    seed: Annotated[int, typer.Option(min=0, help="Random seed.")] = 1,
     frames: Annotated[
-        bool, typer.Option("--frames", help="Frames between replicas instead of transactions.")
+        bool, typer.Option("--frames", help="Fuzz consensus messages instead of transactions.")
     ] = False,
     certificates: Annotated[
-        bool, typer.Option("--certificates", help="Clearing certificates of microgrids instead.")
+        bool,
+        typer.Option(
+            "--certificates", help="Fuzz microgrid clearing certificates instead of transactions."
+        ),
     ] = False,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Send broken transactions: each must be refused by name and change nothing.
+    """Send invalid transactions, and check that each is rejected and changes nothing.
 
-    With --frames, broken frames to a replica in every role: suspected by name, nothing changed.
-    With --certificates, tampered clearings: refused by name, or proved harmless.
+    Each rejection must name its reason. With --frames, invalid messages go to a replica in every
+    role, which must suspect the sender and keep its state. With --certificates, tampered clearing
+    certificates must be rejected or proved harmless.
 
     Example: `gridpact fuzz --count 5000`, `gridpact fuzz --frames --count 1000000`
     """
@@ -60,11 +65,11 @@ def fuzz(
 
 
 def kill(
-    rounds: Annotated[int, typer.Option(min=1, help="How often to kill.")] = 200,
-    seed: Annotated[int, typer.Option(min=0, help="Root of all chance.")] = 1,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    rounds: Annotated[int, typer.Option(min=1, help="Number of times to kill the process.")] = 200,
+    seed: Annotated[int, typer.Option(min=0, help="Random seed.")] = 1,
+    as_json: Json = False,
 ) -> None:
-    """Kill a writing process at random moments: nothing acknowledged may be lost.
+    """Kill a ledger's process at random moments, and check that no acknowledged write is lost.
 
     Example: `gridpact kill --rounds 20`
     """

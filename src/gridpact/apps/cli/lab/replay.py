@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json
 
 if TYPE_CHECKING:
@@ -17,14 +18,14 @@ if TYPE_CHECKING:
 def replay(
     traces: Annotated[
         list[Path],
-        typer.Argument(metavar="HOME_OR_TRACE", help="Folders of validators, or traces."),
+        typer.Argument(metavar="HOME_OR_TRACE", help="Folders of validators, or trace files."),
     ],
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Play traces of validators again: the same events must lead to the same state.
+    """Replay validators' recorded events, and check that they lead to the same state.
 
-    Validators of `gridpact devnet --trace` write them. With those of a whole network, everything is
-    checked that the simulator checks.
+    `gridpact devnet --trace` records them. With the traces of a whole network, all of the
+    simulator's invariants are checked too.
 
     Example: `gridpact replay out/devnet`
     """

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, progress_bar
 from gridpact.core.errors import InputError, Problem
 
@@ -26,33 +27,50 @@ def simulate(
     protocol: Annotated[
         str,
         typer.Argument(
-            help="raft, weighted-raft, flexible-raft, pbft, improved-pbft, sdbft, score-dpos, "
-            "ea-dpos or dpos; or chains, a master chain with 8 slave chains."
+            help="Protocol to test: raft, weighted-raft, flexible-raft, pbft, improved-pbft, "
+            "sdbft, score-dpos, ea-dpos, dpos, or chains (a master chain with 8 child "
+            "chains)."
         ),
     ],
     profile: Annotated[
-        str, typer.Option(help="hardened, or paper: faithful to the text, flaws included.")
+        str,
+        typer.Option(
+            help="Protocol variant: hardened, or paper (as published, including its flaws)."
+        ),
     ] = "hardened",
-    seeds: Annotated[str, typer.Option(help="A:B, from A up to but without B.")] = ALL_SEEDS,
+    seeds: Annotated[
+        str, typer.Option(help="Range of random seeds as A:B, excluding B.")
+    ] = ALL_SEEDS,
     faults: Annotated[
-        str | None, typer.Option(help="Kinds of faults that may happen, by comma; or none.")
+        str | None, typer.Option(help="Comma-separated kinds of faults to inject, or none.")
     ] = None,
     keep: Annotated[
-        str | None, typer.Option(help="Of the schedule only these actions, by comma; or none.")
+        str | None,
+        typer.Option(
+            help="Comma-separated numbers of the fault schedule's actions to keep, or none."
+        ),
     ] = None,
     stop_ms: Annotated[
-        int | None, typer.Option(min=1, help="Heal everything after so much simulated time.")
+        int | None,
+        typer.Option(min=1, help="End all faults after this many simulated milliseconds."),
     ] = None,
     twins: Annotated[
-        bool, typer.Option("--twins", help="One voter runs twice with one key: it lies.")
+        bool,
+        typer.Option(
+            "--twins", help="Run one voter twice with the same key, so that it equivocates."
+        ),
     ] = False,
     orders: Annotated[
         int | None,
-        typer.Option(min=0, help="No seeds, but every order of up to so many events: pbft, sdbft."),
+        typer.Option(
+            min=0,
+            help="Instead of random seeds, explore every ordering of up to this many events. Only "
+            "for Byzantine protocols such as pbft and sdbft.",
+        ),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Try to break a protocol: seeds times faults, every property checked at every step.
+    """Test a consensus protocol under simulated faults, checking its invariants at every step.
 
     Example: `gridpact simulate weighted-raft --seeds 0:500`
     """

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar
 from gridpact.core.errors import InputError, Problem
 
@@ -34,25 +35,29 @@ SEEDS_MAX = 1000
 
 
 def study(
-    name: Annotated[str, typer.Argument(help=f"One of {', '.join(STUDIES)}.")],
+    name: Annotated[str, typer.Argument(help=f"Study to run: {', '.join(STUDIES)}.")],
     out: Annotated[
-        Path | None, typer.Option(help="Write a page with plots, and the numbers, here.")
+        Path | None, typer.Option(help="Folder for an HTML report with plots, and for its data.")
     ] = None,
     seeds: Annotated[
         int | None,
         typer.Option(
             min=2,
             max=SEEDS_MAX,
-            help="Draws that averages are over: 40, microgrids 10, community 2, delegates 400.",
+            help="Number of random seeds to average over. Default: consensus 40, microgrids 10, "
+            "community 2, delegates 400.",
         ),
     ] = None,
     day: Annotated[
         Path | None,
-        typer.Option(help="Of microgrids (JSON): what really happens; the stand-in if left out."),
+        typer.Option(
+            help="For the microgrids study: actual data of the day (JSON). Default: the built-in "
+            "substitute."
+        ),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Play a paper's claims again: theirs, ours, the gap.
+    """Reproduce a paper's claims, and compare its figures with gridpact's.
 
     Example: `gridpact study consensus --out out/consensus`
     """

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows, zone_from
 from gridpact.apps.cli.proofs.audit import opened
 from gridpact.core.errors import InputError, Problem
@@ -32,36 +33,47 @@ SUMS = {
 def clear_bilateral(
     file: Annotated[
         Path,
-        typer.Argument(help="Contracts, CSV; columns in docs/reference/bilateral-contracts.md."),
+        typer.Argument(help="Contracts (CSV); see `gridpact manual bilateral-contracts`."),
     ],
-    readings: Annotated[Path, typer.Option(help="What the members' meters took and fed in, CSV.")],
+    readings: Annotated[
+        Path, typer.Option(help="The members' metered consumption and feed-in (CSV).")
+    ],
     retail: Annotated[
-        float, typer.Option(min=0, max=PRICE_MAX, help="What the grid charges for a kWh.")
+        float, typer.Option(min=0, max=PRICE_MAX, help="Retail price per kWh from the grid.")
     ],
-    feed_in: Annotated[float, typer.Option(min=0, max=PRICE_MAX, help="What it pays for one.")],
+    feed_in: Annotated[float, typer.Option(min=0, max=PRICE_MAX, help="Feed-in tariff per kWh.")],
     network_fee: Annotated[
-        float, typer.Option(min=0, max=PRICE_MAX, help="What buyers pay for using the lines.")
+        float, typer.Option(min=0, max=PRICE_MAX, help="Network fee per kWh, paid by buyers.")
     ] = 0.0,
     split: Annotated[
         str,
-        typer.Option(help="How one reading is split among contracts: first or pro-rata."),
+        typer.Option(
+            help="How a reading is divided among a member's contracts: first (earliest contract "
+            "first) or pro-rata."
+        ),
     ] = "first",
     penalties: Annotated[
-        str, typer.Option(help="Rules of fines: ours, or paper for those of [XIONG23].")
+        str, typer.Option(help="Penalty rules: ours (gridpact's) or paper (those of [XIONG23]).")
     ] = "ours",
     contract_minutes: Annotated[
         int | None,
-        typer.Option(min=1, max=60, help="How long each contract lasts, if starts do not say."),
+        typer.Option(
+            min=1, max=60, help="Length of each contract. Default: inferred from the start times."
+        ),
     ] = None,
     time_zone: Annotated[
-        str, typer.Option(help="Of days, and of times without an offset, as Europe/Vienna.")
+        str,
+        typer.Option(
+            help="Time zone of days and of times without an offset, such as Europe/Vienna."
+        ),
     ] = "UTC",
     output: Annotated[
-        Path | None, typer.Option("-o", "--output", help="CSV with a row for each contract.")
+        Path | None,
+        typer.Option("-o", "--output", help="CSV file to write, with one row per contract."),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Settle contracts by the meters of both sides, day after day, with damages and fines.
+    """Settle bilateral contracts against both parties' meter readings, with damages and fines.
 
     Example: `gridpact clear bilateral contracts.csv --readings meters.csv --retail 0.75 --feed-in
     0.40 --network-fee 0.04`
@@ -158,10 +170,12 @@ def _print_members(found: FileSettlement) -> None:
 
 def offers(
     ledger: Annotated[Path, typer.Argument(help="A ledger folder, or the folder of a run.")],
-    time_zone: Annotated[str, typer.Option(help="Of the starts shown, as Europe/Vienna.")] = "UTC",
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    time_zone: Annotated[
+        str, typer.Option(help="Time zone for start times, such as Europe/Vienna.")
+    ] = "UTC",
+    as_json: Json = False,
 ) -> None:
-    """Show who wants to sell or buy energy by a contract: offers whose gates are open.
+    """List the open offers to buy or sell energy by bilateral contract.
 
     Example: `gridpact offers community/ledger --time-zone Europe/Vienna`
     """

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows, warn_of_cents
 
 if TYPE_CHECKING:
@@ -15,15 +16,14 @@ if TYPE_CHECKING:
 
 
 def clear_blocks(
-    file: Annotated[
-        Path, typer.Argument(help="Orders CSV; columns in docs/reference/block-orders.md.")
-    ],
+    file: Annotated[Path, typer.Argument(help="Orders (CSV); see `gridpact manual block-orders`.")],
     output: Annotated[
-        Path | None, typer.Option("-o", "--output", help="CSV of what every order trades.")
+        Path | None,
+        typer.Option("-o", "--output", help="CSV file to write, with each order's traded energy."),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Clear all slots of the file together; some orders trade whole or not at all.
+    """Clear all slots of an order file jointly, with all-or-nothing block orders.
 
     Example: `gridpact clear blocks orders.csv -o traded.csv`
     """

@@ -10,6 +10,7 @@ import typer
 from gridpact.apps.cli.markets.bilateral import clear_bilateral
 from gridpact.apps.cli.markets.blocks import clear_blocks
 from gridpact.apps.cli.markets.sharing import clear_sharing
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows, warn_of_cents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically
@@ -22,17 +23,21 @@ if TYPE_CHECKING:
     from gridpact.markets.microgrid.solver import MicrogridClearing
     from gridpact.markets.order_book.io import SlotBook
 
-clear = typer.Typer(name="clear", help="One clearing on a file.", no_args_is_help=True)
+clear = typer.Typer(
+    name="clear",
+    help="Run a single market clearing on your own file, without a ledger.",
+    no_args_is_help=True,
+)
 
 
 @clear.callback()
 def _clear() -> None:
-    """One clearing on a file."""
+    """Run a single market clearing on your own file, without a ledger."""
 
 
 def _help(name: str, market: Listing) -> str:
     """Return the help of the command of a market."""
-    about = f"Clears every slot of the file by itself. Source: {market.source}."
+    about = f"Each slot of the file is cleared separately. Source: {market.source}."
     example = f"gridpact clear {name} orders.csv -o trades.csv"
     return f"{market.summary}.\n\n{about}\n\nExample: `{example}`"
 
@@ -42,13 +47,19 @@ def _clear_book(name: str, market: Listing) -> Callable[..., None]:
 
     def command(
         file: Annotated[
-            Path, typer.Argument(help="Orders CSV; columns in docs/reference/orders-csv.md.")
+            Path, typer.Argument(help="Orders (CSV); see `gridpact manual orders-csv`.")
         ],
         output: Annotated[
-            Path | None, typer.Option("-o", "--output", help="Trades CSV; none when left out.")
+            Path | None, typer.Option("-o", "--output", help="CSV file to write the trades to.")
         ] = None,
-        tie: Annotated[str, typer.Option(help="Equal prices: pro_rata or time.")] = "pro_rata",
-        as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+        tie: Annotated[
+            str,
+            typer.Option(
+                help="How orders with equal prices are served: pro_rata (by energy) or time (earliest "
+                "first)."
+            ),
+        ] = "pro_rata",
+        as_json: Json = False,
     ) -> None:
         from gridpact.core.model import TieRule
 
@@ -127,16 +138,20 @@ def clear_microgrid(
     file: Annotated[
         Path | None,
         typer.Argument(
-            help="A window (JSON), a scenario (TOML: its first day), aeps22 or rural-quarters; "
-            "aeps22 when left out."
+            help="Window (JSON), scenario (TOML, first day only), or a built-in day: aeps22 or "
+            "rural-quarters. Default: aeps22."
         ),
     ] = None,
     output: Annotated[
-        Path | None, typer.Option("-o", "--output", help="Write the certificate here.")
+        Path | None,
+        typer.Option("-o", "--output", help="File to write the clearing certificate to."),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Nash bargaining [AEPS22] of one window: costs alone and together, transfers, the proof.
+    """Clear one trading window between microgrids by Nash bargaining [AEPS22].
+
+    Prints each microgrid's cost alone and with cooperation and its transfer payment, and verifies
+    the clearing certificate.
 
     Example: `gridpact clear microgrid microgrids.json --json`
     """

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, print_rows, zone_from
 from gridpact.core.errors import InputError, Problem
 
@@ -26,37 +27,41 @@ def clear_sharing(
     file: Annotated[
         Path,
         typer.Argument(
-            help="What meters took and fed in, CSV; columns in docs/reference/sharing.md."
+            help="Metered consumption and feed-in (CSV); see `gridpact manual sharing`."
         ),
     ],
     key: Annotated[
         str,
         typer.Option(
-            help="dynamic, static, static-then-dynamic, priority, pairs, or hourly: dynamic on "
-            "whole hours."
+            help="Allocation key: dynamic, static, static-then-dynamic, priority, pairs, or hourly "
+            "(dynamic on hourly totals)."
         ),
     ] = "dynamic",
     terms: Annotated[
-        Path | None, typer.Option(help="Shares, participation and days of the meters, CSV.")
+        Path | None,
+        typer.Option(help="Each meter's share, participation factor and dates of validity (CSV)."),
     ] = None,
     time_zone: Annotated[
-        str, typer.Option(help="Of times without an offset, such as Europe/Vienna.")
+        str, typer.Option(help="Time zone of times without an offset, such as Europe/Vienna.")
     ] = "UTC",
     output: Annotated[
-        Path | None, typer.Option("-o", "--output", help="Allocations CSV; none when left out.")
+        Path | None, typer.Option("-o", "--output", help="CSV file to write the allocations to.")
     ] = None,
     against: Annotated[
         Path | None,
-        typer.Option(help="Another split, such as the grid operator's, CSV; lists differences."),
+        typer.Option(
+            help="Compare with another allocation (CSV), such as the grid operator's, and list the "
+            "differences."
+        ),
     ] = None,
     tolerance_wh: Annotated[
-        int, typer.Option(min=0, help="Leave out differences up to this much.")
+        int, typer.Option(min=0, help="Ignore differences of up to this many Wh.")
     ] = 0,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Who gets which part of what was fed in, without orders: by shares, or by what each takes.
+    """Allocate metered feed-in to consumers by a sharing key, without orders.
 
-    With `--against` the exit code is 1 when there are differences.
+    With `--against`, the exit code is 1 if there are differences.
 
     Example: `gridpact clear sharing meters.csv --key static --terms terms.csv -o allocated.csv`
     """

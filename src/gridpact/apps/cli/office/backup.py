@@ -8,8 +8,9 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Json, open_office
+from gridpact.apps.cli.office.commands import Folder, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.options import Json
 
 
 def backup(
@@ -18,14 +19,18 @@ def backup(
     target: Annotated[Path, typer.Argument(help="Folder that holds the backups.")],
     thin: Annotated[
         bool,
-        typer.Option("--thin", help="Keep only the last backups of 7 days, 4 weeks and 12 months."),
+        typer.Option(
+            "--thin",
+            help="Delete old backups, keeping the latest of each of 7 days, 4 weeks and 12 months.",
+        ),
     ] = False,
     as_json: Json = False,
 ) -> None:
-    """Copy the whole folder and verify the copy. Commands and `gridpact serve` may keep running.
+    """Back up a community's folder and verify the copy.
 
-    To restore it, stop `gridpact serve` and put the copy in the folder's place. It issues no
-    documents or SEPA files until you run `confirm-restore`.
+    Other commands and `gridpact serve` may keep running. To restore a backup, stop `gridpact serve`
+    and replace the folder with the copy. It issues no documents or SEPA files until you run
+    `confirm-restore`.
 
     Example: `gridpact community backup sonnfeld /media/usb`
     """
@@ -68,7 +73,7 @@ def confirm_restore(
 
 def rebuild(
     folder: Folder,
-    period: Annotated[str, typer.Argument(help="Such as 2026-11.")],
+    period: Annotated[str, typer.Argument(help="Billing period, such as 2026-11.")],
     day: Annotated[
         datetime,
         typer.Option("--date", formats=["%Y-%m-%d"], help="Date on the original documents."),

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Json, open_office
+from gridpact.apps.cli.office.commands import Folder, open_office
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.community import clock
 
@@ -32,7 +33,7 @@ def books(
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """Show a year's result, VAT totals and trial balance, or write all its books.
+    """Show a year's income statement, VAT totals and trial balance, or export its books.
 
     Example: `gridpact community books sonnfeld 2026 --out books-2026`
     """

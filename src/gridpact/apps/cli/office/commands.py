@@ -12,6 +12,7 @@ import typer
 
 from gridpact.apps.cli.interpretations import read_with_questions
 from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import progress_bar
 from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
@@ -35,14 +36,20 @@ def _readable(path: Path | None) -> Path | None:
 Passphrase = Annotated[
     Path | None,
     typer.Option(
-        help="File with the passphrase of the office's key; else it is asked for.",
+        help="File with the passphrase of the office's key. Default: GRIDPACT_PASSPHRASE, or a "
+        "prompt.",
         callback=_readable,
     ),
 ]
-DryRun = Annotated[bool, typer.Option("--dry-run", help="Only say what would happen.")]
-Json = Annotated[bool, typer.Option("--json", help="Print one JSON object on stdout.")]
+DryRun = Annotated[
+    bool, typer.Option("--dry-run", help="Show the result without changing anything.")
+]
 SharingKey = Annotated[
-    str, typer.Option(help="How energy is shared: dynamic, static, static-then-dynamic.")
+    str,
+    typer.Option(
+        help="Allocation key for shared energy: dynamic (by consumption), static (by fixed "
+        "shares) or static-then-dynamic."
+    ),
 ]
 FileForm = Annotated[
     list[str] | None,
@@ -53,13 +60,20 @@ DRY_RUN = "a dry run: nothing is written"
 
 def init(
     folder: Folder,
-    name: Annotated[str, typer.Option(help="What the community is called.")],
+    name: Annotated[str, typer.Option(help="Name of the community, as invoices show it.")],
     key: SharingKey = "dynamic",
-    time_zone: Annotated[str, typer.Option(help="In which days begin.")] = "Europe/Vienna",
-    language: Annotated[str, typer.Option(help="Of documents: de or en.")] = "de",
+    time_zone: Annotated[
+        str, typer.Option(help="IANA time zone in which the community's days begin.")
+    ] = "Europe/Vienna",
+    language: Annotated[str, typer.Option(help="Language of invoices, such as de or en.")] = "de",
     passphrase_file: Passphrase = None,
     unsealed: Annotated[
-        bool, typer.Option("--unsealed", help="No passphrase: whoever reads the folder can sign.")
+        bool,
+        typer.Option(
+            "--unsealed",
+            help="Store the key without a passphrase. Anyone who can read the folder can then "
+            "sign.",
+        ),
     ] = False,
     country: Annotated[
         str | None, typer.Option(help="Country with an included tax profile: AT (default) or DE.")
@@ -68,7 +82,7 @@ def init(
         Path | None, typer.Option(help="Your own tax profile, which sets country and currency.")
     ] = None,
 ) -> None:
-    """Make a community's folder with settings to edit, a key and an empty ledger.
+    """Create a community's folder with a settings file, a signing key and an empty ledger.
 
     Example: `gridpact community init sonnfeld --name "Energiegemeinschaft Sonnfeld"`
     """
@@ -104,12 +118,15 @@ def init(
 def members(
     command: typer.Context,
     folder: Folder,
-    table: Annotated[Path, typer.Argument(help="Member table, a row for each metering point.")],
+    table: Annotated[
+        Path,
+        typer.Argument(help="Member table (XLSX, ODS or CSV) with one row per metering point."),
+    ],
     passphrase_file: Passphrase = None,
     dry_run: DryRun = False,
     as_json: Json = False,
 ) -> None:
-    """Read a member table: register new members, update others and settle affected days again.
+    """Import the member table: register new members, update others, and re-settle affected days.
 
     Example: `gridpact community members sonnfeld members.xlsx`
     """
@@ -239,7 +256,7 @@ def _confirm_outliers() -> None:
 def close(
     command: typer.Context,
     folder: Folder,
-    period: Annotated[str, typer.Argument(help="Such as 2026-11.")],
+    period: Annotated[str, typer.Argument(help="Billing period, such as 2026-11.")],
     day: Annotated[
         datetime | None,
         typer.Option("--date", formats=["%Y-%m-%d"], help="Date of the documents. Default: today."),
@@ -247,7 +264,7 @@ def close(
     passphrase_file: Passphrase = None,
     as_json: Json = False,
 ) -> None:
-    """Close a billing period: number its documents and write them as PDF.
+    """Close a billing period, and issue its invoices and credit notes as numbered PDFs.
 
     Run it again to replace cancelled documents or to write missing files.
 
@@ -283,7 +300,7 @@ def cancel(
     passphrase_file: Passphrase = None,
     as_json: Json = False,
 ) -> None:
-    """Cancel a document with a numbered cancellation, and reverse its amount.
+    """Cancel an invoice or credit note with a numbered cancellation that reverses its amount.
 
     Example: `gridpact community cancel sonnfeld 2026-0017`
     """
@@ -350,9 +367,10 @@ def forget(
     name: Annotated[str, typer.Argument(help="Name or number of the member.")],
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Erase a member who has left and paid: readings, bill lines, address and keys.
+    """Erase a former member's personal data: readings, bill lines, address and keys.
 
-    This is possible after the first `close` once `correction_days` have passed since the last day.
+    The member must have left and paid. Erasure is possible after the first `close` once
+    `correction_days` have passed since the member's last day.
 
     Example: `gridpact community forget sonnfeld "Ben Kern"`
     """

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.books import YearFilter, print_parts, print_records
-from gridpact.apps.cli.office.commands import Folder, Json, open_office
+from gridpact.apps.cli.office.commands import Folder, open_office
+from gridpact.apps.cli.options import Json
 from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
 
@@ -19,10 +20,16 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 entry = typer.Typer(
-    name="entry", no_args_is_help=True, help="Income and costs that have no invoice."
+    name="entry",
+    no_args_is_help=True,
+    help="Record and categorize income and costs that have no invoice.",
 )
-Voucher = Annotated[str, typer.Argument(help="As `entry list` shows it, such as E12 or C3.")]
-CategoryName = Annotated[str, typer.Argument(help="A name of your choice, such as Insurance.")]
+Voucher = Annotated[
+    str, typer.Argument(help="Voucher number from `entry list`, such as E12 or C3.")
+]
+CategoryName = Annotated[
+    str, typer.Argument(help="Category name of your choice, such as Insurance.")
+]
 Vat = Annotated[str, typer.Option(metavar="PERCENT", help="VAT rate that the amount includes.")]
 Neutral = Annotated[
     bool,
@@ -48,7 +55,8 @@ def add(
     cost: Annotated[str, typer.Option(metavar="AMOUNT", help="Amount spent.")] = "",
     text: Annotated[str, typer.Option(help="Description, such as a receipt's number.")] = "",
     day: Annotated[
-        datetime | None, typer.Option("--date", formats=["%Y-%m-%d"], help="Default: today.")
+        datetime | None,
+        typer.Option("--date", formats=["%Y-%m-%d"], help="Date of the entry. Default: today."),
     ] = None,
     vat: Vat = "0",
     neutral: Neutral = False,

@@ -30,6 +30,7 @@ from gridpact.apps.cli.office.keys import key
 from gridpact.apps.cli.office.pay import pay
 from gridpact.apps.cli.office.remind import remind
 from gridpact.apps.cli.office.send import send
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys
 from gridpact.core.errors import InputError, Problem
@@ -45,7 +46,9 @@ else:
     Language = Literal[tuple(list_languages())]  # a choice of the installed catalogues
 
 community = typer.Typer(
-    name="community", no_args_is_help=True, help="Energy communities: who pays and gets what."
+    name="community",
+    no_args_is_help=True,
+    help="Manage an energy community: members, readings, invoices, payments and books.",
 )
 community.command()(init)
 community.command()(members)
@@ -109,7 +112,7 @@ def try_(
     ] = None,
     time_zone: Annotated[str, typer.Option(help="Of the community.")] = "Europe/Vienna",
     settings: FileForm = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
     tax_profile: Annotated[
         Path | None, typer.Option(help="Tax profile with your country and currency. Default: EUR.")
     ] = None,

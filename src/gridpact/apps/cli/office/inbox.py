@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gridpact.apps.cli.office.commands import Folder, Json, Passphrase, open_key, open_office
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
+from gridpact.apps.cli.options import Json
 
 if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey

@@ -13,19 +13,23 @@ def invite(
     folder: Annotated[Path, typer.Argument(help="Folder of the community, or of a validator.")],
     name: Annotated[
         str,
-        typer.Argument(help="Of a member: name, e-mail address or number; else to sign in with."),
+        typer.Argument(
+            help="A member's name, e-mail address or number; for anyone else, a user name."
+        ),
     ],
     role: Annotated[
         Literal["member", "office", "auditor"],
-        typer.Option(help="member, office or auditor. An auditor needs no membership."),
+        typer.Option(
+            help="Access to grant: member, office or auditor. An auditor need not be a member."
+        ),
     ] = "member",
     url: Annotated[
-        str, typer.Option(help="What people type to reach the server.")
+        str, typer.Option(help="Public URL of `gridpact serve`, used in the link.")
     ] = "http://127.0.0.1:8420",
 ) -> None:
-    """Print a link with which a person chooses a password for the pages of `gridpact serve`.
+    """Print an invitation link with which a person sets a password for the web app.
 
-    It works once, within two weeks, also for a forgotten password.
+    The link works once and expires after two weeks. Use it also to reset a forgotten password.
 
     Example: `gridpact community invite sonnfeld anna@example.org --role auditor`
     """

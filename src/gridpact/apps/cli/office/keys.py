@@ -26,7 +26,7 @@ def key(
     folder: Folder,
     passphrase_file: Passphrase = None,
     lost: Annotated[
-        bool, typer.Option("--recover", help="The passphrase is lost: ask for the recovery code.")
+        bool, typer.Option("--recover", help="Use the recovery code instead of a lost passphrase.")
     ] = False,
     member: Annotated[
         str | None,
@@ -36,13 +36,14 @@ def key(
         str | None,
         typer.Option(
             metavar="HEX|FILE",
-            help="Of the key that the member holds itself; without it the office holds a new one.",
+            help="Public key of a member who keeps their own private key. Without it, the office "
+            "generates and keeps a new key.",
         ),
     ] = None,
 ) -> None:
-    """Replace the office's key, its passphrase and the recovery code; or a member's key.
+    """Replace the office's signing key, passphrase and recovery code, or a member's key.
 
-    The ledger records the new key. Documents and proofs stay valid.
+    The ledger records the new key. Existing documents and proofs stay valid.
 
     Example: `gridpact community key sonnfeld`
     """

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.community import clock
 from gridpact.core.errors import InputError, Problem
@@ -38,15 +39,25 @@ def pay(
     ] = None,
     meant: Annotated[
         list[str] | None,
-        typer.Option("--for", metavar="ID=INVOICE", help="Book or move an entry; ID= is optional."),
+        typer.Option(
+            "--for",
+            metavar="ID=INVOICE",
+            help="Assign a bank entry to an invoice, or reassign it. ID= is optional.",
+        ),
     ] = None,
     ignored: Annotated[
         list[str] | None,
-        typer.Option("--ignore", metavar="ID", help="An entry for no invoice: E17 or july.csv:7."),
+        typer.Option(
+            "--ignore",
+            metavar="ID",
+            help="Mark a bank entry as paying no invoice; ID is like E17 or july.csv:7.",
+        ),
     ] = None,
     duplicates: Annotated[
         list[str] | None,
-        typer.Option("--duplicate", metavar="ID", help="An entry whose money was read before."),
+        typer.Option(
+            "--duplicate", metavar="ID", help="Mark a bank entry as a duplicate of an earlier one."
+        ),
     ] = None,
     undone: Annotated[
         list[str] | None,
@@ -68,16 +79,26 @@ def pay(
         bool, typer.Option("--unmatched", help="List the entries that wait for a decision.")
     ] = False,
     list_all: Annotated[bool, typer.Option("--list", help="List all bank entries.")] = False,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
-    direction: Annotated[str | None, _answer("Amounts without a sign are: in or out.")] = None,
-    debit_mark: Annotated[str | None, _answer("The word that marks outgoing payments.")] = None,
-    date_order: Annotated[str | None, _answer("For 03/04/26: dmy, mdy or ymd.")] = None,
-    decimal_mark: Annotated[str | None, _answer("For 1.250: comma or point.")] = None,
-    fees: Annotated[str | None, _answer("A fee column is: included or separate.")] = None,
+    as_json: Json = False,
+    direction: Annotated[
+        str | None, _answer("Direction of amounts that have no sign: in or out.")
+    ] = None,
+    debit_mark: Annotated[
+        str | None, _answer("Word with which the statement marks debits.")
+    ] = None,
+    date_order: Annotated[
+        str | None, _answer("Order of dates like 03/04/26: dmy, mdy or ymd.")
+    ] = None,
+    decimal_mark: Annotated[
+        str | None, _answer("Decimal mark in amounts like 1.250: comma or point.")
+    ] = None,
+    fees: Annotated[
+        str | None, _answer("Whether fees are included in the amount or separate.")
+    ] = None,
     account: Annotated[str | None, _answer("IBAN of another account of the community.")] = None,
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Book bank statements; without one, write SEPA files for direct debits and payouts.
+    """Book bank statements or, without any, write SEPA files for direct debits and payouts.
 
     Example: `gridpact community pay sonnfeld statement.xml`
     """

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.office.books import print_records
-from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, Json, open_office
+from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, open_office
 from gridpact.apps.cli.office.send import PASSWORD_HELP, mail_password
+from gridpact.apps.cli.options import Json
 from gridpact.community import clock
 
 if TYPE_CHECKING:
@@ -34,9 +35,9 @@ def remind(
     dry_run: DryRun = False,
     as_json: Json = False,
 ) -> None:
-    """Write and record a reminder for each member with overdue invoices.
+    """Write and record a payment reminder for each member with overdue invoices.
 
-    Import the latest bank statement first. Running the command again reminds nobody twice.
+    Import the latest bank statement first. Running the command again creates no duplicates.
 
     Example: `gridpact community remind sonnfeld --dry-run`
     """

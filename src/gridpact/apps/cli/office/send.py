@@ -13,20 +13,22 @@ import typer
 from gridpact.apps.cli.office.commands import DryRun, Folder, open_office
 
 PASSWORD = "GRIDPACT_MAIL_PASSWORD"  # noqa: S105 (the name of a variable)
-PASSWORD_HELP = f"Of the e-mail account; else the variable {PASSWORD}."
+PASSWORD_HELP = f"File with the password of the e-mail account. Default: {PASSWORD}."
 
 
 def send(
     command: typer.Context,
     folder: Folder,
-    period: Annotated[str, typer.Argument(help="Such as 2026-11.")],
+    period: Annotated[str, typer.Argument(help="Billing period, such as 2026-11.")],
     again: Annotated[
-        list[str] | None, typer.Option(help="Number of a document that goes once more.")
+        list[str] | None, typer.Option(help="Number of a document to send again. Repeatable.")
     ] = None,
     password_file: Annotated[Path | None, typer.Option(help=PASSWORD_HELP)] = None,
     dry_run: DryRun = False,
 ) -> None:
-    """Send a period's documents by e-mail, each once; name those to print.
+    """E-mail a period's invoices and credit notes, and list those that must be printed.
+
+    Each document is sent only once, unless you name it with --again.
 
     Example: `gridpact community send sonnfeld 2026-11 --password-file mail.txt`
     """

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import (
     EXIT_FAILED_CHECK,
     LARGEST_SNAPSHOT_BYTES,
@@ -46,28 +47,34 @@ def audit(
     root: Annotated[
         str,
         typer.Option(
-            help="Expected hash of a block's record, such as the last one, from elsewhere; or the "
-            "code on a community's documents."
+            help="Block hash from an independent source, or the check code on a community's "
+            "invoices. The ledger must contain that block."
         ),
     ] = "",
     scenario: Annotated[
-        str, typer.Option(help="Scenario file or built-in name: trace all carbon again.")
+        str,
+        typer.Option(
+            help="Scenario file or built-in name. Also recomputes each slot's power flow and "
+            "carbon tracing."
+        ),
     ] = "",
     since: Annotated[
         Path | None,
-        typer.Option(help="What `snapshot` wrote after an earlier audit: only later blocks."),
+        typer.Option(help="Snapshot taken after an earlier audit. Only later blocks are checked."),
     ] = None,
     anchored: Annotated[
         Path | None,
-        typer.Option(help="Ledger of the master chain: compare the blocks that it has anchored."),
+        typer.Option(
+            help="Ledger of the master chain. Also compares the blocks with their anchors."
+        ),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Re-execute every block from genesis and compare everything that is stored.
+    """Re-execute a ledger from its first block, and compare the results with the stored data.
 
-    Signatures, nonces, payload hashes, links, roots, receipts; money, escrow and energy at each
-    barrier. With the scenario the power flow of each slot is solved again, and its carbon traced
-    again. Exit code 1 when anything differs.
+    The audit checks signatures, nonces, payload hashes, block links, state roots and receipts, and
+    that money, escrow and energy balance at each phase change. The exit code is 1 if anything
+    differs.
 
     Example: `gridpact audit out/demo/ledger --scenario rural-day`
     """
@@ -184,27 +191,41 @@ def _how_checked(report: AuditReport) -> str:
 
 def prove(
     ledger: LedgerArgument,
-    output: Annotated[Path, typer.Option("-o", "--output", help="Where the proof goes.")],
-    bill: Annotated[str, typer.Option(help="A participant's bill with all its lines.")] = "",
-    carbon: Annotated[str, typer.Option(help="A participant's carbon statement.")] = "",
-    use: Annotated[
-        str, typer.Option(help="What a participant used, with the certificates retired for it.")
+    output: Annotated[Path, typer.Option("-o", "--output", help="Proof file to write.")],
+    bill: Annotated[
+        str, typer.Option(help="Prove this participant's bill with all its lines.")
     ] = "",
-    day: Annotated[str, typer.Option(help="Day of these, YYYY-MM-DD; the last one.")] = "",
-    state: Annotated[str, typer.Option(help="A state key, present or absent.")] = "",
-    tx: Annotated[str, typer.Option(help="A transaction id in hexadecimal.")] = "",
+    carbon: Annotated[str, typer.Option(help="Prove this participant's carbon statement.")] = "",
+    use: Annotated[
+        str,
+        typer.Option(
+            help="Prove this participant's consumption and the certificates retired for it."
+        ),
+    ] = "",
+    day: Annotated[
+        str,
+        typer.Option(
+            help="Day for --bill, --carbon or --use, as YYYY-MM-DD. Default: the last day."
+        ),
+    ] = "",
+    state: Annotated[
+        str, typer.Option(help="Prove the value or the absence of this state key.")
+    ] = "",
+    tx: Annotated[str, typer.Option(help="Prove the transaction with this hexadecimal id.")] = "",
     decision: Annotated[
-        int, typer.Option(help="A block's height: that validators decided on its record.")
+        int, typer.Option(help="Prove that the validators committed the block at this height.")
     ] = 0,
     anchored: Annotated[
         Path | None,
         typer.Option(
-            help="Ledger of the master chain, where the block is anchored: the proof then needs a "
-            "record of the master only."
+            help="Ledger of the master chain that anchors the block. The proof then verifies "
+            "against a block hash of the master chain."
         ),
     ] = None,
 ) -> None:
-    """Write a proof that can be checked offline, without the ledger.
+    """Write a proof that `verify` checks offline, without the ledger.
+
+    Choose exactly one of --bill, --carbon, --use, --state, --tx and --decision.
 
     Example: `gridpact prove out/demo/ledger --bill h0-a-008 -o bill.proof` or
     `gridpact prove out/demo/ledger --carbon h0-a-008 -o carbon.proof`

@@ -11,11 +11,13 @@ from gridpact.core.files import write_atomically
 
 
 def checker(
-    page: Annotated[Path, typer.Argument(help="Where the page goes, such as check.html.")],
+    page: Annotated[Path, typer.Argument(help="HTML file to write, such as check.html.")],
 ) -> None:
-    """Write a page on which members check their invoices, in any browser and offline.
+    """Write an HTML page on which members verify their invoices offline, in any browser.
 
-    It says of a document or a saved bill what `verify` says. Example: `gridpact checker check.html`
+    The page gives the same result as `verify` for an invoice or a saved bill.
+
+    Example: `gridpact checker check.html`
     """
     from gridpact.apps.web.checker import checker_page
 

@@ -25,11 +25,12 @@ ParticipantArgument = Annotated[str, typer.Argument(help="Id of the participant.
 def export(
     participant: ParticipantArgument,
     ledger: LedgerArgument,
-    output: Annotated[Path, typer.Option("-o", "--output", help="Where the JSON file goes.")],
+    output: Annotated[Path, typer.Option("-o", "--output", help="JSON file to write.")],
 ) -> None:
-    """Write everything that a ledger holds of one participant, for that participant.
+    """Export all of a participant's data from a ledger, for that participant.
 
-    Salts and the secret are in it: whoever has the file can open the participant's commitments.
+    Keep the file private: it contains the salts and the secret that open the participant's
+    commitments.
 
     Example: `gridpact export h0-a-008 out/demo/ledger -o h0-a-008.json`
     """
@@ -43,16 +44,21 @@ def export(
 def forget(
     participant: ParticipantArgument,
     ledger: LedgerArgument,
-    seed: Annotated[int, typer.Option(help="Seed of the scenario: the operator's key.")],
+    seed: Annotated[
+        int, typer.Option(help="The scenario's seed, from which the operator's key derives.")
+    ],
     delete: Annotated[
         bool,
-        typer.Option("--delete-copies", help="Also write the run's files without it."),
+        typer.Option(
+            "--delete-copies", help="Also remove the participant from the run's reports and tables."
+        ),
     ] = False,
 ) -> None:
-    """Close a participant's account and remove what is about it, for good.
+    """Close a participant's account and permanently erase their personal data.
 
-    Its orders, readings, bill lines, salts and secret go; envelopes, commitments and one row of
-    totals per year stay. Works on simulated ledgers, whose keys come from the scenario's seed.
+    Orders, readings, bill lines, salts and the secret are deleted. Transaction envelopes,
+    commitments and yearly totals remain. This works on simulated ledgers, whose keys derive from
+    the scenario's seed.
 
     Example: `gridpact forget h0-a-008 out/demo/ledger --seed 7`
     """
@@ -86,11 +92,11 @@ def forget(
 
 def snapshot(
     ledger: LedgerArgument,
-    output: Annotated[Path, typer.Option("-o", "--output", help="Where the snapshot goes.")],
+    output: Annotated[Path, typer.Option("-o", "--output", help="Snapshot file to write.")],
 ) -> None:
-    """Write the state after the last block, with which a ledger can begin without a past.
+    """Save a ledger's current state, from which `restore` starts a ledger without its history.
 
-    The private part is in it: keep it as you keep the ledger.
+    The snapshot includes private data, so protect it like the ledger.
 
     Example: `gridpact snapshot out/demo/ledger -o demo.snapshot`
     """
@@ -107,18 +113,21 @@ def snapshot(
 
 
 def restore(
-    snapshot: Annotated[Path, typer.Argument(help="A file that `snapshot` wrote.")],
-    folder: Annotated[Path, typer.Argument(help="The new ledger's folder; empty or absent.")],
+    snapshot: Annotated[Path, typer.Argument(help="File written by `snapshot`.")],
+    folder: Annotated[
+        Path, typer.Argument(help="Folder for the new ledger; it must be empty or not exist.")
+    ],
     genesis: Annotated[
-        Path | None, typer.Option(help="A genesis.json that the chain must have begun with.")
+        Path | None, typer.Option(help="Require that the chain began with this genesis.json.")
     ] = None,
     root: Annotated[
-        str, typer.Option(help="Hash of the block's record, from a source you trust.")
+        str,
+        typer.Option(help="Expected hash of the snapshot's block, from a source that you trust."),
     ] = "",
 ) -> None:
-    """Begin a ledger folder with a snapshot; it goes on from that block.
+    """Create a ledger from a snapshot, continuing from the snapshot's block.
 
-    Without --root the snapshot is only known to be in itself consistent.
+    Without --root, only the snapshot's internal consistency is checked.
 
     Example: `gridpact restore demo.snapshot out/again --root 5f1c...`
     """

@@ -8,6 +8,7 @@ from typing import Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, file_bytes, print_json
 from gridpact.core.errors import InputError, Problem, hash_from
 
@@ -33,14 +34,17 @@ PAGE = b"%PDF-"
 
 def verify(
     proof: Annotated[
-        Path, typer.Argument(help="A file that `prove` wrote, or a document of a community.")
+        Path,
+        typer.Argument(
+            help="Proof written by `prove`, or a community's invoice or credit note (PDF)."
+        ),
     ],
     root: Annotated[
         str,
         typer.Option(
-            help="Hash of the block's record, 64 hexadecimal digits: `prove` prints it, `audit` "
-            "that of the last block. Get it from a source you trust. Not with --validators. For a "
-            "document: the code on that of a neighbour."
+            help="Block hash (64 hexadecimal digits) from a source that you trust. `prove` prints "
+            "it, and `audit` prints that of the last block. For a PDF, give the check code on "
+            "another member's document. Omit it with --validators."
         ),
     ],
     validators: Annotated[
@@ -48,13 +52,15 @@ def verify(
         typer.Option(
             is_eager=True,
             callback=_in_place_of_root,
-            help="For a decision: a folder with `node.json` and `genesis.json` of any validator, "
-            "from a source you trust.",
+            help="For a proof from `prove --decision`: a folder with any validator's `node.json` "
+            "and `genesis.json`, from a source that you trust.",
         ),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Check a proof offline and say what it proves. Exit code 1 when it proves nothing.
+    """Verify a proof offline and print its contents.
+
+    The exit code is 1 if the proof is invalid.
 
     Example: `gridpact verify bill.proof --root 5f1c...`
     """

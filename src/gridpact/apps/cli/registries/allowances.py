@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows
 from gridpact.apps.cli.proofs.audit import opened, write_proof
 from gridpact.core.errors import InputError, Problem
@@ -23,19 +24,25 @@ FLOWS = ("allocated", "carried", "surrendered", "cancelled", "lapsed", "banked")
 
 def allowances(
     ledger: Annotated[Path, typer.Argument(help="A ledger folder, or the folder of a run.")],
-    member: Annotated[str, typer.Option(help="Statements of this participant only.")] = "",
-    scheme: Annotated[str, typer.Option(help="Of this scheme only.")] = "",
-    cycle: Annotated[int, typer.Option(help="Of this cycle only.")] = 0,
+    member: Annotated[
+        str, typer.Option(help="Show this participant's statements and holdings.")
+    ] = "",
+    scheme: Annotated[str, typer.Option(help="Show only this allowance scheme.")] = "",
+    cycle: Annotated[
+        int, typer.Option(help="Show only the cycle with this number; 0 shows all.")
+    ] = 0,
     output: Annotated[
         Path | None,
-        typer.Option("-o", "--output", help="Write the member's last statement with its proof."),
+        typer.Option(
+            "-o", "--output", help="Write a proof of the member's latest statement to this file."
+        ),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Show carbon cycles: who was allocated how much, what was surrendered, banked and fined.
+    """Show each carbon cycle's allocated, surrendered and banked allowances, and its fines.
 
-    With --member the statements of one participant, and what it has now; with -o the last statement
-    as a proof that `verify` checks offline.
+    With --member, it shows one participant's statements and current holdings. Add -o to write the
+    latest statement as a proof that `verify` checks offline.
 
     Example: `gridpact allowances out/village` or
     `gridpact allowances out/village --member h0-a-008 -o allowances.proof`

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, print_rows, zone_from
 from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder, opened, signing_with
 from gridpact.core.errors import InputError, Problem
@@ -28,16 +29,21 @@ FORMS = ("energytag", "eu-go")
 SHOWN = 20
 
 FileArgument = Annotated[
-    Path, typer.Argument(help="Table of another register, in either form.", show_default=False)
+    Path,
+    typer.Argument(
+        help="Another registry's export (CSV), in energytag or eu-go format.", show_default=False
+    ),
 ]
 ZoneOption = Annotated[
-    str, typer.Option(help="Of times that name none, such as Europe/Vienna.", show_default=False)
+    str,
+    typer.Option(
+        help="Time zone of times without an offset, such as Europe/Vienna.", show_default=False
+    ),
 ]
-JsonOption = Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")]
 
 certificates = typer.Typer(
     name="certificates",
-    help="Certificates of a ledger: sums and scores, files, double claims.",
+    help="Inspect a ledger's green certificates, and reconcile them with other registries.",
     no_args_is_help=True,
 )
 
@@ -46,14 +52,18 @@ certificates = typer.Typer(
 def show(
     ledger: LedgerArgument,
     hours: Annotated[
-        bool, typer.Option("--hours", help="Also by hour of the day; in JSON every hour.")
+        bool,
+        typer.Option(
+            "--hours",
+            help="Also show the matched share by hour of the day; with --json, for every hour.",
+        ),
     ] = False,
     time_zone: Annotated[
-        str, typer.Option(help="Of the hours, such as Europe/Vienna.", show_default="UTC")
+        str, typer.Option(help="Time zone for --hours, such as Europe/Vienna.", show_default="UTC")
     ] = "",
-    as_json: JsonOption = False,
+    as_json: Json = False,
 ) -> None:
-    """Print sums by zone and day, and how much of each member's use certificates match.
+    """Show certificate totals by zone and day, and each member's matched share of consumption.
 
     Example: `gridpact certificates show out/green`
     """
@@ -113,8 +123,10 @@ def _percent(permille: int | None) -> str:
 
 
 @certificates.command()
-def devices(ledger: LedgerArgument, as_json: JsonOption = False) -> None:
-    """List registered devices with their owners, for who may read the whole ledger.
+def devices(ledger: LedgerArgument, as_json: Json = False) -> None:
+    """List the registered devices and their owners.
+
+    This requires read access to the whole ledger.
 
     Example: `gridpact certificates devices out/green`
     """
@@ -147,10 +159,10 @@ def devices(ledger: LedgerArgument, as_json: JsonOption = False) -> None:
 def export(
     participant: Annotated[str, typer.Argument(help="Id of the participant.")],
     ledger: LedgerArgument,
-    output: Annotated[Path, typer.Option("-o", "--output", help="Where the CSV file goes.")],
-    form: Annotated[str, typer.Option(help=f"Columns: {', '.join(FORMS)}.")] = FORMS[0],
+    output: Annotated[Path, typer.Option("-o", "--output", help="CSV file to write.")],
+    form: Annotated[str, typer.Option(help=f"File format: {', '.join(FORMS)}.")] = FORMS[0],
 ) -> None:
-    """Write what a participant holds and has retired, a row for each device and slot.
+    """Export a participant's held and retired certificates, with one row per device and slot.
 
     Example: `gridpact certificates export h0-a-008 out/green -o h0-a-008.csv`
     """
@@ -170,11 +182,12 @@ def compare(
     ledger: LedgerArgument,
     file: FileArgument,
     time_zone: ZoneOption = "",
-    as_json: JsonOption = False,
+    as_json: Json = False,
 ) -> None:
-    """Find energy that another register has certified too. Exit code 1 when there is any.
+    """Find energy that is certified both on this ledger and in another registry.
 
-    Devices are compared by id, periods by overlap. Ids that are not registered here are named.
+    Devices are matched by id, and periods by overlap. Unknown device ids are listed. The exit code
+    is 1 if any energy is certified twice.
 
     Example: `gridpact certificates compare out/green official.csv`
     """
@@ -207,18 +220,21 @@ def import_file(
     ledger: LedgerArgument,
     file: FileArgument,
     seed: Annotated[
-        int | None, typer.Option(help="Seed of the scenario, for keys of a simulated ledger.")
+        int | None,
+        typer.Option(help="The scenario's seed, from which a simulated ledger's keys derive."),
     ] = None,
     key: Annotated[
-        Path | None, typer.Option(help="File with the issuer's own key.", show_default=False)
+        Path | None,
+        typer.Option(help="The issuer's key file, instead of --seed.", show_default=False),
     ] = None,
     time_zone: ZoneOption = "",
-    as_json: JsonOption = False,
+    as_json: Json = False,
 ) -> None:
-    """Withdraw certificates of energy that has official ones elsewhere; it gets none here later.
+    """Withdraw the certificates of energy that another registry has officially certified.
 
-    The issuer signs. What members bought or used stays, and counts against the device's next
-    certificates. Rows that are an internal claim there change nothing.
+    The issuer signs the withdrawal, and that energy receives no further certificates here.
+    Certificates that members already bought or retired stay valid, and are deducted from the
+    device's future certificates. Rows marked as internal claims change nothing.
 
     Example: `gridpact certificates import out/green official.csv --seed 20160609`
     """

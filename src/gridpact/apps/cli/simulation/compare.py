@@ -8,18 +8,19 @@ from typing import Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar
 from gridpact.core.errors import InputError, Problem
 
 compare = typer.Typer(
     name="compare",
-    help="Markets on the same day, consensus protocols on the same network.",
+    help="Compare market mechanisms or consensus protocols under equal conditions.",
     no_args_is_help=True,
 )
 
 WIDTH = 80
 Out = Annotated[
-    Path | None, typer.Option(help="Write one page with table and plots, and the numbers, here.")
+    Path | None, typer.Option(help="Folder for an HTML report with plots, and for its data.")
 ]
 
 
@@ -28,14 +29,15 @@ def markets(
     scenario: Annotated[
         Path | None,
         typer.Argument(
-            help="A scenario (TOML), of which the first day is traded; the built-in "
-            "day when left out."
+            help="Scenario file (TOML) whose first day is simulated. Default: the built-in day."
         ),
     ] = None,
     out: Out = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Trade one day in every market that fits it, and with feed-in and retail tariffs only.
+    """Simulate one day in every applicable market, and without a market as a baseline.
+
+    In the baseline, members pay the retail price and receive the feed-in tariff.
 
     Example: `gridpact compare markets village/scenario.toml --out out/markets`
     """
@@ -60,7 +62,7 @@ def markets(
 @compare.command()
 def consensus(
     out: Out = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
     """Run every consensus protocol on one simulated network, with and without faults.
 

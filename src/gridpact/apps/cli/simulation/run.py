@@ -10,6 +10,7 @@ from typing import Annotated
 import typer
 
 from gridpact.apps.cli.jit_notice import announce_compilation
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import numbered, print_json, program, trading_display
 from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES
 from gridpact.core.errors import InputError, Problem
@@ -24,42 +25,46 @@ def run(
     scenario: Annotated[
         Path | None,
         typer.Argument(
-            help="A scenario (TOML) or its folder, or a day of microgrids (JSON, aeps22, "
-            "rural-quarters); the built-in day when left out."
+            help="Scenario file (TOML) or its folder, or a microgrid day (a JSON file, aeps22 or "
+            "rural-quarters). Default: the built-in day."
         ),
     ] = None,
     out: Annotated[
         Path | None,
-        typer.Option(help="Folder for ledger and report; out/NAME, numbered, when left out."),
+        typer.Option(help="Folder for the ledger and report. Default: a new folder out/NAME-N."),
     ] = None,
-    days: Annotated[int | None, typer.Option(help="Trade this many days.")] = None,
-    seed: Annotated[int | None, typer.Option(help="Another seed than the scenario's.")] = None,
+    days: Annotated[
+        int | None, typer.Option(help="Number of days to simulate. Default: set by the scenario.")
+    ] = None,
+    seed: Annotated[
+        int | None, typer.Option(help="Random seed. Default: set by the scenario.")
+    ] = None,
     engine: Annotated[
-        str, typer.Option(help=f"What orders transactions: {', '.join(ENGINES)}.")
+        str, typer.Option(help=f"Consensus engine that orders transactions: {', '.join(ENGINES)}.")
     ] = "embedded",
     validators: Annotated[
         int | None,
-        typer.Option(help="Processes that decide together; 4 when left out."),
+        typer.Option(help="Number of validator processes of a network engine. Default: 4."),
     ] = None,
     market: Annotated[
         str | None,
-        typer.Option(
-            help=f"Market mechanism: {', '.join(MARKETS)}; the scenario's own when left out."
-        ),
+        typer.Option(help=f"Market mechanism: {', '.join(MARKETS)}. Default: set by the scenario."),
     ] = None,
     certificates: Annotated[
         str | None,
         typer.Option(
-            help=f"Certificates for generation: {', '.join(SCHEMES)}; the scenario's own when "
-            "left out."
+            help=f"Green certificate scheme: {', '.join(SCHEMES)}. Default: set by the scenario."
         ),
     ] = None,
     replace: Annotated[
         bool, typer.Option("--replace", help="Replace an earlier run in --out.")
     ] = False,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Trade whole days on real profiles: orders, clearing, ledger, settlement, report.
+    """Simulate a scenario's days of trading, and write the ledger and a report.
+
+    Each day goes through orders, clearing, metering and settlement on real load and generation
+    profiles.
 
     Example: `gridpact run --out out/first` or `gridpact run --market microgrid --engine raft`
     """
@@ -120,10 +125,12 @@ def _target(out: Path | None, name: str, replace: bool) -> Path:
 
 
 def validate(
-    scenario: Annotated[Path, typer.Argument(help="A scenario (TOML) or its folder.")],
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    scenario: Annotated[Path, typer.Argument(help="Scenario file (TOML) or its folder.")],
+    as_json: Json = False,
 ) -> None:
-    """List all problems of a scenario and its data at once; exit code 2 when there are any.
+    """Check a scenario and its data files, and list all problems.
+
+    The exit code is 2 if there are any.
 
     Example: `gridpact validate village.toml`
     """

@@ -12,24 +12,26 @@ from gridpact.core.errors import InputError, Problem
 
 
 def sweep(
-    scenario: Annotated[Path, typer.Argument(help="A scenario (TOML) or its folder.")],
+    scenario: Annotated[Path, typer.Argument(help="Scenario file (TOML) or its folder.")],
     vary: Annotated[
         list[str],
         typer.Option(
             metavar="FIELD=VALUES",
-            help="A key as the scenario has it, such as tariff.retail=0.3,0.35 or seed=1..5; "
-            "once for each field.",
+            help="Scenario key and its values, such as tariff.retail=0.3,0.35 or seed=1..5. Repeat "
+            "it for each key.",
         ),
     ],
     out: Annotated[
-        Path, typer.Option(help="Folder for the results; runs that it has are not run again.")
+        Path,
+        typer.Option(help="Folder for the results. Runs that it already contains are skipped."),
     ] = Path("out/sweep"),
-    jobs: Annotated[int, typer.Option(help="Runs at a time; -1 is as many as cores.")] = -1,
+    jobs: Annotated[int, typer.Option(help="Number of parallel runs; -1 uses all cores.")] = -1,
     dask: Annotated[
-        str | None, typer.Option(help="Run on the cluster of this scheduler: tcp://HOST:8786.")
+        str | None,
+        typer.Option(help="Run on a Dask cluster with this scheduler, such as tcp://HOST:8786."),
     ] = None,
 ) -> None:
-    """Run a scenario with every combination of values: a table with a row for each run.
+    """Run a scenario for every combination of parameter values, and tabulate the results.
 
     Example: `gridpact sweep village --vary battery.capacity_wh=0,5000 --vary seed=1..5`
     """

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar
 from gridpact.apps.cli.proofs.audit import ledger_folder, opened, signing_with
 from gridpact.core.errors import InputError, Problem
@@ -19,36 +20,41 @@ DEPOSIT_MAX = 1_000_000_000
 
 
 def anchor(
-    ledger: Annotated[Path, typer.Argument(help="Ledger of the slave chain, or folder of a run.")],
+    ledger: Annotated[
+        Path, typer.Argument(help="Ledger of the child chain, or the folder of a run.")
+    ],
     to: Annotated[
         Path,
         typer.Option(
-            help="Ledger of the master chain, or folder of one of its validators; with --seed any "
-            "path, where a master chain for trying out is made when absent."
+            help="Ledger of the master chain, or the folder of one of its validators. With --seed, "
+            "a simulated master chain is created if the path does not exist."
         ),
     ],
     party: Annotated[
-        str, typer.Option(help="Substation that anchors, a party of the master chain.")
+        str, typer.Option(help="Id of the anchoring substation on the master chain.")
     ] = "substation",
     seed: Annotated[
-        int | None, typer.Option(help="Of a simulated master chain: gives everybody's keys.")
+        int | None, typer.Option(help="Seed from which a simulated master chain's keys derive.")
     ] = None,
-    key: Annotated[Path | None, typer.Option(help="File with the substation's own key.")] = None,
+    key: Annotated[
+        Path | None, typer.Option(help="The substation's key file, instead of --seed.")
+    ] = None,
     validators: Annotated[
         Path | None,
         typer.Option(
-            help="Folder of any validator of the slave chain: the master then checks their "
-            "decisions. Needed once, when the chain is registered."
+            help="Folder of any validator of the child chain, so that the master chain verifies "
+            "its commits. Needed only when the chain is registered."
         ),
     ] = None,
     deposit: Annotated[
-        int, typer.Option(help="Lost if the chain forks, in whole units of currency.")
+        int,
+        typer.Option(help="Deposit that is forfeited if the chain forks, in whole currency units."),
     ] = 0,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Anchor a ledger's blocks on a master chain, so that nobody can rewrite them unseen.
+    """Record a ledger's block hashes on a master chain, so that any rewrite is detectable.
 
-    Anchors what came since the last time; the first time it registers the chain.
+    The first call registers the chain. Later calls anchor the blocks added since.
 
     Example: `gridpact anchor out/demo --to out/master --seed 1`
     """
@@ -95,23 +101,25 @@ def anchor(
 
 def report_fork(
     ledger: Annotated[
-        Path, typer.Argument(help="Ledger with other blocks than the anchored ones.")
+        Path, typer.Argument(help="Ledger whose blocks conflict with the anchored ones.")
     ],
     to: Annotated[
         Path,
-        typer.Option(help="Ledger of the master chain, or folder of one of its validators."),
+        typer.Option(help="Ledger of the master chain, or the folder of one of its validators."),
     ],
     party: Annotated[
-        str, typer.Option(help="Who reports: any party of the master chain with a role.")
+        str, typer.Option(help="Id of the reporter: any party that has a role on the master chain.")
     ],
     seed: Annotated[
-        int | None, typer.Option(help="Of a simulated master chain: gives everybody's keys.")
+        int | None, typer.Option(help="Seed from which a simulated master chain's keys derive.")
     ] = None,
-    key: Annotated[Path | None, typer.Option(help="File with the party's own key.")] = None,
+    key: Annotated[
+        Path | None, typer.Option(help="The reporter's key file, instead of --seed.")
+    ] = None,
 ) -> None:
-    """Show a master chain that validators of a slave chain decided on two blocks of one height.
+    """Report to the master chain that a child chain committed two blocks at the same height.
 
-    The chain is not anchored any more then, and its substation loses the deposit.
+    The master chain then stops anchoring that chain, and its substation forfeits the deposit.
 
     Example: `gridpact report-fork out/other --to out/master --party operator --seed 1`
     """

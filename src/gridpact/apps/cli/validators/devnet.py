@@ -36,42 +36,46 @@ LOOK_S = 1.0
 
 def devnet(
     context: typer.Context,
-    out: Annotated[Path, typer.Option(help="Folder of the network, made when absent.")] = Path(
-        "out/devnet"
-    ),
+    out: Annotated[
+        Path, typer.Option(help="Folder of the network; it is created if necessary.")
+    ] = Path("out/devnet"),
     engine: Annotated[
-        str, typer.Option(help=f"What orders transactions: {', '.join(NETWORK_ENGINES)}.")
+        str, typer.Option(help=f"Consensus engine: {', '.join(NETWORK_ENGINES)}.")
     ] = ENGINE,
     validators: Annotated[
-        int, typer.Option(help=f"How many, up to {VALIDATORS_MAX}.")
+        int, typer.Option(help=f"Number of validators, up to {VALIDATORS_MAX}.")
     ] = VALIDATORS,
     chains: Annotated[
-        int, typer.Option(help="Communities with a ledger each, anchored in a master chain.")
+        int,
+        typer.Option(
+            help="Number of communities, each with a child chain anchored on a master chain."
+        ),
     ] = 0,
     trade: Annotated[
         str | None,
         typer.Option(
-            help=f"With --chains: trade a scenario's days in each community, `{BUILT_IN}` or a "
-            "TOML file, and trace their carbon."
+            help=f"With --chains: simulate this scenario (`{BUILT_IN}` or a TOML file) in each "
+            "community, and trace the carbon."
         ),
     ] = None,
     replace: Annotated[
-        bool, typer.Option("--replace", help="Remove an earlier network in --out first.")
+        bool, typer.Option("--replace", help="Delete an existing network in --out first.")
     ] = False,
     trace: Annotated[
-        bool, typer.Option("--trace", help="Validators record what `gridpact replay` plays again.")
+        bool, typer.Option("--trace", help="Record each validator's events for `gridpact replay`.")
     ] = False,
     seconds: Annotated[
-        float | None, typer.Option(help="Stop by itself after so long; else with Ctrl-C.")
+        float | None, typer.Option(help="Stop after this many seconds. Default: run until Ctrl-C.")
     ] = None,
     as_json: Annotated[
-        bool, typer.Option("--json", help="No table; one JSON object at the end.")
+        bool, typer.Option("--json", help="Print one JSON object at the end instead of the table.")
     ] = False,
 ) -> None:
-    """Run a network of validators on this machine, with a live table.
+    """Run a test network of validators on this machine, with a live status table.
 
-    Its keys are unprotected and its parties simulated: for trying out. A network that is there
-    already goes on as it was made. Put load on it from another terminal with `gridpact load`.
+    Its keys are unprotected and its participants are simulated, so use it only for testing. An
+    existing network resumes with its original settings. To send it orders, run `gridpact load` in
+    another terminal.
 
     Example: `gridpact devnet --validators 4 --engine weighted-raft`
     """

@@ -15,30 +15,35 @@ ENGINE = "pbft"
 
 
 def join(
-    home: Annotated[Path, typer.Argument(help="Folder to make, for the new validator.")],
-    name: Annotated[str, typer.Option(help="That no validator there has.")],
-    port: Annotated[int, typer.Option(help="On which the others reach it.")],
+    home: Annotated[Path, typer.Argument(help="Folder to create for the new validator.")],
+    name: Annotated[str, typer.Option(help="Name of the validator, unique in the network.")],
+    port: Annotated[int, typer.Option(help="Port on which other validators connect to it.")],
     output: Annotated[
-        Path, typer.Option("--output", "-o", help="File for the operators of the others.")
+        Path,
+        typer.Option(
+            "--output",
+            "-o",
+            help="Introduction file to write, which the other operators pass to `admit`.",
+        ),
     ],
     like: Annotated[
         Path | None,
-        typer.Option(help="Folder with node.json and genesis.json of a validator there."),
+        typer.Option(help="Folder with the node.json and genesis.json of an existing validator."),
     ] = None,
     genesis: Annotated[
         Path | None,
-        typer.Option(help="In place of --like: the genesis file of a network that begins."),
+        typer.Option(help="Genesis file of a new network, instead of --like."),
     ] = None,
     engine: Annotated[
-        str, typer.Option(help=f"With --genesis: {', '.join(REPLICA_ENGINES)}.")
+        str, typer.Option(help=f"Consensus engine of a new network: {', '.join(REPLICA_ENGINES)}.")
     ] = ENGINE,
     host: Annotated[
-        str, typer.Option(help="Where the others reach it: a name or an address.")
+        str, typer.Option(help="Host name or address at which other validators reach it.")
     ] = "127.0.0.1",
 ) -> None:
-    """Make a validator with keys of its own, and the file that introduces it to the others.
+    """Create a validator with its own keys, and a file that introduces it to the others.
 
-    It joins a network that runs, or founds one with others who do the same.
+    Use --like to join a running network, or --genesis to found one with other validators.
 
     Example: `gridpact join val-5 --like val-1 --name val-5 --port 7105 -o val-5.json`
     """
@@ -57,10 +62,12 @@ def join(
 
 
 def admit(
-    home: Annotated[Path, typer.Argument(help="Folder of a validator; it may run.")],
-    newcomer: Annotated[Path, typer.Argument(help="File that `gridpact join` wrote.")],
+    home: Annotated[
+        Path, typer.Argument(help="Folder of the existing validator, which may be running.")
+    ],
+    newcomer: Annotated[Path, typer.Argument(help="Introduction file written by `gridpact join`.")],
 ) -> None:
-    """Let a validator know one that joins; nobody restarts.
+    """Add a new validator to an existing validator's peers, without a restart.
 
     Example: `gridpact admit out/devnet/validator-1 val-5.json`
     """

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json
 from gridpact.apps.cli.proofs.statement_text import plain
 from gridpact.consensus.engines import REPLICA_ENGINES
@@ -21,15 +22,17 @@ if TYPE_CHECKING:
 
 DOOR_WAITS_S = 10.0
 
-signer = typer.Typer(name="signer", help="The process that signs for a validator, and its keys.")
+signer = typer.Typer(
+    name="signer", help="Manage a validator's signing key and double-sign protection."
+)
 
 
 def node(
     home: Annotated[Path, typer.Argument(help="Folder of a validator.")],
 ) -> None:
-    """Run one validator until it is asked to end.
+    """Run one validator until it is stopped.
 
-    Its log goes to standard error. `docs/how-to/validators.md` says what is in its folder.
+    It logs to standard error. `gridpact manual validators` describes its folder.
 
     Example: `gridpact node out/devnet/validator-1`
     """
@@ -46,12 +49,16 @@ def load(
     network: Annotated[Path, typer.Argument(help="Folder of a network that `devnet` runs.")] = Path(
         "out/devnet"
     ),
-    orders: Annotated[int, typer.Option(min=1, help="How many signed orders.")] = 20_000,
-    clients: Annotated[int, typer.Option(min=1, max=1_000, help="Who hand in side by side.")] = 4,
-    batch: Annotated[int, typer.Option(min=1, max=10_000, help="Of each client at a time.")] = 250,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    orders: Annotated[int, typer.Option(min=1, help="Number of orders to submit.")] = 20_000,
+    clients: Annotated[
+        int, typer.Option(min=1, max=1_000, help="Number of concurrent clients.")
+    ] = 4,
+    batch: Annotated[
+        int, typer.Option(min=1, max=10_000, help="Orders that each client submits at a time.")
+    ] = 250,
+    as_json: Json = False,
 ) -> None:
-    """Hand signed orders in at a running network, and say how fast they became durable.
+    """Load-test a running network with signed orders, and report throughput and commit latency.
 
     Example: `gridpact load out/devnet --orders 50000`
     """
@@ -101,12 +108,12 @@ async def _within(connecting: Coroutine[Any, Any, RemoteEngine], network: Path) 
 
 @signer.command()
 def allow(
-    home: Annotated[Path, typer.Argument(help="Folder of a validator that was restored.")],
+    home: Annotated[Path, typer.Argument(help="Folder of the restored validator.")],
 ) -> None:
-    """Let a validator take part again whose data were restored from an older copy.
+    """Allow a validator that was restored from an older backup to take part again.
 
-    It stays without a vote until it has everything that it had confirmed before. Do this only when
-    no other copy of the validator runs.
+    It does not vote until it has caught up with everything that it confirmed before. Do this only
+    if no other copy of the validator is running.
 
     Example: `gridpact signer allow out/devnet/validator-2`
     """
@@ -123,9 +130,9 @@ def allow(
 @signer.command()
 def show(
     home: Annotated[Path, typer.Argument(help="Folder of a validator.")],
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Json = False,
 ) -> None:
-    """Show a signer's key and how far it has signed.
+    """Show a validator's public key and the last position that it signed.
 
     Example: `gridpact signer show out/devnet/validator-2`
     """
@@ -149,11 +156,12 @@ def show(
 
 @signer.command()
 def passphrase(
-    home: Annotated[Path, typer.Argument(help="Folder of a validator that does not run.")],
+    home: Annotated[Path, typer.Argument(help="Folder of a stopped validator.")],
 ) -> None:
-    """Seal a validator's key with a passphrase, or with another one.
+    """Set or change the passphrase that encrypts a validator's key.
 
-    Give it to the validator in GRIDPACT_PASSPHRASE, or in a file: `docs/how-to/validators.md`.
+    The validator reads it from GRIDPACT_PASSPHRASE or from a file; see `gridpact manual
+    validators`.
 
     Example: `gridpact signer passphrase out/devnet/validator-2`
     """
@@ -166,13 +174,13 @@ def passphrase(
 @signer.command()
 def rotate(
     home: Annotated[Path, typer.Argument(help="Folder of a Raft validator.")],
-    out: Annotated[Path, typer.Option("-o", "--out", help="File for the statement.")] = Path(
+    out: Annotated[Path, typer.Option("-o", "--out", help="Statement file to write.")] = Path(
         "rotation.json"
     ),
 ) -> None:
-    """Make a validator's next key, and a statement about it that its present key signs.
+    """Generate a validator's next key, and a rotation statement signed by its current key.
 
-    Nothing changes yet: every validator, this one last, takes it with `gridpact signer accept`.
+    The key takes effect once every validator, this one last, has run `gridpact signer accept`.
 
     Example: `gridpact signer rotate out/devnet/validator-2 -o rotation.json`
     """
@@ -193,10 +201,12 @@ def rotate(
 
 @signer.command()
 def accept(
-    home: Annotated[Path, typer.Argument(help="Folder of a Raft validator that does not run.")],
-    statement: Annotated[Path, typer.Argument(help="What `gridpact signer rotate` wrote.")],
+    home: Annotated[Path, typer.Argument(help="Folder of a stopped Raft validator.")],
+    statement: Annotated[
+        Path, typer.Argument(help="Statement written by `gridpact signer rotate`.")
+    ],
 ) -> None:
-    """Know a validator by its new key from the next start on.
+    """Accept a validator's new key, effective from the next start.
 
     Example: `gridpact signer accept out/devnet/validator-1 rotation.json`
     """
