@@ -122,7 +122,7 @@ def _without_market(base: Scenario) -> Scenario:
     """
     tariff = base.tariff
     prices: list[Tariff | TariffWindow] = [tariff, *tariff.windows]
-    highest = max(each.retail_micro_per_kwh - each.feed_in_micro_per_kwh for each in prices)
+    highest = max(period.retail_micro_per_kwh - period.feed_in_micro_per_kwh for period in prices)
     return replace(
         base,
         mechanism=next(iter(order_books())),
@@ -157,10 +157,10 @@ def _quoting(scenario: Scenario, name: str, quoting: Quoting, shade_percent: int
 
 def _has_quotes(market: str) -> bool:
     """Return whether members quote prices in this market, so that a strategy can be set."""
-    found = Findings("")
-    agents = TableReader({"quoting": "truthful"}, found)
+    findings = Findings("")
+    agents = TableReader({"quoting": "truthful"}, findings)
     settings_reader(market).market(TableReader({}, Findings("")), agents)
-    return not found.problems
+    return not findings.problems
 
 
 def _has_own_settings(scenario: Scenario) -> bool:
@@ -181,22 +181,22 @@ Outcome = MarketDay | tuple[str, ...]
 
 def _run_all(jobs: Mapping[Key, Scenario], progress: Progress | None) -> dict[Key, Outcome]:
     """Run scenarios in parallel worker processes."""
-    found = {}
+    outcomes = {}
     workers = os.cpu_count() or 1
-    left = list(jobs.items())[::-1]
-    begun: dict[Future[Outcome], Key] = {}
+    pending = list(jobs.items())[::-1]
+    running: dict[Future[Outcome], Key] = {}
     # Forked processes would inherit the locks of threads that polars has started.
     with worker_pool(workers, get_context("spawn")) as pool:
-        while left or begun:
+        while pending or running:
             # Jobs queued in the pool would still run after an interrupt, so never queue any.
-            while left and len(begun) < workers:
-                key, scenario = left.pop()
-                begun[pool.submit(_run_one, key[0], scenario)] = key
-            for future in wait(begun, return_when=FIRST_COMPLETED).done:
-                found[begun.pop(future)] = future.result()
+            while pending and len(running) < workers:
+                key, scenario = pending.pop()
+                running[pool.submit(_run_one, key[0], scenario)] = key
+            for future in wait(running, return_when=FIRST_COMPLETED).done:
+                outcomes[running.pop(future)] = future.result()
                 if progress is not None:
-                    progress(len(found), len(jobs))
-    return found
+                    progress(len(outcomes), len(jobs))
+    return outcomes
 
 
 def _run_one(name: str, scenario: Scenario) -> Outcome:

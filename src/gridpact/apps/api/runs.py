@@ -103,25 +103,27 @@ def choose_scenario(
     Raises:
         InputError: the input is invalid; lists all problems.
     """
-    found = list(problems)
+    all_problems = list(problems)
     if days is not None and not 1 <= days <= DAYS_MAX:
-        found.append(Problem(f"{prefix}days", f"{days} is not in 1..{DAYS_MAX}"))
+        all_problems.append(Problem(f"{prefix}days", f"{days} is not in 1..{DAYS_MAX}"))
     if seed is not None and not 0 <= seed <= SEED_MAX:
-        found.append(Problem(f"{prefix}seed", f"{seed} is not in 0..{SEED_MAX}"))
+        all_problems.append(Problem(f"{prefix}seed", f"{seed} is not in 0..{SEED_MAX}"))
     if market is not None and market not in MARKETS:
         names = ", ".join(MARKETS)
-        found.append(Problem(f"{prefix}market", f"{market!r} is not one of: {names}"))
+        all_problems.append(Problem(f"{prefix}market", f"{market!r} is not one of: {names}"))
         market = None
     if certificates is not None and certificates not in SCHEMES:
         names = ", ".join(SCHEMES)
-        found.append(Problem(f"{prefix}certificates", f"{certificates!r} is not one of: {names}"))
+        all_problems.append(
+            Problem(f"{prefix}certificates", f"{certificates!r} is not one of: {names}")
+        )
         certificates = None
     try:
         chosen = _read(scenario, market, days or 1)
     except InputError as error:
-        raise InputError([*found, *error.problems]) from error
-    if found:
-        raise InputError(found)
+        raise InputError([*all_problems, *error.problems]) from error
+    if all_problems:
+        raise InputError(all_problems)
     return dataclasses.replace(
         chosen,
         days=chosen.days if days is None else days,
@@ -140,8 +142,8 @@ def _read(scenario: str | Path | Scenario | None, market: str | None, days: int)
     if own and (source is None or source.suffix != ".toml"):
         made: Scenario = load(own)(source, days)
         return made
-    found = builtin_scenario() if source is None else load_scenario(source)
-    return found if market is None else in_market(found, market)
+    base = builtin_scenario() if source is None else load_scenario(source)
+    return base if market is None else in_market(base, market)
 
 
 def _log_warnings_only() -> None:

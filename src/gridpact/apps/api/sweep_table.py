@@ -57,8 +57,8 @@ def row_of(variant: Variant, result: RunResult) -> pl.DataFrame:
     parts = [pl.DataFrame([cells])]
     for table, totals in TOTALS:
         frame = frame_of(result, table)
-        found = frame.select(totals)
-        parts.append(found if len(frame) else found.clear(1))
+        sums = frame.select(totals)
+        parts.append(sums if len(frame) else sums.clear(1))
     rest = {
         "transactions": result.ledger.transactions,
         "transaction_bytes": result.sizes["envelopes"] + result.sizes["payloads"],
@@ -92,10 +92,12 @@ class SweepTable:
         try:
             kept = pl.read_parquet(path)
         except (OSError, pl.exceptions.PolarsError) as error:
-            raise _refusal(path, f"cannot be read: {error}; name") from error
+            raise _build_folder_error(path, f"cannot be read: {error}; name") from error
         known = list(takewhile(lambda column: column != FIRST_TOTAL, kept.columns))
         if set(known) != set(fields):
-            raise _refusal(path, f"its runs vary {', '.join(known)}; vary the same, or name")
+            raise _build_folder_error(
+                path, f"its runs vary {', '.join(known)}; vary the same, or name"
+            )
         self.frame = kept.select(*fields, pl.exclude(fields))
 
     def missing(self, variants: Collection[Variant]) -> list[Variant]:
@@ -109,15 +111,17 @@ class SweepTable:
             return list(variants)
         rows = self.frame.select(*self._fields, INPUTS).rows()
         hashes = {row[:-1]: row[-1] for row in rows}
-        found = [hashes.get(cells_of(variant)) for variant in variants]
-        pairs = list(zip(found, variants, strict=True))
+        stored = [hashes.get(cells_of(variant)) for variant in variants]
+        pairs = list(zip(stored, variants, strict=True))
         if any(known not in {None, variant.inputs_sha256} for known, variant in pairs):
             reason = (
                 "the scenario, its data, gridpact or a plug-in have changed since its runs; name"
             )
-            raise _refusal(self._path, reason)
-        if not any(found):
-            raise _refusal(self._path, "has other runs; repeat some of their values, or name")
+            raise _build_folder_error(self._path, reason)
+        if not any(stored):
+            raise _build_folder_error(
+                self._path, "has other runs; repeat some of their values, or name"
+            )
         return [variant for known, variant in pairs if known is None]
 
     def add(self, row: pl.DataFrame) -> None:
@@ -136,7 +140,7 @@ class SweepTable:
 
 
 @contextmanager
-def locked(folder: Path) -> Iterator[None]:
+def lock_folder(folder: Path) -> Iterator[None]:
     """Create the folder if necessary and lock it against other sweeps.
 
     Raises:
@@ -147,11 +151,11 @@ def locked(folder: Path) -> Iterator[None]:
     descriptor = os.open(folder / ".lock", os.O_RDWR | os.O_CREAT, OWNER_ONLY)
     try:
         if not take_lock(descriptor):
-            raise _refusal(folder, "another sweep writes here; wait for it, or name")
+            raise _build_folder_error(folder, "another sweep writes here; wait for it, or name")
         yield
     finally:
         os.close(descriptor)
 
 
-def _refusal(path: Path, reason: str) -> InputError:
+def _build_folder_error(path: Path, reason: str) -> InputError:
     return InputError([Problem(str(path), f"{reason} another folder")])

@@ -14,7 +14,7 @@ from typing import Any
 import polars as pl
 
 from gridpact.apps.api.runs import run
-from gridpact.apps.api.sweep_table import FILE, SweepTable, locked, row_of
+from gridpact.apps.api.sweep_table import FILE, SweepTable, lock_folder, row_of
 from gridpact.core.errors import GridpactError, InputError, Problem, needed
 from gridpact.energy.tables.toml_file import read_toml
 from gridpact.node.engine.identity import MEMORY
@@ -60,7 +60,7 @@ def sweep(
     grid = {field: _distinct(values) for field, values in vary.items()}
     variants = read_variants(file, content, grid)
     folder = None if out is None else Path(out)
-    with nullcontext() if folder is None else locked(folder):
+    with nullcontext() if folder is None else lock_folder(folder):
         table = SweepTable(None if folder is None else folder / FILE, list(grid))
         missing = table.missing(variants)
         problems: list[Problem] = []
@@ -145,7 +145,9 @@ def _run_one(file: Path, content: Mapping[str, Any], variant: Variant) -> Outcom
         scenario = read_variant(file, content, variant.changes)
         return row_of(variant, run(scenario, engine=MEMORY).result)
     except InputError as error:
-        return [Problem(f"{variant}: {each.where}", each.message) for each in error.problems]
+        return [
+            Problem(f"{variant}: {problem.where}", problem.message) for problem in error.problems
+        ]
     except ModuleNotFoundError as error:
         if not needed(error):
             raise

@@ -157,9 +157,12 @@ def trace(
     except InputError as error:
         # Report command-line option names as Python argument names.
         raise InputError(
-            [Problem(each.where.removeprefix("--"), each.message) for each in error.problems]
+            [
+                Problem(problem.where.removeprefix("--"), problem.message)
+                for problem in error.problems
+            ]
         ) from error
-    return CarbonTrace(joined(parts), series.hours, series.left_out)
+    return CarbonTrace(join_parts(parts), series.hours, series.left_out)
 
 
 def _series(
@@ -182,7 +185,7 @@ def _series(
     named = t_per_mwh if isinstance(t_per_mwh, Mapping) else {}
     intensities = Intensities({key: _factor(key, value) for key, value in named.items()}, over_time)
     if not isinstance(flow, SolvedFlow):
-        _refuse_for_files(t_per_mwh, stores)
+        _reject_for_files(t_per_mwh, stores)
         return load_flow_series(str(flow), asked, intensities)
     if injections is not None:
         raise InputError([Problem("injections", "is for networks; leave it out")])
@@ -190,7 +193,7 @@ def _series(
     return _in_memory(flow, array, asked, intensities, stores)
 
 
-def _refuse_for_files(t_per_mwh: object, stores: tuple[Store, ...]) -> None:
+def _reject_for_files(t_per_mwh: object, stores: tuple[Store, ...]) -> None:
     """Reject arguments that apply only to in-memory flows."""
     problems = []
     if t_per_mwh is not None and not isinstance(t_per_mwh, Mapping):
@@ -235,7 +238,7 @@ def _in_memory(
     return FlowSeries(flow.network, stores, hours, shape[0] != 1, parts)
 
 
-def joined(parts: Sequence[TracedPart]) -> TracedPart:
+def join_parts(parts: Sequence[TracedPart]) -> TracedPart:
     """Join the parts of one series."""
     if len(parts) == 1:
         return parts[0]

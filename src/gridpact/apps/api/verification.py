@@ -46,7 +46,7 @@ def verify_bill(proof: bytes, root: str) -> ProvedBill:
     Raises:
         InputError: the root is malformed, or the proof does not prove a bill under it.
     """
-    statement, height = _opened(proof, root)
+    statement, height = _verify_statement(proof, root)
     if statement is None or not isinstance(statement.value, Bill):
         raise InputError([Problem("proof", "proves no bill; write it with `prove --bill`")])
     return ProvedBill(statement.key, statement.value, statement.lines, height)
@@ -62,18 +62,18 @@ def verify_carbon(proof: bytes, root: str) -> ProvedCarbon:
     Raises:
         InputError: the root is malformed, or the proof does not prove a carbon statement under it.
     """
-    statement, height = _opened(proof, root)
+    statement, height = _verify_statement(proof, root)
     if statement is None or not isinstance(statement.value, CarbonStatement):
         message = "proves no carbon statement; write it with `prove --carbon`"
         raise InputError([Problem("proof", message)])
     return ProvedCarbon(statement.key, statement.value, statement.carbon, height)
 
 
-def _opened(proof: bytes, root: str) -> tuple[Statement | None, int]:
+def _verify_statement(proof: bytes, root: str) -> tuple[Statement | None, int]:
     """Verify a proof against a root; return the proved statement and the block height."""
-    wanted = hash_from(root, "root")
+    root_hash = hash_from(root, "root")
     try:
-        proved = check_proof(read_proof(proof), wanted)
+        proved = check_proof(read_proof(proof), root_hash)
         statement = None if proved.state is None else open_claim(proved.state)
     except ProofError as error:
         raise InputError([Problem("proof", f"refused: {error}")]) from error

@@ -210,7 +210,7 @@ def file_bytes(path: Path, largest: int) -> bytes:
         raise InputError([Problem(str(path), f"cannot be read: {error.strerror}")]) from error
 
 
-def numbered(name: str) -> Path:
+def choose_numbered_folder(name: str) -> Path:
     """Return a new folder in `out`, such as `out/NAME-1`."""
     return next(
         path for number in count(1) if not (path := Path("out") / f"{name}-{number}").exists()

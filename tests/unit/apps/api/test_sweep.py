@@ -10,7 +10,7 @@ from polars.testing import assert_frame_equal
 from tests.unit.apps.cli.small_run import call, write_scenario
 
 import gridpact
-from gridpact.apps.api.sweep_table import FILE, locked
+from gridpact.apps.api.sweep_table import FILE, lock_folder
 from gridpact.core.errors import InputError
 
 GRID = {"tariff.retail": [0.32, 0.3], "market.mechanism": ["auction", "uniform"]}
@@ -83,7 +83,7 @@ def test_a_folder_takes_more_values_and_nothing_else(scenario, tmp_path, monkeyp
         )
         (stale,) = refused(scenario, {"seed": [1, 3]}, out=out)
         assert "a plug-in have changed" in stale
-    with locked(out):
+    with lock_folder(out):
         (busy,) = refused(scenario, {"seed": [1]}, out=out)
     assert "another sweep writes here" in busy
     assert (out / FILE).read_bytes() == kept

@@ -27,6 +27,6 @@ def finished_run(tmp_path_factory: pytest.TempPathFactory) -> Run:
 def _generous_deadlines() -> Iterator[None]:
     """Let commands wait for validators however slow they are."""
     with extend_deadlines(
-        (node, "DOOR_WAITS_S"), (devnet, "STOP_WAITS_S"), (submission, "ANSWER_S")
+        (node, "CONNECT_TIMEOUT_S"), (devnet, "STOP_WAITS_S"), (submission, "ANSWER_S")
     ):
         yield

@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import numbered, print_json, print_rows
+from gridpact.apps.cli.output import choose_numbered_folder, print_json, print_rows
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.units import NANO_PER_CURRENCY
 
 if TYPE_CHECKING:
     from gridpact.energy.carbon.io.flow_series import FlowSeries
@@ -20,7 +21,6 @@ if TYPE_CHECKING:
 MODES = ("double", "residual")
 ENGINES = ("embedded", *REPLICA_ENGINES)
 FIRST_SEED = 1
-NANO = 10**9
 
 
 def outsource(
@@ -91,38 +91,38 @@ def outsource(
     from gridpact.lab.faulty_providers import command_of
     from gridpact.simulation.outsourcing.jobs import Hosts, JobTerms, outsource_on_ledger
 
-    behaviours = [each.strip() for each in providers.split(",")]
-    _refuse(behaviours, mode, substations, fee, centre_cost, timeout_s, engine)
-    target = _target(out)
+    behaviours = [name.strip() for name in providers.split(",")]
+    _validate_options(behaviours, mode, substations, fee, centre_cost, timeout_s, engine)
+    target = _choose_folder(out)
     factors = dict(parse_factor(text) for text in factor or [])
     series = load_flow_series(file, ReadOptions(), Intensities(factors, None))
     if series.many:
         message = f"{file} has several snapshots, and one is handed out; give a file of one"
         raise InputError([Problem("FILE", message)])
-    done = outsource_on_ledger(
-        _network(series),
+    run = outsource_on_ledger(
+        _build_network(series),
         [command_of(behaviour) for behaviour in behaviours],
         substations,
         target,
         JobTerms(
             TraceMode.DOUBLE if mode == "double" else TraceMode.RESIDUAL,
-            fee * NANO,
-            centre_cost * NANO,
+            fee * NANO_PER_CURRENCY,
+            centre_cost * NANO_PER_CURRENCY,
             timeout_s,
         ),
         seed,
         Hosts(engine, slaves=chains),
     )
-    shown = {**_result(file, behaviours, done), "left_out": list(series.left_out)}
+    result = {**_encode_job(file, behaviours, run), "left_out": list(series.left_out)}
     if as_json:
-        print_json(shown)
+        print_json(result)
         return
-    _print(shown)
-    for what in series.left_out:
-        typer.echo(f"left out: {what}")
+    _print_job(result)
+    for element in series.left_out:
+        typer.echo(f"left out: {element}")
 
 
-def _refuse(
+def _validate_options(
     behaviours: list[str],
     mode: str,
     substations: int,
@@ -135,12 +135,12 @@ def _refuse(
     from gridpact.core.model.trace_jobs import PROVIDERS_MAX, SUBSTATIONS_MAX
     from gridpact.lab.faulty_providers import KINDS
 
-    words = [("--providers", each, ("honest", *KINDS)) for each in behaviours]
-    words += [("--engine", engine, ENGINES), ("--mode", mode, MODES)]
+    choices = [("--providers", behaviour, ("honest", *KINDS)) for behaviour in behaviours]
+    choices += [("--engine", engine, ENGINES), ("--mode", mode, MODES)]
     problems = [
-        Problem(option, f"{word!r} is not one of: {', '.join(known)}")
-        for option, word, known in words
-        if word not in known
+        Problem(option, f"{value!r} is not one of: {', '.join(known)}")
+        for option, value, known in choices
+        if value not in known
     ]
     for option, number, low, high in (
         ("--providers", len(behaviours), 1, PROVIDERS_MAX),
@@ -155,21 +155,21 @@ def _refuse(
         raise InputError(problems)
 
 
-def _target(out: Path | None) -> Path:
+def _choose_folder(out: Path | None) -> Path:
     if out is None:
-        return numbered("outsource")
+        return choose_numbered_folder("outsource")
     if out.exists() and (not out.is_dir() or any(out.iterdir())):
         raise InputError([Problem("--out", f"{out} is not empty; name another")])
     return out
 
 
-def _network(series: FlowSeries) -> Part:
+def _build_network(series: FlowSeries) -> Part:
     """Return the network for the substations to package, with each active source's intensity."""
     from gridpact.simulation.outsourcing.packages import GridPart, part_of_flow
 
-    found = next(series.parts)
-    names = found.flow.network.source_ids
-    columns = found.flow.p_source_mw, found.low_t_per_mwh, found.high_t_per_mwh
+    part = next(series.parts)
+    names = part.flow.network.source_ids
+    columns = part.flow.p_source_mw, part.low_t_per_mwh, part.high_t_per_mwh
     rows = zip(names, *(column[0].tolist() for column in columns), strict=True)
     problems, numbers = [], []
     for name, p_mw, low, high in rows:
@@ -179,17 +179,17 @@ def _network(series: FlowSeries) -> Part:
     if problems:
         raise InputError(problems)
     if series.grid is None:
-        return part_of_flow(found.flow, numbers)
+        return part_of_flow(part.flow, numbers)
     return GridPart(series.grid, dict(zip(names, numbers, strict=True)))
 
 
-def _result(file: str, behaviours: list[str], done: OutsourcedRun) -> dict[str, object]:
+def _encode_job(file: str, behaviours: list[str], outcome: OutsourcedRun) -> dict[str, object]:
     """Return the job for JSON."""
-    job = done.job
+    job = outcome.job
     names = job.terms.providers
     return {
         "file": file,
-        "job": done.key,
+        "job": outcome.key,
         "providers": dict(zip(names, behaviours, strict=True)),
         "steps": [
             {
@@ -197,60 +197,61 @@ def _result(file: str, behaviours: list[str], done: OutsourcedRun) -> dict[str, 
                 "state": step.state.name.lower(),
                 "waits_for": step.need.name.lower(),
             }
-            for step in done.steps
+            for step in outcome.steps
         ],
         "runs": [
             {
-                "run": place,
+                "run": index,
                 "provider": run.provider,
                 "result": run.result.hex() or None,
-                "right": done.right[place],
-                "stands": place == job.stands,
+                "right": outcome.right[index],
+                "stands": index == job.stands,
             }
-            for place, run in enumerate(job.runs)
+            for index, run in enumerate(job.runs)
         ],
         "payments": [
-            {"payer": paid.payer, "payee": paid.payee, "amount_nano": paid.amount_nano}
-            for paid in job.payments
+            {"payer": payment.payer, "payee": payment.payee, "amount_nano": payment.amount_nano}
+            for payment in job.payments
         ],
         "accounts": [
             {
                 "account": name,
-                "gained_nano": gained,
+                "gained_nano": gain_nano,
                 "strikes": job.strikes.count(name),
-                "blacklisted": name in done.standings and done.standings[name].back_in_cycle > 0,
+                "blacklisted": name in outcome.standings
+                and outcome.standings[name].back_in_cycle > 0,
             }
-            for name, gained in done.gained_nano.items()
+            for name, gain_nano in outcome.gained_nano.items()
         ],
-        "sum_of_accounts_nano": done.residual_nano,
-        "load_t_per_h": done.load_t_per_h,
-        "loss_t_per_h": done.loss_t_per_h,
+        "sum_of_accounts_nano": outcome.residual_nano,
+        "load_t_per_h": outcome.load_t_per_h,
+        "loss_t_per_h": outcome.loss_t_per_h,
         "rates_hash": job.rates.hex() or None,
-        "folder": str(done.folder),
-        "chains": sorted(map(str, done.folder.glob("chains/*"))),
+        "folder": str(outcome.folder),
+        "chains": sorted(map(str, outcome.folder.glob("chains/*"))),
     }
 
 
-def _print(shown: dict[str, object]) -> None:
+def _print_job(result: dict[str, object]) -> None:
     for name in ("steps", "runs", "payments", "accounts"):
-        rows = shown[name]
+        rows = result[name]
         if not isinstance(rows, list) or not rows:
             continue
         typer.echo(name)
-        cells = ([_cell(key, value) for key, value in row.items()] for row in rows)
+        cells = ([_format_cell(key, value) for key, value in row.items()] for row in rows)
         print_rows([list(rows[0]), *cells])
-    typer.echo(f"sum of all accounts {shown['sum_of_accounts_nano']} nano")
-    loads, losses = shown["load_t_per_h"], shown["loss_t_per_h"]
+    typer.echo(f"sum of all accounts {result['sum_of_accounts_nano']} nano")
+    loads, losses = result["load_t_per_h"], result["loss_t_per_h"]
     typer.echo(f"carbon of loads {loads:.6f} t/h, of losses {losses:.6f} t/h")
-    folder = shown["folder"]
+    folder = result["folder"]
     typer.echo(f"check it with: gridpact audit {folder}")
-    typer.echo(f"prove it with: gridpact prove {folder} --state {shown['job']} -o job.proof")
-    chains = shown["chains"]
+    typer.echo(f"prove it with: gridpact prove {folder} --state {result['job']} -o job.proof")
+    chains = result["chains"]
     for chain in chains if isinstance(chains, list) else ():
         typer.echo(f"and its chain with: gridpact audit {chain} --anchored {folder}")
 
 
-def _cell(name: str, value: object) -> str:
+def _format_cell(name: str, value: object) -> str:
     if value is None:
         return "-"
     if isinstance(value, bool):

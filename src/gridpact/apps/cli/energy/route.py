@@ -51,21 +51,21 @@ def route(
     from gridpact.energy.routing.bus_trades import read_bus_trades
     from gridpact.simulation.runner.paths import route_slot
 
-    methods = {each.name.lower(): each for each in RoutingMethod}
+    methods = {option.name.lower(): option for option in RoutingMethod}
     if method not in methods:
         message = f"{method!r} is not allowed; allowed: {' | '.join(methods)}"
         raise InputError([Problem("--method", message)])
     network = with_outages(load_network(grid, Path()), outage or [])
     buses = {bus.bus_id for bus in network.buses}
-    asked = read_bus_trades(trades, buses)
-    result = _result(route_slot(network, asked, methods[method], slot_length_s))
+    bus_trades = read_bus_trades(trades, buses)
+    result = _encode_routing(route_slot(network, bus_trades, methods[method], slot_length_s))
     if as_json:
         print_json({"network": grid, "trades": str(trades), "method": method} | result)
         return
-    _print(result, buses, route_network(network).busbars)
+    _print_routing(result, buses, route_network(network).busbars)
 
 
-def _result(slot: RoutedSlot) -> dict[str, Any]:
+def _encode_routing(slot: RoutedSlot) -> dict[str, Any]:
     """Return the routing result as a JSON object."""
     return {
         "paths": [
@@ -74,8 +74,12 @@ def _result(slot: RoutedSlot) -> dict[str, Any]:
             for part in trade.paths
         ],
         "undelivered": [
-            {"trade": each.trade, "energy_wh": each.energy_wh, "bound_by": each.bound_by}
-            for each in slot.undelivered
+            {
+                "trade": shortfall.trade,
+                "energy_wh": shortfall.energy_wh,
+                "bound_by": shortfall.bound_by,
+            }
+            for shortfall in slot.undelivered
         ],
         "losses_wh": slot.losses_uwh / 1e6,
         "loading_max_percent": slot.peak.loading_percent if slot.peak else None,
@@ -84,7 +88,9 @@ def _result(slot: RoutedSlot) -> dict[str, Any]:
     }
 
 
-def _print(result: dict[str, Any], buses: Collection[str], supplied: Collection[str]) -> None:
+def _print_routing(
+    result: dict[str, Any], buses: Collection[str], supplied: Collection[str]
+) -> None:
     paths = result["paths"]
     rows = [["trade", "Wh", "branches"]]
     rows += [
@@ -94,11 +100,13 @@ def _print(result: dict[str, Any], buses: Collection[str], supplied: Collection[
     print_rows(rows)
     if len(paths) > SHOWN_MAX:
         typer.echo(f"and {len(paths) - SHOWN_MAX} more; --json has all")
-    for each in result["undelivered"]:
-        place = each["bound_by"]
-        cut_off = place in buses and place not in supplied
-        reason = f"{place} has no path to an external grid" if cut_off else place
-        typer.echo(f"trade {each['trade']}: {each['energy_wh']} Wh cannot be delivered: {reason}")
+    for shortfall in result["undelivered"]:
+        constraint = shortfall["bound_by"]
+        cut_off = constraint in buses and constraint not in supplied
+        reason = f"{constraint} has no path to an external grid" if cut_off else constraint
+        typer.echo(
+            f"trade {shortfall['trade']}: {shortfall['energy_wh']} Wh cannot be delivered: {reason}"
+        )
     typer.echo(f"losses on these paths {result['losses_wh']:.3f} Wh")
     if result["loading_max_branch"]:
         typer.echo(

@@ -85,29 +85,29 @@ def trace(
     from gridpact.energy.carbon.io.solved_flow_reference import load_flow_series, parse_read_options
 
     factors = dict(parse_factor(text) for text in factor or [])
-    asked = parse_read_options(meters, injections, at, hours)
-    over_time = None if imports is None else read_import_intensity(imports)
-    series = load_flow_series(file, asked, Intensities(factors, over_time))
+    options = parse_read_options(meters, injections, at, hours)
+    import_intensity = None if imports is None else read_import_intensity(imports)
+    series = load_flow_series(file, options, Intensities(factors, import_intensity))
     with ExitStack() as open_files:
-        result = _gone_through(file, series, out, plot, open_files)
+        result = _trace_to_outputs(file, series, out, plot, open_files)
     result["left_out"] = list(series.left_out)
     if as_json:
         print_json(result)
         return
     if not series.many:
-        _print(result)
+        _print_snapshot(result)
     else:
         from gridpact.simulation.reports.carbon.summary import summary_lines
 
         typer.echo("\n".join(summary_lines(result)))
-    for what in series.left_out:
-        typer.echo(f"left out: {what}")
+    for element in series.left_out:
+        typer.echo(f"left out: {element}")
     for name in ("out", "page"):
         if name in result:
             typer.echo(f"{'tables' if name == 'out' else 'page'} written to {result[name]}")
 
 
-def _gone_through(
+def _trace_to_outputs(
     file: str, series: FlowSeries, out: Path | None, plot: Path | None, open_files: ExitStack
 ) -> dict[str, object]:
     """Trace the series in parts and feed each part to the requested outputs."""
@@ -132,7 +132,7 @@ def _gone_through(
     if series.many or last is None:
         result = summary.json(file)
     else:
-        result = _of_one(file, last, series.hours)
+        result = _encode_snapshot(file, last, series.hours)
         whole = summary.json(file)
         result |= {name: whole[name] for name in ("stores", "gaining_branches")}
     if out is not None:
@@ -142,7 +142,7 @@ def _gone_through(
     return result
 
 
-def _of_one(file: str, part: TracedPart, hours: float) -> dict[str, object]:
+def _encode_snapshot(file: str, part: TracedPart, hours: float) -> dict[str, object]:
     """Return the results of a single snapshot, with None for elements without flow."""
     from gridpact.energy.carbon import allocate
     from gridpact.simulation.reports.carbon.summary import rows_of
@@ -163,12 +163,12 @@ def _of_one(file: str, part: TracedPart, hours: float) -> dict[str, object]:
     return result
 
 
-def _print(result: dict[str, object]) -> None:
+def _print_snapshot(result: dict[str, object]) -> None:
     for name, columns in TABLES.items():
         rows = result[name]
         shown = [row for row in rows if row.get("p_mw", 1.0) != 0.0]  # type: ignore[attr-defined]
         typer.echo(name)
-        cells = ([_cell(row, column) for column in columns] for row in shown[:SHOWN_MAX])
+        cells = ([_format_cell(row, column) for column in columns] for row in shown[:SHOWN_MAX])
         print_rows([columns, *cells])
         if len(shown) > SHOWN_MAX:
             typer.echo(f"  and {len(shown) - SHOWN_MAX} more; --json has all")
@@ -176,12 +176,12 @@ def _print(result: dict[str, object]) -> None:
         typer.echo(f"{name:<18} {value:>26,}")
     from gridpact.simulation.reports.carbon.summary import gaining_lines
 
-    for words in gaining_lines(result["gaining_branches"]):  # type: ignore[arg-type]
-        typer.echo(words)
+    for line in gaining_lines(result["gaining_branches"]):  # type: ignore[arg-type]
+        typer.echo(line)
     typer.echo(f"{'residual_t_per_h':<18} {result['residual_t_per_h']:>26.3g}")
 
 
-def _cell(row: dict[str, object], column: str) -> str:
+def _format_cell(row: dict[str, object], column: str) -> str:
     value = row[column]
     if value is None:
         return "-"

@@ -64,20 +64,20 @@ def bench(
     if problems:
         raise InputError(problems)
     results: dict[str, dict[str, object]] = {}
-    for chosen in BENCHES if name is None else (name,):
-        module, _, function = BENCHES[chosen].partition(":")
+    for bench_name in BENCHES if name is None else (name,):
+        module, _, function = BENCHES[bench_name].partition(":")
         measure = getattr(import_module(module), function)
         options = {} if days is None else {"days": days}
         for case, figures in measure(**options).items():
-            results[f"{chosen} {case}"] = dict(figures)
+            results[f"{bench_name} {case}"] = dict(figures)
     if as_json:
         print_json(results)
         return
     for case, figures in results.items():
         typer.echo(case)
         for key, value in figures.items():
-            typer.echo(f"  {key:<24} {_shown(value):>14}")
+            typer.echo(f"  {key:<24} {_format_value(value):>14}")
 
 
-def _shown(value: object) -> str:
+def _format_value(value: object) -> str:
     return f"{value:,.6g}" if isinstance(value, float) else str(value)

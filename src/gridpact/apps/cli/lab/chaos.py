@@ -19,7 +19,7 @@ from gridpact.core.errors import InputError, Problem
 if TYPE_CHECKING:
     from gridpact.lab.faults.rounds import FaultReport
 
-LEAST_VALIDATORS = 2
+VALIDATORS_MIN = 2
 COLUMNS = "{:<20}{:>7}{:>14}{:>9}{:>10}{:>6}{:>12}"
 
 
@@ -28,7 +28,7 @@ def chaos(
         str, typer.Option(help=f"Consensus engine: {', '.join(NETWORK_ENGINES)}.")
     ] = "raft",
     validators: Annotated[
-        int, typer.Option(min=LEAST_VALIDATORS, help="Number of validator processes.")
+        int, typer.Option(min=VALIDATORS_MIN, help="Number of validator processes.")
     ] = 3,
     rounds: Annotated[
         int, typer.Option(min=1, help="Number of rounds, each with one fault.")
@@ -53,10 +53,10 @@ def chaos(
 
     from gridpact.lab.faults.rounds import FaultRequest, fault_rounds
 
-    request = FaultRequest(engine, validators, rounds, seed, first, _known(faults))
+    request = FaultRequest(engine, validators, rounds, seed, first, _parse_faults(faults))
     folder = Path(tempfile.mkdtemp(prefix="gridpact-chaos-"))
     try:
-        with _shown(quiet=as_json) as progress:
+        with _show_progress(quiet=as_json) as progress:
             report = asyncio.run(fault_rounds(request, folder, progress))
     finally:
         with suppress(OSError):  # not empty if a failed round was kept
@@ -66,12 +66,12 @@ def chaos(
 
         print_json(dataclasses.asdict(report))
     else:
-        _print(report)
+        _print_report(report)
     if report.violations:
         sys.exit(EXIT_FAILED_CHECK)
 
 
-def _known(faults: str | None) -> tuple[str, ...]:
+def _parse_faults(faults: str | None) -> tuple[str, ...]:
     """Parse the fault names of `--faults`.
 
     Raises:
@@ -89,7 +89,7 @@ def _known(faults: str | None) -> tuple[str, ...]:
 
 
 @contextmanager
-def _shown(*, quiet: bool) -> Iterator[Callable[[int, int, str], None]]:
+def _show_progress(*, quiet: bool) -> Iterator[Callable[[int, int, str], None]]:
     """Show a bar on a terminal, else a line for each round; both on stderr."""
     lines = not quiet and not sys.stderr.isatty()
     with progress_bar("rounds", quiet=quiet) as bar:
@@ -102,7 +102,7 @@ def _shown(*, quiet: bool) -> Iterator[Callable[[int, int, str], None]]:
         yield show
 
 
-def _print(report: FaultReport) -> None:
+def _print_report(report: FaultReport) -> None:
     typer.echo(
         COLUMNS.format(
             "fault", "rounds", "acknowledged", "leaders", "longest s", "lost", "violations"

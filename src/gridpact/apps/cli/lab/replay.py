@@ -34,28 +34,28 @@ def replay(
 
     result = play_again([file for path in traces for file in trace_files(path)])
     if as_json:
-        print_json(_facts(result))
+        print_json(_encode_replay(result))
     else:
-        _print(result)
+        _print_replay(result)
     if not result.is_good:
         sys.exit(EXIT_FAILED_CHECK)
 
 
-def _facts(result: Replay) -> dict[str, object]:
+def _encode_replay(result: Replay) -> dict[str, object]:
     return {
         "traces": [
             {
-                "trace": played.where,
-                "name": played.name,
-                "events": played.events,
-                "decisions": played.decisions,
-                "last_height": played.height,
-                "state_hash": played.state.hex(),
-                "ending": played.ending,
-                "same": not played.difference,
-                "difference": played.difference,
+                "trace": trace.where,
+                "name": trace.name,
+                "events": trace.events,
+                "decisions": trace.decisions,
+                "last_height": trace.height,
+                "state_hash": trace.state.hex(),
+                "ending": trace.ending,
+                "same": not trace.difference,
+                "difference": trace.difference,
             }
-            for played in result.traces
+            for trace in result.traces
         ],
         "decisions": len(result.decided),
         "violation": result.violation,
@@ -63,11 +63,11 @@ def _facts(result: Replay) -> dict[str, object]:
     }
 
 
-def _print(result: Replay) -> None:
-    for played in result.traces:
+def _print_replay(result: Replay) -> None:
+    for trace in result.traces:
         typer.echo(
-            f"{played.where}: {played.events:,} events, {played.decisions:,} decisions up to "
-            f"height {played.height:,}, state {played.state.hex()[:16]}, {_words(played)}"
+            f"{trace.where}: {trace.events:,} events, {trace.decisions:,} decisions up to "
+            f"height {trace.height:,}, state {trace.state.hex()[:16]}, {_describe_outcome(trace)}"
         )
     if result.violation:
         typer.echo(f"violation: {result.violation}")
@@ -79,6 +79,6 @@ def _print(result: Replay) -> None:
         typer.echo("every property that the simulator checks held at every step")
 
 
-def _words(played: TraceResult) -> str:
-    verdict = f"differs: {played.difference}" if played.difference else "same as recorded"
-    return verdict if played.ending == "closed" else f"{verdict} ({played.ending})"
+def _describe_outcome(trace: TraceResult) -> str:
+    verdict = f"differs: {trace.difference}" if trace.difference else "same as recorded"
+    return verdict if trace.ending == "closed" else f"{verdict} ({trace.ending})"

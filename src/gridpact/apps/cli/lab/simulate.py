@@ -77,24 +77,26 @@ def simulate(
     if orders is not None:
         others = {"--seeds": seeds != ALL_SEEDS, "--faults": faults is not None}
         others |= {"--keep": keep is not None, "--stop-ms": stop_ms is not None, "--twins": twins}
-        _try_orders(
+        _explore_orderings(
             protocol, profile, orders, [name for name, is_set in others.items() if is_set], as_json
         )
         return
     from gridpact.lab.simulator import simulate as run_seeds
 
-    request, first, end = _request(protocol, profile, seeds, faults, keep, stop_ms, twins)
+    request, first, end = _parse_request(protocol, profile, seeds, faults, keep, stop_ms, twins)
     with progress_bar("simulating", quiet=as_json) as progress:
         report = run_seeds(request, first, end, progress=progress)
     if as_json:
-        print_json(_facts(report))
+        print_json(_encode_report(report))
     else:
-        _print(report)
+        _print_report(report)
     if report.violations or report.liveness_failures:
         sys.exit(EXIT_FAILED_CHECK)
 
 
-def _try_orders(protocol: str, profile: str, depth: int, others: list[str], as_json: bool) -> None:
+def _explore_orderings(
+    protocol: str, profile: str, depth: int, others: list[str], as_json: bool
+) -> None:
     """Explore every ordering of events up to a depth.
 
     Raises:
@@ -105,20 +107,20 @@ def _try_orders(protocol: str, profile: str, depth: int, others: list[str], as_j
     from gridpact.lab.simulator.schedule import BEARS_LIARS
 
     problems = [Problem(name, "cannot go with --orders, which draws nothing") for name in others]
-    problems += _unknown(protocol, BEARS_LIARS, profile)
+    problems += _check_names(protocol, BEARS_LIARS, profile)
     if problems:
         raise InputError(problems)
     with progress_bar("trying orders", quiet=as_json) as progress:
         report = explore(protocol, Profile(profile), depth, progress)
     if as_json:
-        print_json(_order_facts(report))
+        print_json(_encode_orderings(report))
     else:
-        _print_orders(report)
+        _print_orderings(report)
     if report.violations or report.liveness_failures:
         sys.exit(EXIT_FAILED_CHECK)
 
 
-def _unknown(protocol: str, protocols: Sequence[str], profile: str) -> list[Problem]:
+def _check_names(protocol: str, protocols: Sequence[str], profile: str) -> list[Problem]:
     """Validate the names of a protocol and its profile, and return the problems."""
     from gridpact.consensus.raft import Profile
 
@@ -131,7 +133,7 @@ def _unknown(protocol: str, protocols: Sequence[str], profile: str) -> list[Prob
     return problems
 
 
-def _request(
+def _parse_request(
     protocol: str,
     profile: str,
     seeds: str,
@@ -149,18 +151,18 @@ def _request(
     from gridpact.lab.simulator import KINDS, ONE_PROFILE, PROTOCOLS, Request
     from gridpact.lab.simulator.schedule import CHAINS_NAME
 
-    problems = _unknown(protocol, (*PROTOCOLS, CHAINS_NAME), profile)
+    problems = _check_names(protocol, (*PROTOCOLS, CHAINS_NAME), profile)
     if protocol in ONE_PROFILE and profile != Profile.HARDENED.value:
         text = f"{protocol} has one profile, {Profile.HARDENED.value}; leave --profile out"
         problems.append(Problem("--profile", text))
-    first, end = _range(seeds, problems)
-    kinds = None if faults is None else _names(faults)
+    first, end = _parse_seed_range(seeds, problems)
+    kinds = None if faults is None else _split_names(faults)
     problems += [
         Problem("--faults", f"{kind!r} is not one of: {', '.join(KINDS)}")
         for kind in kinds or ()
         if kind not in KINDS
     ]
-    kept = None if keep is None else _names(keep)
+    kept = None if keep is None else _split_names(keep)
     problems += [
         Problem("--keep", f"{number!r} is no number of an action; give numbers from 0, or none")
         for number in kept or ()
@@ -172,7 +174,7 @@ def _request(
     return Request(protocol, Profile(profile), kinds, numbers, stop_ms, twins), first, end
 
 
-def _range(seeds: str, problems: list[Problem]) -> tuple[int, int]:
+def _parse_seed_range(seeds: str, problems: list[Problem]) -> tuple[int, int]:
     first, colon, end = seeds.partition(":")
     if not (colon and first.isdecimal() and end.isdecimal() and first.isascii() and end.isascii()):
         problems.append(Problem("--seeds", f"{seeds!r} is not A:B with whole numbers, as in 0:100"))
@@ -184,12 +186,12 @@ def _range(seeds: str, problems: list[Problem]) -> tuple[int, int]:
     return int(first), int(end)
 
 
-def _names(text: str) -> tuple[str, ...]:
+def _split_names(text: str) -> tuple[str, ...]:
     """Split a comma-separated list; `none` gives an empty tuple."""
     return () if text == "none" else tuple(name.strip() for name in text.split(","))
 
 
-def _facts(report: Report) -> dict[str, object]:
+def _encode_report(report: Report) -> dict[str, object]:
     """Return the object of `--json`."""
     return {
         "protocol": report.request.protocol,
@@ -207,7 +209,7 @@ def _facts(report: Report) -> dict[str, object]:
     }
 
 
-def _print(report: Report) -> None:
+def _print_report(report: Report) -> None:
     request = report.request
     typer.echo(
         f"{request.protocol} ({request.profile.value}), seeds {report.first}:{report.end}: "
@@ -215,25 +217,25 @@ def _print(report: Report) -> None:
         f"{report.elections:,} elections, {report.decided:,} decided, "
         f"{report.acknowledged:,} acknowledged"
     )
-    for words, found in (
+    for heading, findings in (
         ("violations", report.violations),
         ("not live after healing", report.liveness_failures),
         ("outside what the protocol tolerates", report.outside_model),
     ):
-        if words == "violations" or found:
-            typer.echo(f"{words}: {len(found)}")
-        for finding in found[:SHOWN_MAX]:
+        if heading == "violations" or findings:
+            typer.echo(f"{heading}: {len(findings)}")
+        for finding in findings[:SHOWN_MAX]:
             typer.echo(f"  seed {finding.seed}: {finding.property}: {finding.words}")
             typer.echo(f"    {finding.replay}")
             if finding.shrunk:
                 typer.echo(f"    {finding.shrunk}")
             for action in finding.schedule:
                 typer.echo(f"      {action}")
-        if len(found) > SHOWN_MAX:
-            typer.echo(f"  and {len(found) - SHOWN_MAX} more; --json has all")
+        if len(findings) > SHOWN_MAX:
+            typer.echo(f"  and {len(findings) - SHOWN_MAX} more; --json has all")
 
 
-def _order_facts(report: Orders) -> dict[str, object]:
+def _encode_orderings(report: Orders) -> dict[str, object]:
     """Return the `--json` object, using the same keys as seeded runs where they apply."""
     facts: dict[str, object] = {
         "protocol": report.protocol,
@@ -243,46 +245,46 @@ def _order_facts(report: Orders) -> dict[str, object]:
         "beginnings": [
             {
                 "name": name,
-                "states": found.states,
-                "events": found.events,
-                "decided_ms_max": found.slowest_ms,
+                "states": search.states,
+                "events": search.events,
+                "decided_ms_max": search.slowest_ms,
             }
-            for name, found in report.found.items()
+            for name, search in report.found.items()
         ],
     }
-    for key, broken in (
+    for key, failures in (
         ("violations", report.violations),
         ("liveness_failures", report.liveness_failures),
     ):
         facts[key] = [
             {
                 "beginning": name,
-                "property": found.rule,
-                "words": found.words,
-                "replay": report.replay(found),
-                "order": list(found.order),
+                "property": search.rule,
+                "words": search.words,
+                "replay": report.replay(search),
+                "order": list(search.order),
             }
-            for name, found in broken.items()
+            for name, search in failures.items()
         ]
     return facts
 
 
-def _print_orders(report: Orders) -> None:
+def _print_orderings(report: Orders) -> None:
     typer.echo(
         f"{report.protocol} ({report.profile.value}), every order of up to {report.depth} events: "
         f"{report.states:,} states in {report.seconds:,.0f} s"
     )
-    for name, found in report.found.items():
-        time = "" if found.rule else f", a new block after {found.slowest_ms:,} ms at most"
-        typer.echo(f"  {name}: {found.states:,} states{time}")
-    for words, broken in (
+    for name, search in report.found.items():
+        time = "" if search.rule else f", a new block after {search.slowest_ms:,} ms at most"
+        typer.echo(f"  {name}: {search.states:,} states{time}")
+    for heading, failures in (
         ("violations", report.violations),
         ("no new block", report.liveness_failures),
     ):
-        if words == "violations" or broken:
-            typer.echo(f"{words}: {len(broken)}")
-        for name, found in broken.items():
-            typer.echo(f"  {name}: {found.rule}: {found.words}")
-            typer.echo(f"    {report.replay(found)}")
-            for event in found.order:
+        if heading == "violations" or failures:
+            typer.echo(f"{heading}: {len(failures)}")
+        for name, search in failures.items():
+            typer.echo(f"  {name}: {search.rule}: {search.words}")
+            typer.echo(f"    {report.replay(search)}")
+            for event in search.order:
                 typer.echo(f"      {event}")

@@ -29,7 +29,7 @@ STUDIES = {
     "ethereum": "gridpact.lab.studies.ethereum.study",
 }
 """Modules by name; each has a function `run_study`."""
-DRAWN = ("consensus", "microgrids", "community", "delegates")
+SEEDED_STUDIES = ("consensus", "microgrids", "community", "delegates")
 """Studies that average over random seeds."""
 SEEDS_MAX = 1000
 
@@ -63,27 +63,27 @@ def study(
     """
     if name not in STUDIES:
         raise InputError([Problem("study", f"{name!r} is not one of: {', '.join(STUDIES)}")])
-    if seeds is not None and name not in DRAWN:
+    if seeds is not None and name not in SEEDED_STUDIES:
         raise InputError([Problem(f"study {name}", "has one draw of one day; leave out --seeds")])
     if day is not None and name != "microgrids":
         raise InputError([Problem(f"study {name}", "has its own days; leave out --day")])
     chosen: dict[str, Any] = {"seeds": seeds, "day": day}
     options = {option: value for option, value in chosen.items() if value is not None}
     with progress_bar("studying", quiet=as_json) as progress:
-        found: Study = import_module(STUDIES[name]).run_study(progress=progress, **options)
-    page = None if out is None else found.write(out)
+        result: Study = import_module(STUDIES[name]).run_study(progress=progress, **options)
+    page = None if out is None else result.write(out)
     if as_json:
-        print_json(found.json)
+        print_json(result.json)
         return
-    for claim in found.claims:
+    for claim in result.claims:
         typer.echo(claim.name)
         typer.echo(f"  theirs  {claim.theirs}\n  ours    {claim.ours}\n  gap     {claim.gap}")
-    print_tables(found)
+    print_tables(result)
     if page is not None:
         typer.echo(f"\nPage: {page}")
 
 
-def print_tables(found: Study) -> None:
+def print_tables(result: Study) -> None:
     """Print all tables with their titles."""
-    for table in found.tables:
+    for table in result.tables:
         typer.echo(f"\n{table.title}\n{table.text}")

@@ -9,9 +9,10 @@ import typer
 
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows, zone_from
-from gridpact.apps.cli.proofs.audit import opened
+from gridpact.apps.cli.proofs.audit import open_ledger
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import LineKind, SlotTariff
+from gridpact.core.units import MICRO_PER_CURRENCY
 
 if TYPE_CHECKING:
     from datetime import tzinfo
@@ -20,7 +21,6 @@ if TYPE_CHECKING:
     from gridpact.markets.bilateral.offers import OfferRow
     from gridpact.markets.bilateral.rules import BilateralRules
 
-MICRO_PER_CURRENCY = 10**6
 PRICE_MAX = 2000.0
 SUMS = {
     "total_nano": (),
@@ -84,7 +84,7 @@ def clear_bilateral(
     from gridpact.markets.sharing.io.allocations import read_metered
 
     zone = zone_from(time_zone)
-    tariff = SlotTariff(_micro(retail), _micro(feed_in), _micro(network_fee), "file", "")
+    tariff = SlotTariff(_to_micro(retail), _to_micro(feed_in), _to_micro(network_fee), "file", "")
     if feed_in >= retail:
         message = f"{feed_in:g} is not below --retail {retail:g}, so no price serves both sides"
         raise InputError([Problem("--feed-in", f"{message}; are the two swapped?")])
@@ -92,37 +92,41 @@ def clear_bilateral(
         message = f"{network_fee:g} and the feed-in tariff are together not below --retail "
         message += f"{retail:g}, so no price serves both sides; lower one of them"
         raise InputError([Problem("--network-fee", message)])
-    rules = _rules(split, penalties)
+    rules = _select_rules(split, penalties)
     contracts = read_contracts(file, tariff, zone)
     length_s = None if contract_minutes is None else contract_minutes * MINUTE_S
-    metered, added = aggregate_readings(contracts, read_metered(readings, zone), length_s)
-    found = settle(contracts, metered, tariff, rules, zone)
+    metered, readings_per_contract = aggregate_readings(
+        contracts, read_metered(readings, zone), length_s
+    )
+    settlement = settle(contracts, metered, tariff, rules, zone)
     if output is not None:
-        write_settled(output, found)
+        write_settled(output, settlement)
     if as_json:
         print_json(
             {
                 "file": str(file),
                 "contracts": len(contracts),
-                "readings_per_contract": added,
-                "members": _members(found),
+                "readings_per_contract": readings_per_contract,
+                "members": _sum_by_member(settlement),
             }
         )
         return
-    _print_members(found)
-    if added > 1:
-        message = f"each contract lasts as long as {added} readings, which were added up"
+    _print_members(settlement)
+    if readings_per_contract > 1:
+        message = (
+            f"each contract lasts as long as {readings_per_contract} readings, which were added up"
+        )
         typer.echo(f"{message}; --contract-minutes says otherwise")
     if output is not None:
         typer.echo(f"contracts written to {output}")
 
 
-def _micro(price: float) -> int:
+def _to_micro(price: float) -> int:
     """Return a price in micro-currency per kWh."""
     return round(price * MICRO_PER_CURRENCY)
 
 
-def _rules(split: str, penalties: str) -> BilateralRules:
+def _select_rules(split: str, penalties: str) -> BilateralRules:
     """Return the settlement rules selected by the options."""
     import msgspec
 
@@ -140,31 +144,33 @@ def _rules(split: str, penalties: str) -> BilateralRules:
     return msgspec.structs.replace(known[penalties], split=SPLITS[split])
 
 
-def _members(found: FileSettlement) -> dict[str, dict[str, Any]]:
+def _sum_by_member(settlement: FileSettlement) -> dict[str, dict[str, Any]]:
     """Return sums by member."""
     return {
-        name: {key: found.sum_nano(name, *kinds) for key, kinds in SUMS.items()}
+        name: {key: settlement.sum_nano(name, *kinds) for key, kinds in SUMS.items()}
         | {"credit_micro": parts.credit_micro}
-        for name, parts in sorted(found.scores.items())
+        for name, parts in sorted(settlement.scores.items())
     }
 
 
-def _print_members(found: FileSettlement) -> None:
+def _print_members(settlement: FileSettlement) -> None:
     """Print one line per member; positive amounts are received."""
     from gridpact.core.text.amounts import counted, kwh_text, money_digits, money_text
 
-    members = _members(found)
+    members = _sum_by_member(settlement)
     digits = money_digits(sums[key] for sums in members.values() for key in SUMS)
     rows = [["member", "all together", "damages", "fines", "shares of fines", "credit"]]
     for name, sums in members.items():
         amounts = [money_text(sums[key], digits, signed=True) for key in SUMS]
         rows.append([name, *amounts, f"{sums['credit_micro'] / MICRO_PER_CURRENCY:.1f}"])
     print_rows(rows)
-    signed_wh = sum(one.energy_wh - one.curtailed_wh for one, _ in found.contracts)
-    delivered_wh = sum(delivery.counted_wh for _, delivery in found.contracts)
+    signed_wh = sum(
+        contract.energy_wh - contract.curtailed_wh for contract, _ in settlement.contracts
+    )
+    delivered_wh = sum(delivery.counted_wh for _, delivery in settlement.contracts)
     typer.echo(
         f"{kwh_text(delivered_wh)} of {kwh_text(signed_wh)} kWh came by "
-        f"{counted(len(found.contracts), 'contract')}"
+        f"{counted(len(settlement.contracts), 'contract')}"
     )
 
 
@@ -182,31 +188,31 @@ def offers(
     from gridpact.markets.bilateral.offers import open_offers
 
     zone = zone_from(time_zone)
-    with opened(ledger) as store:
+    with open_ledger(ledger) as store:
         currency = store.genesis.currency
-        found = open_offers((key, entry.value) for key, entry in store.entries())
+        rows = open_offers((key, entry.value) for key, entry in store.entries())
     if as_json:
-        print_json({"currency": currency, "offers": [one._asdict() for one in found]})
-    elif found:
-        _print_offers(found, currency, zone)
+        print_json({"currency": currency, "offers": [offer._asdict() for offer in rows]})
+    elif rows:
+        _print_offers(rows, currency, zone)
     else:
         typer.echo("no offer is open")
 
 
-def _print_offers(found: list[OfferRow], currency: str, zone: tzinfo) -> None:
+def _print_offers(offer_rows: list[OfferRow], currency: str, zone: tzinfo) -> None:
     from gridpact.core.text.amounts import kwh_text, price_text
     from gridpact.core.text.times import start_text
 
     rows = [["first slot", "slots", "member", "wants to", "kWh", f"{currency}/kWh"]]
     rows += [
         [
-            start_text(one.first_start_s, zone),
-            str(one.slots),
-            one.member,
-            one.wants_to,
-            kwh_text(one.energy_wh),
-            price_text(one.price_micro_per_kwh),
+            start_text(offer.first_start_s, zone),
+            str(offer.slots),
+            offer.member,
+            offer.wants_to,
+            kwh_text(offer.energy_wh),
+            price_text(offer.price_micro_per_kwh),
         ]
-        for one in found
+        for offer in offer_rows
     ]
     print_rows(rows)

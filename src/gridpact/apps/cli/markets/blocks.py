@@ -30,62 +30,66 @@ def clear_blocks(
     from gridpact.markets.blocks.io.orders import read_day, write_traded
     from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
 
-    found = read_day(file)
-    orders = [*found.blocks, *(order for slot in found.quotes for order in slot)]
+    order_file = read_day(file)
+    orders = [*order_file.blocks, *(order for slot in order_file.quotes for order in slot)]
     warn_of_cents(file, [order.price_micro_per_kwh for order in orders])
-    choice = choose_blocks(found.day)
+    choice = choose_blocks(order_file.day)
     if output is not None:
-        write_traded(output, found, choice)
-    slots, blocks = _slots(found, choice), _blocks(found, choice)
+        write_traded(output, order_file, choice)
+    slots, blocks = _encode_slots(order_file, choice), _encode_blocks(order_file, choice)
     if as_json:
         sums = {"gain_nano": choice.cleared.gain_nano, "gap_nano": choice.gap_nano}
         print_json({"file": str(file), **sums, "slots": slots, "blocks": blocks})
         return
-    _print(slots, blocks, choice)
+    _print_clearing(slots, blocks, choice)
     if output is not None:
         typer.echo(f"trades written to {output}")
 
 
-def _slots(found: FileDay, choice: Choice) -> list[dict[str, Any]]:
+def _encode_slots(order_file: FileDay, choice: Choice) -> list[dict[str, Any]]:
     """Return price and volume of each slot."""
     from gridpact.core.model import Side
     from gridpact.markets.blocks.io.orders import traded
 
-    bought_wh = [0] * len(found.slots)
-    for slot, order, energy_wh in traded(found, choice):
+    bought_wh = [0] * len(order_file.slots)
+    for slot, order, energy_wh in traded(order_file, choice):
         bought_wh[slot] += energy_wh if order.side == Side.BID else 0
     prices = choice.cleared.prices_micro_per_kwh
     return [
         {"slot": name, "traded_wh": wh, "price_micro_per_kwh": price if wh else None}
-        for name, wh, price in zip(found.slots, bought_wh, prices, strict=True)
+        for name, wh, price in zip(order_file.slots, bought_wh, prices, strict=True)
     ]
 
 
-def _blocks(found: FileDay, choice: Choice) -> list[dict[str, Any]]:
+def _encode_blocks(order_file: FileDay, choice: Choice) -> list[dict[str, Any]]:
     """Return the outcome of each block order."""
     from gridpact.markets.blocks.clearing import find_paradoxically_rejected
 
     prices = choice.cleared.prices_micro_per_kwh
-    begins = {one.block: one.later_slots for one in choice.accepted}
-    missed = find_paradoxically_rejected(found.day, choice)
+    begins = {acceptance.block: acceptance.later_slots for acceptance in choice.accepted}
+    missed = find_paradoxically_rejected(order_file.day, choice)
     rows = []
-    for place, (order, block) in enumerate(zip(found.blocks, found.day.blocks, strict=True)):
-        later = begins.get(place)
+    for index, (order, block) in enumerate(
+        zip(order_file.blocks, order_file.day.blocks, strict=True)
+    ):
+        later = begins.get(index)
         rows.append(
             {
                 "order_id": order.order_id,
                 "side": order.side.name.lower(),
                 "energy_wh": sum(order.energy_wh),
                 "limit_micro_per_kwh": order.price_micro_per_kwh,
-                "begins": None if later is None else found.slots[block.first + later],
+                "begins": None if later is None else order_file.slots[block.first + later],
                 "payment_nano": 0 if later is None else block.price_nano(prices, later),
-                "price_was_good_enough": later is not None or place in missed,
+                "price_was_good_enough": later is not None or index in missed,
             }
         )
     return rows
 
 
-def _print(slots: list[dict[str, Any]], blocks: list[dict[str, Any]], choice: Choice) -> None:
+def _print_clearing(
+    slots: list[dict[str, Any]], blocks: list[dict[str, Any]], choice: Choice
+) -> None:
     """Print a table of slots and one of blocks, in kWh and currency."""
     from gridpact.core.text.amounts import NOT_AVAILABLE, kwh_text, money_text, price_text
 
@@ -114,5 +118,7 @@ def _print(slots: list[dict[str, Any]], blocks: list[dict[str, Any]], choice: Ch
             )
         print_rows(rows)
     gap = f"; another choice gains at most {money_text(choice.gap_nano)} more"
-    words = gap if choice.gap_nano else "; no other choice of blocks gains more" if blocks else ""
-    typer.echo(f"gain {money_text(choice.cleared.gain_nano)}{words}")
+    optimality = (
+        gap if choice.gap_nano else "; no other choice of blocks gains more" if blocks else ""
+    )
+    typer.echo(f"gain {money_text(choice.cleared.gain_nano)}{optimality}")

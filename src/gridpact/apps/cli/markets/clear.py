@@ -35,14 +35,14 @@ def _clear() -> None:
     """Run a single market clearing on your own file, without a ledger."""
 
 
-def _help(name: str, market: Listing) -> str:
+def _build_help(name: str, market: Listing) -> str:
     """Return the help of the command of a market."""
     about = f"Each slot of the file is cleared separately. Source: {market.source}."
     example = f"gridpact clear {name} orders.csv -o trades.csv"
     return f"{market.summary}.\n\n{about}\n\nExample: `{example}`"
 
 
-def _clear_book(name: str, market: Listing) -> Callable[..., None]:
+def _build_command(name: str, market: Listing) -> Callable[..., None]:
     """Return the command that clears an order file in a market."""
 
     def command(
@@ -55,8 +55,7 @@ def _clear_book(name: str, market: Listing) -> Callable[..., None]:
         tie: Annotated[
             str,
             typer.Option(
-                help="How orders with equal prices are served: pro_rata (by energy) or time (earliest "
-                "first)."
+                help="Rule for equal prices: pro_rata (by energy) or time (earliest first)."
             ),
         ] = "pro_rata",
         as_json: Json = False,
@@ -82,7 +81,7 @@ def _clear_book(name: str, market: Listing) -> Callable[..., None]:
         )
         if output is not None:
             write_trades(output, cleared)
-        slots = [_slot(book, matching) for book, matching in cleared]
+        slots = [_encode_slot(book, matching) for book, matching in cleared]
         if as_json:
             print_json({"file": str(file), "market": name, "tie": tie, "slots": slots})
             return
@@ -93,7 +92,7 @@ def _clear_book(name: str, market: Listing) -> Callable[..., None]:
     return command
 
 
-def _slot(book: SlotBook, matching: Matching) -> dict[str, Any]:
+def _encode_slot(book: SlotBook, matching: Matching) -> dict[str, Any]:
     """Return the totals of one slot."""
     trades = matching.trades
     return {
@@ -169,9 +168,9 @@ def clear_microgrid(
     weights = [1] * len(names)
     certificate = propose(terms, bids, weights).certificate
     verdict = verify(terms, bids, weights, certificate, GAP_PPB_DEFAULT)
-    found = (
+    result = (
         {"day": scenario.name}
-        | _window(names, cleared)
+        | _encode_window(names, cleared)
         | {
             "certificate": {
                 "bytes": len(encode(certificate)),
@@ -183,12 +182,12 @@ def clear_microgrid(
     if output is not None:
         write_atomically(output, encode(certificate))
     if as_json:
-        print_json(found)
+        print_json(result)
         return
     typer.echo(f"{scenario.name}: surplus {cleared.surplus:,.2f} {scenario.currency}")
     heads = ("alone", "together", "gain", "transfer", "sold kWh", "bought kWh")
     typer.echo("".join(["".ljust(12), *(head.rjust(13) for head in heads)]))
-    for name, row in found["microgrids"].items():
+    for name, row in result["microgrids"].items():
         typer.echo(name.ljust(12) + "".join(f"{value:13,.2f}" for value in row.values()))
     size = len(encode(certificate))
     typer.echo(f"certificate: {size:,} bytes, {verdict.name} within {GAP_PPB_DEFAULT / 1e9:g}")
@@ -196,7 +195,7 @@ def clear_microgrid(
         typer.echo(f"certificate written to {output}")
 
 
-def _window(ids: list[str], cleared: MicrogridClearing) -> dict[str, Any]:
+def _encode_window(ids: list[str], cleared: MicrogridClearing) -> dict[str, Any]:
     """Return the result of a clearing by microgrid, money in currency."""
     net = cleared.together.net_sales_kwh
     rows = zip(
@@ -215,7 +214,7 @@ def _window(ids: list[str], cleared: MicrogridClearing) -> dict[str, Any]:
 
 
 for _name, _market in order_books().items():
-    clear.command(_name, help=_help(_name, _market))(_clear_book(_name, _market))
+    clear.command(_name, help=_build_help(_name, _market))(_build_command(_name, _market))
 clear.command("microgrid")(clear_microgrid)
 clear.command("sharing")(clear_sharing)
 clear.command("bilateral")(clear_bilateral)

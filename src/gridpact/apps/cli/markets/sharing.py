@@ -75,27 +75,33 @@ def clear_sharing(
 
     zone = zone_from(time_zone)
     metered = read_metered(file, zone)
-    rules = _rules(key, terms, metered, zone)
-    found = allocate(rules, by_hour(metered) if key == HOURLY else metered)
+    rules = _build_rules(key, terms, metered, zone)
+    allocations = allocate(rules, by_hour(metered) if key == HOURLY else metered)
     if output is not None:
-        write_allocations(output, found)
-    wrong = [] if against is None else list(differences(found, against, zone, tolerance_wh))
+        write_allocations(output, allocations)
+    mismatches = (
+        [] if against is None else list(differences(allocations, against, zone, tolerance_wh))
+    )
     if as_json:
         print_json(
-            {"file": str(file), "key": key, **_summary(found)}
-            | ({} if against is None else {"differences": [each._asdict() for each in wrong]})
+            {"file": str(file), "key": key, **_summarize(allocations)}
+            | (
+                {}
+                if against is None
+                else {"differences": [mismatch._asdict() for mismatch in mismatches]}
+            )
         )
     else:
-        _print_meters(found)
+        _print_meters(allocations)
         if output is not None:
             typer.echo(f"allocations written to {output}")
         if against is not None:
-            _print_differences(against, wrong)
-    if wrong:
+            _print_differences(against, mismatches)
+    if mismatches:
         sys.exit(EXIT_FAILED_CHECK)
 
 
-def _rules(key: str, terms: Path | None, metered: Energies, zone: tzinfo) -> SharingRules:
+def _build_rules(key: str, terms: Path | None, metered: Energies, zone: tzinfo) -> SharingRules:
     """Build the sharing rules from the key and the community's terms.
 
     Raises:
@@ -115,47 +121,47 @@ def _rules(key: str, terms: Path | None, metered: Energies, zone: tzinfo) -> Sha
     if key not in (*KEYS, HOURLY):
         names = ", ".join((*KEYS, HOURLY))
         raise InputError([Problem("--key", f"{key!r} is not one of: {names}")])
-    chosen = KEYS.get(key, SharingKey.DYNAMIC)
-    agreed = Terms([], []) if terms is None else read_terms(terms, zone)
-    shares = [*agreed.shares, *shares_over_time(metered)]
-    rules = SharingRules(chosen, MIDDLE, agreed.participations, shares)
+    sharing_key = KEYS.get(key, SharingKey.DYNAMIC)
+    sharing_terms = Terms([], []) if terms is None else read_terms(terms, zone)
+    shares = [*sharing_terms.shares, *shares_over_time(metered)]
+    rules = SharingRules(sharing_key, MIDDLE, sharing_terms.participations, shares)
     where = metered.file if terms is None else terms.name
-    problems = [Problem(where, each) for each in rule_problems(rules)]
-    if chosen in WITH_SHARES and not shares:
+    problems = [Problem(where, message) for message in rule_problems(rules)]
+    if sharing_key in WITH_SHARES and not shares:
         problems.append(
             Problem("--key", f"{key} needs shares; give --terms with a column share_percent")
         )
     if terms is not None:
         problems += [
             Problem(terms.name, f"does not name {meter}, which {metered.file} has; add a row")
-            for meter in unnamed(agreed, metered.meters)
+            for meter in unnamed(sharing_terms, metered.meters)
         ]
     if problems:
         raise InputError(problems)
     return rules
 
 
-def _summary(found: Allocations) -> dict[str, Any]:
+def _summarize(allocations: Allocations) -> dict[str, Any]:
     """Return the totals over all intervals, overall and per meter."""
     names = ("import_wh", "allocated_wh", "export_wh", "surplus_wh")
-    sums = [getattr(found, name).sum(axis=0).tolist() for name in names]
+    sums = [getattr(allocations, name).sum(axis=0).tolist() for name in names]
     return {
-        "intervals": len(found.metered.labels),
-        "shared_intervals": int(found.allocated_wh.any(axis=1).sum()),
+        "intervals": len(allocations.metered.labels),
+        "shared_intervals": int(allocations.allocated_wh.any(axis=1).sum()),
         **dict(zip(names, map(sum, sums), strict=True)),
         "meters": {
             meter: dict(zip(names, row, strict=True))
-            for meter, *row in zip(found.metered.meters, *sums, strict=True)
+            for meter, *row in zip(allocations.metered.meters, *sums, strict=True)
         },
     }
 
 
-def _print_meters(found: Allocations) -> None:
+def _print_meters(allocations: Allocations) -> None:
     """Print a line for each meter and one for all, in kWh."""
     from gridpact.core.text.amounts import counted, kwh_text, percent_text
     from gridpact.core.text.formatting import NO_BREAK
 
-    summary = _summary(found)
+    summary = _summarize(allocations)
     rows = [["meter", "kWh taken", "allocated", "share", "kWh fed in", "surplus"]]
     for meter, sums in (*summary["meters"].items(), ("all", summary)):
         taken_wh, allocated_wh = sums["import_wh"], sums["allocated_wh"]
@@ -174,14 +180,14 @@ def _print_meters(found: Allocations) -> None:
     typer.echo(f"something was shared in {shared} of {summary['intervals']}")
 
 
-def _print_differences(against: Path, wrong: list[Difference]) -> None:
+def _print_differences(against: Path, mismatches: list[Difference]) -> None:
     """Print every difference, in Wh."""
     from gridpact.core.text.amounts import counted
 
-    if wrong:
+    if mismatches:
         rows = [["start", "meter", "what", "ours", against.name]]
-        for each in wrong:
-            sides = ("no row" if wh is None else f"{wh} Wh" for wh in each[3:])
-            rows.append([*each[:3], *sides])
+        for mismatch in mismatches:
+            sides = ("no row" if wh is None else f"{wh} Wh" for wh in mismatch[3:])
+            rows.append([*mismatch[:3], *sides])
         print_rows(rows)
-    typer.echo(f"{against}: {counted(len(wrong), 'difference')}")
+    typer.echo(f"{against}: {counted(len(mismatches), 'difference')}")

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 Folder = Annotated[Path, typer.Argument(help="Folder of the community.")]
 
 
-def _readable(path: Path | None) -> Path | None:
+def _check_passphrase_file(path: Path | None) -> Path | None:
     """Refuse a passphrase file that cannot be used before a command says or does anything."""
     from gridpact.node.signer.keyfile import find_passphrase
 
@@ -38,7 +38,7 @@ Passphrase = Annotated[
     typer.Option(
         help="File with the passphrase of the office's key. Default: GRIDPACT_PASSPHRASE, or a "
         "prompt.",
-        callback=_readable,
+        callback=_check_passphrase_file,
     ),
 ]
 DryRun = Annotated[
@@ -343,7 +343,7 @@ def status(folder: Folder) -> None:
     office = open_office(folder)
     days = office.open_days()
     people = read_people(folder)
-    members = [one for one in people if not one.is_forgotten]
+    members = [person for person in people if not person.is_forgotten]
     typer.echo(f"{office.settings.name}: {counted(len(members), 'member')}")
     if days:
         periods = counted(len(office.issued_periods()), "period")
@@ -355,7 +355,7 @@ def status(folder: Folder) -> None:
         typer.echo(f"! {line}")
     for line in describe_held(folder, list_held(folder)):
         typer.echo(line)
-    if own := [one.member.name for one in members if holds_own_key(office, one)]:
+    if own := [person.member.name for person in members if holds_own_key(office, person)]:
         typer.echo(f"members with a key of their own: {', '.join(own)}")
     for line in open_lines(office, clock.today(office.settings)):
         typer.echo(line)
@@ -379,13 +379,13 @@ def forget(
     from gridpact.core.text.amounts import counted
 
     office = open_office(folder, command)
-    left = forget_member(office, name, open_key(office, passphrase_file))
+    erasure = forget_member(office, name, open_key(office, passphrase_file))
     remove_forgotten(folder)
     typer.echo(
-        f"forgot {name}: {left.removed.documents} bill lines, {left.removed.payloads} records"
+        f"forgot {name}: {erasure.removed.documents} bill lines, {erasure.removed.payloads} records"
     )
-    if left.documents:
-        typer.echo(f"law keeps {counted(len(left.documents), 'document')} until {left.until}")
+    if erasure.documents:
+        typer.echo(f"law keeps {counted(len(erasure.documents), 'document')} until {erasure.until}")
     typer.echo("take its rows out of the member table, or it joins again; backups still have them")
 
 

@@ -51,10 +51,10 @@ def invite(
     with closing(Accounts(folder / FILE)) as accounts:
         rights, now_s = Role.OPERATOR if role == "office" else Role(role), int(time.time())
         if beside_validator:
-            found, path = invite_party(accounts, folder, name, rights, now_s)
+            invitee, path = invite_party(accounts, folder, name, rights, now_s)
         else:
-            found, path = invite_person(accounts, read_people(folder), name, rights, now_s)
-    typer.echo(f"{found} chooses a password here, once and within two weeks:")
+            invitee, path = invite_person(accounts, read_people(folder), name, rights, now_s)
+    typer.echo(f"{invitee} chooses a password here, once and within two weeks:")
     if is_local(url):
         typer.echo(
             "Only this computer can open it; for others give the server's --url, see "

@@ -57,11 +57,11 @@ def key(
     if lost and member is not None:
         text = "is for the office's key; run it without --member first"
         raise InputError([Problem("--recover", text)])
-    given = None if public_key is None else _read_key(public_key)
+    member_key = None if public_key is None else _read_key(public_key)
     office = open_office(folder, command)
     if member is not None:
-        person = replace_member_key(office, member, given, open_key(office, passphrase_file))
-        holder = "the office" if given is None else "the member alone"
+        person = replace_member_key(office, member, member_key, open_key(office, passphrase_file))
+        holder = "the office" if member_key is None else "the member alone"
         typer.echo(f"the ledger has the new key of {person.member.name}, {person.public_key}")
         typer.echo(f"{holder} has its secret half")
         return
@@ -80,14 +80,14 @@ def _read_key(text: str) -> bytes:
 
     from gridpact.node.signer.keyfile import public_key
 
-    wanted = Problem("--public-key", "give 64 hexadecimal digits, or the file that has the key")
+    hint = Problem("--public-key", "give 64 hexadecimal digits, or the file that has the key")
     try:
-        found = bytes.fromhex(text)
+        key_bytes = bytes.fromhex(text)
     except ValueError:
         try:
-            found = public_key(Path(text))
+            key_bytes = public_key(Path(text))
         except InputError as error:
-            raise InputError([*error.problems, wanted]) from error
-    if len(found) != KEY_BYTES or not crypto_core_ed25519_is_valid_point(found):
-        raise InputError([Problem(text, "is no Ed25519 public key"), wanted])
-    return found
+            raise InputError([*error.problems, hint]) from error
+    if len(key_bytes) != KEY_BYTES or not crypto_core_ed25519_is_valid_point(key_bytes):
+        raise InputError([Problem(text, "is no Ed25519 public key"), hint])
+    return key_bytes

@@ -127,7 +127,7 @@ class Printer:
 
 
 def _printable(text: str) -> str:
-    """Replace control characters, since whoever transfers money can write anything."""
+    """Replace control characters, because a payer can put any text in a transfer."""
     return "".join(character if character.isprintable() else " " for character in text)
 
 

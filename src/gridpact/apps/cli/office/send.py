@@ -38,33 +38,35 @@ def send(
 
     office = open_office(folder, command)
     letters = letters_of(office, period, again or ())
-    mailed = [one for one in letters if one.documents and one.address]
-    for one in letters:
-        for number in one.unanswered:
+    mailed = [letter for letter in letters if letter.documents and letter.address]
+    for letter in letters:
+        for number in letter.unanswered:
             text = "the server gave no answer; ask whether it came, else add"
-            typer.echo(f"! {number} to {one.name}: {text} --again {number}")
-        if one.documents and not one.address:
-            typer.echo(f"print for {one.name}, who has no valid e-mail address: {one.numbers}")
+            typer.echo(f"! {number} to {letter.name}: {text} --again {number}")
+        if letter.documents and not letter.address:
+            typer.echo(
+                f"print for {letter.name}, who has no valid e-mail address: {letter.numbers}"
+            )
     if dry_run:
-        for one in mailed:
-            typer.echo(f"would go to {one.name}, {one.address}: {one.numbers}")
+        for letter in mailed:
+            typer.echo(f"would go to {letter.name}, {letter.address}: {letter.numbers}")
         return
     password = mail_password(password_file)
-    now, refused = datetime.now().astimezone(), defaultdict[str, list[Letter]](list)
-    for one, wrong in send_letters(office, period, mailed, password, now) if mailed else ():
-        if wrong:
-            refused[wrong].append(one)
+    now, failures = datetime.now().astimezone(), defaultdict[str, list[Letter]](list)
+    for letter, error in send_letters(office, period, mailed, password, now) if mailed else ():
+        if error:
+            failures[error].append(letter)
         else:
-            typer.echo(f"sent to {one.name}: {one.numbers}")
-    for wrong, some in refused.items():
-        if len(some) == len(mailed) > 1:
-            typer.echo(f"! not sent to anybody, {wrong}; see [mail] in {SETTINGS}")
+            typer.echo(f"sent to {letter.name}: {letter.numbers}")
+    for error, failed in failures.items():
+        if len(failed) == len(mailed) > 1:
+            typer.echo(f"! not sent to anybody, {error}; see [mail] in {SETTINGS}")
         else:
-            names = ", ".join(one.name for one in some)
-            numbers = ", ".join(one.numbers for one in some)
-            typer.echo(f"! not sent to {names}, {wrong}: {numbers}")
-    typer.echo(f"{counted(len(mailed) - sum(map(len, refused.values())), 'message')} sent")
-    if refused:
+            names = ", ".join(letter.name for letter in failed)
+            numbers = ", ".join(letter.numbers for letter in failed)
+            typer.echo(f"! not sent to {names}, {error}: {numbers}")
+    typer.echo(f"{counted(len(mailed) - sum(map(len, failures.values())), 'message')} sent")
+    if failures:
         raise typer.Exit(1)
 
 

@@ -35,7 +35,7 @@ LedgerArgument = Annotated[
 ]
 VIOLATIONS_SHOWN = 10
 """Maximum number of violations printed; later ones usually follow from the first."""
-AUDITED = (
+REPORT_FIELDS = (
     *("ok", "height", "transactions", "record_hash", "state_root", "market_state_root"),
     *("pruned_payloads", "since_height", "base_height", "first_height", "expected_height"),
 )
@@ -84,21 +84,22 @@ def audit(
 
     folder = ledger_folder(ledger)
     expected = digits_from(root, "--root") if root else ""
-    known = None
+    snapshot = None
     if since is not None:
-        known = open_snapshot(file_bytes(since, LARGEST_SNAPSHOT_BYTES), str(since))
+        snapshot = open_snapshot(file_bytes(since, LARGEST_SNAPSHOT_BYTES), str(since))
     with progress_bar("auditing", quiet=as_json) as progress:
-        report = audit_ledger(folder, expected_root=expected, since=known, progress=progress)
+        report = audit_ledger(folder, expected_root=expected, since=snapshot, progress=progress)
     anchored_height = None
     if anchored is not None:
-        anchored_height, difference = _compared(folder, anchored)
+        anchored_height, difference = _compare_anchors(folder, anchored)
         # List it first, because it names the block where the ledger left the anchored chain.
-        report.violations[:0] = [difference] * bool(difference)
-    again = _traced_again(folder, scenario) if scenario and report.ok else None
-    if again is not None:
-        report.violations += again.violations
+        if difference:
+            report.violations.insert(0, difference)
+    carbon_audit = _retrace_carbon(folder, scenario) if scenario and report.ok else None
+    if carbon_audit is not None:
+        report.violations += carbon_audit.violations
     if as_json:
-        print_json(_facts(report, again, anchored_height))
+        print_json(_encode_report(report, carbon_audit, anchored_height))
     else:
         for violation in report.violations[:VIOLATIONS_SHOWN]:
             typer.echo(f"violation: {violation}", err=True)
@@ -107,32 +108,38 @@ def audit(
             typer.echo(f"and {count - VIOLATIONS_SHOWN} more; --json has all", err=True)
         verdict = f"found {count} violation{'s' * (count > 1)}" if count else "ok"
         blocks = report.height - report.first_height + 1
-        how = _how_checked(report)
+        how = _describe_coverage(report)
         typer.echo(f"audit {verdict}: {blocks} blocks, {report.transactions} transactions {how}")
         if report.record_hash:
             typer.echo(f"last record  {report.record_hash}")
             typer.echo(f"market root  {report.market_state_root}")
         if report.expected_height:
-            typer.echo(f"expected     {_expected_words(report)}")
+            typer.echo(f"expected     {_describe_expected_block(report)}")
         if report.written_by:
-            wrote = [f"{each.version} from block {each.first_height}" for each in report.written_by]
+            wrote = [
+                f"{writer.version} from block {writer.first_height}" for writer in report.written_by
+            ]
             typer.echo(f"written by   gridpact {', '.join(wrote)}")
         if anchored_height is not None and report.ok:
             typer.echo(f"anchored     up to block {anchored_height} of {report.height}")
-        if again is not None:
-            typer.echo(_traced_words(again))
+        if carbon_audit is not None:
+            typer.echo(_describe_retracing(carbon_audit))
     if not report.ok:
         sys.exit(EXIT_FAILED_CHECK)
 
 
-def _facts(
-    report: AuditReport, again: CarbonAudit | None, anchored_height: int | None
+def _encode_report(
+    report: AuditReport, carbon_audit: CarbonAudit | None, anchored_height: int | None
 ) -> dict[str, object]:
     """Return the `--json` object of an audit."""
-    carbon = None if again is None else {"slots": again.slots, "largest_ug": again.largest_ug}
+    carbon = (
+        None
+        if carbon_audit is None
+        else {"slots": carbon_audit.slots, "largest_ug": carbon_audit.largest_ug}
+    )
     return {
         "carbon_traced_again": carbon,
-        **{name: getattr(report, name) for name in AUDITED},
+        **{name: getattr(report, name) for name in REPORT_FIELDS},
         "anchored_height": anchored_height,
         "written_by": [
             {"first_height": writer.first_height, "version": writer.version}
@@ -142,15 +149,15 @@ def _facts(
     }
 
 
-def _compared(folder: Path, master: Path) -> tuple[int, str]:
+def _compare_anchors(folder: Path, master: Path) -> tuple[int, str]:
     """Compare a ledger with its anchors on the master chain; see `compare_anchors`."""
     from gridpact.node.verification.anchoring import compare_anchors
 
-    with opened(folder) as slave, opened(master) as other:
+    with open_ledger(folder) as slave, open_ledger(master) as other:
         return compare_anchors(slave, other)
 
 
-def _traced_again(folder: Path, scenario: str) -> CarbonAudit:
+def _retrace_carbon(folder: Path, scenario: str) -> CarbonAudit:
     from gridpact.simulation.runner.carbon_audit import retrace
     from gridpact.simulation.scenario import builtin_scenario, load_scenario
 
@@ -158,14 +165,15 @@ def _traced_again(folder: Path, scenario: str) -> CarbonAudit:
     return retrace(folder, load_scenario(scenario) if is_file else builtin_scenario(scenario))
 
 
-def _traced_words(again: CarbonAudit) -> str:
-    words = f"carbon traced again in {again.slots} slots, at most {again.largest_ug} ug apart"
-    if again.pruned:
-        words += f"; members' parts of {again.pruned} allotments were removed"
-    return words
+def _describe_retracing(carbon_audit: CarbonAudit) -> str:
+    text = f"carbon traced again in {carbon_audit.slots} slots, "
+    text += f"at most {carbon_audit.largest_ug} ug apart"
+    if carbon_audit.pruned:
+        text += f"; members' parts of {carbon_audit.pruned} allotments were removed"
+    return text
 
 
-def _expected_words(report: AuditReport) -> str:
+def _describe_expected_block(report: AuditReport) -> str:
     """Describe the block with the expected hash and how many blocks follow it."""
     from gridpact.core.text.amounts import counted
 
@@ -174,7 +182,7 @@ def _expected_words(report: AuditReport) -> str:
     return f"record of block {report.expected_height}{since}"
 
 
-def _how_checked(report: AuditReport) -> str:
+def _describe_coverage(report: AuditReport) -> str:
     """Describe which blocks the audit re-executed, and why it skipped the others."""
     if report.since_height:
         return f"replayed since block {report.since_height}, which was audited before"
@@ -241,23 +249,24 @@ def prove(
         "--state": (state, lambda store: prove_state(store, state)),
         "--tx": (tx, lambda store: prove_transaction(store, hash_from(tx, "--tx"))),
     }
-    asked = [name for name, (value, _) in provers.items() if value]
-    asked += ["--decision"] * bool(decision)
-    if len(asked) != 1:
+    selected = [name for name, (value, _) in provers.items() if value]
+    if decision:
+        selected.append("--decision")
+    if len(selected) != 1:
         message = f"give one of {', '.join((*provers, '--decision'))}"
-        raise InputError([Problem("prove", f"{message}; found {', '.join(asked) or 'none'}")])
+        raise InputError([Problem("prove", f"{message}; found {', '.join(selected) or 'none'}")])
     if decision and anchored is not None:
         raise InputError([Problem("--anchored", "is for entries and transactions, not --decision")])
-    with opened(ledger) as store:
+    with open_ledger(ledger) as store:
         if decision:
             _write_decision(store, decision, output)
             return
-        proof = provers[asked[0]][1](store)
+        proof = provers[selected[0]][1](store)
         if (bill or carbon or use) and not day and proof.state is not None:
             last_day = proof.state.key.rpartition("/")[2]
             typer.echo(f"proving {last_day}, the last day; choose another with --day", err=True)
         proof = with_genesis(proof, store.genesis)
-        changed = _changed_since(store, proof, output)
+        changed = _describe_correction(store, proof, output)
         if anchored is None:
             write_proof(proof, store.last_filled(), output)
         else:
@@ -282,14 +291,14 @@ def _write_anchored(store: LedgerStore, proof: ProofFile, master: Path, output: 
     from gridpact.ledger.kernel.blocks import read_record, record_hash
     from gridpact.node.verification.anchoring import prove_anchored
 
-    with opened(master) as other:
+    with open_ledger(master) as other:
         file = prove_anchored(store, other, proof)
     write_atomically(output, anchored_bytes(file))
     root = record_hash(read_record(file.anchor.record)).hex()
     typer.echo(f"wrote {output}\ncheck it with: gridpact verify {output} --root {root}")
 
 
-def _changed_since(store: LedgerStore, proof: ProofFile, output: Path) -> str:
+def _describe_correction(store: LedgerStore, proof: ProofFile, output: Path) -> str:
     """Return a notice if a credit note has changed the proved bill, else an empty string."""
     from gridpact.apps.cli.proofs.statement_text import credit_command, due_text
     from gridpact.core.model import CreditNote
@@ -318,7 +327,7 @@ def _write_decision(store: LedgerStore, height: int, output: Path) -> None:
     typer.echo(f"wrote {output}\ncheck it with: gridpact verify {output} --validators FOLDER")
 
 
-def opened(ledger: Path) -> closing[LedgerStore]:
+def open_ledger(ledger: Path) -> closing[LedgerStore]:
     """Open a ledger, or a run folder's ledger, read-only as a context manager."""
     from gridpact.node import LedgerStore
 

@@ -35,9 +35,9 @@ def document_texts(
     Raises:
         ProofError: the document's energy differs from the bill, or its parts do not add up.
     """
-    root = _read(xml)
-    what, _, member_period = statement.key.partition("/")
-    if what != "bill":
+    root = _parse_xml(xml)
+    key_kind, _, member_period = statement.key.partition("/")
+    if key_kind != "bill":
         raise ProofError(f"the proof is of {statement.key!r}, not of a bill")
     member, _, period = member_period.partition("/")
 
@@ -57,14 +57,14 @@ def document_texts(
         is_early = "" < text("BillingSpecifiedPeriod/DateTimeString", row) < first_day
         is_energy = row.find(".//{*}BilledQuantity[@unitCode='KWH']") is not None
         part = ("corrections" if is_early else "energy") if is_energy else "fee"
-        parts[part] += _amount(text("LineTotalAmount", row))
-    parts["VAT"] = _amount(text("TaxTotalAmount") or "0")
-    sum_of_parts, total = sum(parts.values()), _amount(text("GrandTotalAmount"))
+        parts[part] += _parse_amount(text("LineTotalAmount", row))
+    parts["VAT"] = _parse_amount(text("TaxTotalAmount") or "0")
+    sum_of_parts, total = sum(parts.values()), _parse_amount(text("GrandTotalAmount"))
     if sum_of_parts != total:
         raise ProofError(
             f"the parts of {number} are {sum_of_parts} {currency}, its total is {total} {currency}"
         )
-    if first_day != _beginning(period):
+    if first_day != _format_first_day(period):
         raise ProofError(f"{number} begins on {first_day}, its proof is of {period}")
 
     proved = dict.fromkeys(("energy", "corrections"), Decimal(0))
@@ -79,7 +79,7 @@ def document_texts(
     row_days = [text("BillingSpecifiedPeriod/DateTimeString", row) for row in rows]
     last_month = max(last_day or "999912", first_day, *row_days)[:6]
     for key, bill in bills.items():
-        has_corrections = _beginning(key.rpartition("/")[2]) >= first_day
+        has_corrections = _format_first_day(key.rpartition("/")[2]) >= first_day
         for line in bill.lines:
             if line.kind != billed:
                 continue
@@ -96,10 +96,11 @@ def document_texts(
         raise ProofError(f"the energy on {number} is {amounts}")
 
     name = text(f"{'Buyer' if kind in INVOICES else 'Seller'}TradeParty/Name")
-    relation = f", which {'takes back' if kind in CANCELLATIONS else 'replaces'} {old}" * bool(old)
+    verb = "takes back" if kind in CANCELLATIONS else "replaces"
+    relation = f", which {verb} {old}" if old else ""
     sums = " + ".join(f"{part} {amount}" for part, amount in parts.items() if amount)
     shown = " + ".join(f"{part} {amount:.2f}" for part, amount in proved.items() if amount)
-    found = [
+    texts = [
         f"{number} of {name}{relation}:",
         f"  {sums or 0} = {total} {currency}, as on the document".replace("+ -", "- "),
         f"proved by the ledger, for its member {member} in {period}:",
@@ -111,13 +112,13 @@ def document_texts(
             "not in this proof, but on the one in place of a cancelled document; else it is wrong"
         )
     changed = [part for part, amount in other.items() if abs(amount) >= cents]
-    found += [f"  {where}: {part} {other[part] * (1 if old else -1):.2f}" for part in changed]
+    texts += [f"  {where}: {part} {other[part] * (1 if old else -1):.2f}" for part in changed]
     return (
-        found if changed else [*found, "if something is corrected later, a later document has it"]
+        texts if changed else [*texts, "if something is corrected later, a later document has it"]
     )
 
 
-def _read(xml: bytes) -> _Element:
+def _parse_xml(xml: bytes) -> _Element:
     from lxml import etree
 
     try:
@@ -129,21 +130,21 @@ def _read(xml: bytes) -> _Element:
     return root
 
 
-def _amount(text: str) -> Decimal:
+def _parse_amount(text: str) -> Decimal:
     try:
         return Decimal(text)
     except InvalidOperation as error:
         raise ProofError(f"the invoice data cannot be read: {text!r} is no amount") from error
 
 
-def _beginning(period: str) -> str:
+def _format_first_day(period: str) -> str:
     """Return the first day of a billing period as documents write it.
 
-    >>> _beginning("2026-11"), _beginning("2026-q4"), _beginning("2026")
+    >>> _format_first_day("2026-11"), _beginning("2026-q4"), _beginning("2026")
     ('20261101', '20261001', '20260101')
     """
-    found = re.fullmatch(r"(\d{4})(?:-(q?)(\d\d?))?", period, re.ASCII)
-    if found is None:
+    match = re.fullmatch(r"(\d{4})(?:-(q?)(\d\d?))?", period, re.ASCII)
+    if match is None:
         return ""
-    number = int(found[3] or 1)
-    return f"{found[1]}{3 * number - 2 if found[2] else number:02}01"
+    number = int(match[3] or 1)
+    return f"{match[1]}{3 * number - 2 if match[2] else number:02}01"

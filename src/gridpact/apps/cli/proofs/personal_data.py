@@ -66,25 +66,26 @@ def forget(
     from gridpact.node import forget_participant
 
     folder = ledger_folder(ledger)
-    done = forget_participant(folder, participant, seed)
-    if done.already:
+    erasure = forget_participant(folder, participant, seed)
+    if erasure.already:
         typer.echo(f"{participant} was forgotten already; nothing was left to remove")
     else:
         typer.echo(
-            f"forgot {participant} at block {done.height}\n"
-            f"removed  {done.payloads} payloads with their salts, {done.documents} bill lines, "
-            f"{done.state_entries} state entries with the secret\n"
+            f"forgot {participant} at block {erasure.height}\n"
+            f"removed  {erasure.payloads} payloads with their salts, "
+            f"{erasure.documents} bill lines, "
+            f"{erasure.state_entries} state entries with the secret\n"
             "kept     the chain: records, commitments, envelopes with all they say in public"
         )
-    for year, totals in done.totals.items():
+    for year, totals in erasure.totals.items():
         shown = ", ".join(
             f"{LineKind(kind).name.lower()} {money(amount)}" for kind, amount in totals.items()
         )
         typer.echo(f"kept     {year}: {shown}; sums that bookkeeping law asks for")
     copies = copies_of(folder, participant)
     for path in copies:
-        done_to_it = remove_from(path, participant) if delete else "still names it:"
-        typer.echo(f"{done_to_it} {path}")
+        action = remove_from(path, participant) if delete else "still names it:"
+        typer.echo(f"{action} {path}")
     typer.echo("snapshots, exports and backups elsewhere still hold it: delete them yourself")
     if copies and not delete:
         typer.echo("remove it from them yourself, or run the command again with --delete-copies")

@@ -26,15 +26,15 @@ def copies_of(folder: Path, participant: str) -> list[Path]:
     home = folder.resolve().parent
     if not (home / MANIFEST).is_file():
         return []
-    found = []
+    copies = []
     for path in sorted(home.rglob("*")):
         if path.is_file() and not path.is_relative_to(folder.resolve()):
             try:
                 if file_names(path, participant):
-                    found.append(path)
+                    copies.append(path)
             except OSError as error:
                 raise StoreError(f"{path}: cannot be read: {error.strerror}") from error
-    return found
+    return copies
 
 
 def remove_from(path: Path, participant: str) -> str:

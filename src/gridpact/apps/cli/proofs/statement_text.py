@@ -152,7 +152,7 @@ def print_allowances(key: str, statement: AllowanceStatement, currency: str) -> 
     _, member, scheme, cycle = key.split("/")
     flows, duty = statement.flows, statement.duty
     typer.echo(f"allowances of {member}, scheme {scheme}, cycle {cycle}:")
-    for words, count in (
+    for label, count in (
         ("allocated", flows.allocated),
         ("carried over", flows.carried),
         ("received", flows.received),
@@ -163,18 +163,18 @@ def print_allowances(key: str, statement: AllowanceStatement, currency: str) -> 
         ("kept for the next cycle", flows.banked),
     ):
         if count:
-            typer.echo(f"  {words:<24} {count:>16}")
+            typer.echo(f"  {label:<24} {count:>16}")
     before = f" with {duty.owed} from the cycle before" if duty.owed else ""
     typer.echo(
         f"emitted {grams(duty.emitted_ug)} g: {duty.due} due{before}, {statement.missing} missing"
     )
-    for words, amount_nano in (
+    for label, amount_nano in (
         ("traded", -statement.paid_nano),
         ("fine", -statement.fine_nano),
         ("share of others' fines", statement.share_nano),
     ):
         if amount_nano:
-            typer.echo(f"  {words:<24} {money(amount_nano):>16} {currency}".rstrip())
+            typer.echo(f"  {label:<24} {money(amount_nano):>16} {currency}".rstrip())
 
 
 def print_holding(key: str, holding: AllowanceHolding) -> None:
@@ -193,18 +193,18 @@ def print_holding(key: str, holding: AllowanceHolding) -> None:
 
 def due_text(total_nano: int, currency: str) -> str:
     """Write a total in the words of the member's page."""
-    words = "you get" if total_nano > 0 else "to pay"
-    return f"{words} {money(abs(total_nano)).removeprefix('+')} {currency}".rstrip()
+    label = "you get" if total_nano > 0 else "to pay"
+    return f"{label} {money(abs(total_nano)).removeprefix('+')} {currency}".rstrip()
 
 
 def _print_parts(bill: Bill, sign: int, lost: str = "Lost deposits") -> None:
     """Print the non-zero parts of a bill, with `lost` as the label of `lost_deposits_nano`."""
     for name, energy, amount in PARTS:
-        words = lost if amount == "lost_deposits_nano" else name
+        label = lost if amount == "lost_deposits_nano" else name
         energy_wh, nano = getattr(bill, energy) if energy else 0, getattr(bill, amount)
         if energy_wh or nano:
             shown = f"{energy_wh} Wh" if energy else ""
-            typer.echo(f"  {words:<14} {shown:>12} {money(sign * nano):>16}")
+            typer.echo(f"  {label:<14} {shown:>12} {money(sign * nano):>16}")
 
 
 def _print_fields(value: Wire, currency: str, left_out: Sequence[str] = ()) -> None:

@@ -35,24 +35,24 @@ def use_texts(key: str, use: DailyUse, lines: Sequence[UseLine]) -> Iterator[str
     )
     if spare_wh := sum(use.retired_wh) - matched_wh:
         yield f"{spare_wh} Wh more were retired, but corrections lowered the use: they match none"
-    for origin in sorted({one.origin.device: one.origin for one in retired}.items()):
+    for origin in sorted({bundle.origin.device: bundle.origin for bundle in retired}.items()):
         yield _origin_text(*origin)
     if use.carbon_ug:
         yield f"contractual carbon of this use: {grams(use.carbon_ug)} g"
-    if retired and not all(one.origin.official for one in retired):
+    if retired and not all(bundle.origin.official for bundle in retired):
         yield INTERNAL
     by_slot: dict[int, list[str]] = defaultdict(list)
-    for one in sorted(retired, key=lambda one: (one.origin.device, one.firsts)):
-        for place, energy_wh in enumerate(one.energy_wh):
+    for bundle in sorted(retired, key=lambda bundle: (bundle.origin.device, bundle.firsts)):
+        for index, energy_wh in enumerate(bundle.energy_wh):
             if energy_wh:
-                by_slot[place].append(f"{energy_wh} Wh of {_source(one, day, place)}")
-    for place, start_s in enumerate(use.starts_s):
-        sources = "; ".join(by_slot[place])
-        if not lines and use.retired_wh[place]:
-            sources = f"{use.retired_wh[place]} Wh matched"
-        if use.used_wh[place] or sources:
+                by_slot[index].append(f"{energy_wh} Wh of {_source(bundle, day, index)}")
+    for index, start_s in enumerate(use.starts_s):
+        sources = "; ".join(by_slot[index])
+        if not lines and use.retired_wh[index]:
+            sources = f"{use.retired_wh[index]} Wh matched"
+        if use.used_wh[index] or sources:
             yield (
-                f"  {time_text(start_s)}  used {use.used_wh[place]:>7} Wh  {sources or 'unmatched'}"
+                f"  {time_text(start_s)}  used {use.used_wh[index]:>7} Wh  {sources or 'unmatched'}"
             )
     for line in lines:
         if line.corrected is not None:
@@ -78,30 +78,31 @@ def measured_texts(key: str, measured: MeasuredDay) -> Iterator[str]:
 
     _, participant, day = key.split("/")
     yield f"final readings of {participant} on {day}; times are those of this computer's zone:"
-    for place, start_s in enumerate(measured.starts_s):
+    for index, start_s in enumerate(measured.starts_s):
         texts = [
-            f"{seen.register} took {seen.taken_wh[place]} Wh"
-            for seen in measured.registers
-            if seen.taken_wh[place]
+            f"{reading.register} took {reading.taken_wh[index]} Wh"
+            for reading in measured.registers
+            if reading.taken_wh[index]
         ]
         texts += [
-            f"{seen.register} gave {seen.given_wh[place]} Wh, {seen.certified_wh[place]} certified"
-            for seen in measured.registers
-            if seen.given_wh[place]
+            f"{reading.register} gave {reading.given_wh[index]} Wh, "
+            f"{reading.certified_wh[index]} certified"
+            for reading in measured.registers
+            if reading.given_wh[index]
         ]
         texts += [
-            f"sold {one.energy_wh} Wh "
-            + ("as shared energy" if one.trade == SHARED else f"by trade {one.trade}")
-            for one in measured.sold
-            if one.place == place
+            f"sold {sale.energy_wh} Wh "
+            + ("as shared energy" if sale.trade == SHARED else f"by trade {sale.trade}")
+            for sale in measured.sold
+            if sale.place == index
         ]
-        if measured.bought_wh[place]:
-            texts.append(f"bought {measured.bought_wh[place]} Wh")
+        if measured.bought_wh[index]:
+            texts.append(f"bought {measured.bought_wh[index]} Wh")
         if texts:
             yield f"  {time_text(start_s)}  {'; '.join(texts)}"
 
 
-def _source(retired: Retired, day: str, place: int) -> str:
+def _source(retired: Retired, day: str, index: int) -> str:
     """Describe the certificates that cover a slot's use, and the trade that delivered them.
 
     For certificates generated in a different slot, only the device is named.
@@ -113,9 +114,9 @@ def _source(retired: Retired, day: str, place: int) -> str:
         source = f"{source} for charging {retired.storage}"
     if not _is_same_slot(retired, day):
         return source
-    first, count = retired.firsts[place], retired.counts[place]
+    first, count = retired.firsts[index], retired.counts[index]
     source = f"{source}, certificates {first}-{first + count - 1}"
-    trade = retired.trades[place] if retired.trades else NO_TRADE
+    trade = retired.trades[index] if retired.trades else NO_TRADE
     if trade == SHARED:
         return f"{source}, shared energy"
     return source if trade == NO_TRADE else f"{source}, trade {trade}"

@@ -15,7 +15,7 @@ from gridpact.core.errors import InputError, Problem, hash_from
 LARGEST_PROOF_BYTES = 2**26
 
 
-def _in_place_of_root(context: typer.Context, validators: Path | None) -> Path | None:
+def _make_root_optional(context: typer.Context, validators: Path | None) -> Path | None:
     """Ask for no record where validators are named."""
     if validators is not None:
         context.default_map = {**(context.default_map or {}), "root": ""}
@@ -51,7 +51,7 @@ def verify(
         Path | None,
         typer.Option(
             is_eager=True,
-            callback=_in_place_of_root,
+            callback=_make_root_optional,
             help="For a proof from `prove --decision`: a folder with any validator's `node.json` "
             "and `genesis.json`, from a source that you trust.",
         ),
@@ -79,7 +79,7 @@ def verify(
             return
         xml, sources = b"", list[bytes]()
         if data.startswith(PAGE):
-            data, root, xml, sources = _in_page(proof, root)
+            data, root, xml, sources = _extract_from_pdf(proof, root)
         _verify_entry(data, hash_from(root, "--root"), xml, sources, as_json=as_json)
     except ProofError as error:
         if as_json:
@@ -89,7 +89,7 @@ def verify(
         sys.exit(EXIT_FAILED_CHECK)
 
 
-def _in_page(path: Path, code: str) -> tuple[bytes, str, bytes, list[bytes]]:
+def _extract_from_pdf(path: Path, code: str) -> tuple[bytes, str, bytes, list[bytes]]:
     """Extract a PDF's proof, its block hash (checked against the printed code) and its XML.
 
     The last item holds the proofs of other bills whose lines are on the document.
@@ -112,15 +112,15 @@ def _in_page(path: Path, code: str) -> tuple[bytes, str, bytes, list[bytes]]:
     if not proofs or not xml:
         raise InputError([Problem(str(path), "has no proof in it; name a document of a community")])
     try:
-        found = record_hash(read_record(read_proof(proofs[0]).record)).hex()
+        block_hash = record_hash(read_record(read_proof(proofs[0]).record)).hex()
     except CodecError as error:
         raise ProofError(f"the block record cannot be read: {error}") from error
-    plain = digits_from(code, "--root")
-    if len(plain) == HASH_DIGITS:
-        return proofs[0], plain, xml, sources
-    if not found.startswith(plain):
-        raise ProofError(f"its record is {found}, which does not begin with {plain}")
-    return proofs[0], found, xml, sources
+    digits = digits_from(code, "--root")
+    if len(digits) == HASH_DIGITS:
+        return proofs[0], digits, xml, sources
+    if not block_hash.startswith(digits):
+        raise ProofError(f"its record is {block_hash}, which does not begin with {digits}")
+    return proofs[0], block_hash, xml, sources
 
 
 def _verify_entry(
@@ -193,8 +193,10 @@ def _verify_decision(data: bytes, home: Path, *, as_json: bool) -> None:
     from gridpact.node.verification.commit_proofs import check_decision
 
     record = check_decision(data, trusted_by(home))
-    found = record_hash(record).hex()
+    block_hash = record_hash(record).hex()
     if as_json:
-        print_json({"ok": True, "height": record.height, "record": found})
+        print_json({"ok": True, "height": record.height, "record": block_hash})
     else:
-        typer.echo(f"proof ok: the validators decided on record {found} (block {record.height})")
+        typer.echo(
+            f"proof ok: the validators decided on record {block_hash} (block {record.height})"
+        )

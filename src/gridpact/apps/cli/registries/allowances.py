@@ -9,7 +9,7 @@ import typer
 
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, print_rows
-from gridpact.apps.cli.proofs.audit import opened, write_proof
+from gridpact.apps.cli.proofs.audit import open_ledger, write_proof
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
@@ -52,24 +52,26 @@ def allowances(
 
     if output is not None and not member:
         raise InputError([Problem("-o", "a proof is of one statement; name its --member")])
-    with opened(ledger) as store:
-        found = _chosen(store, member, scheme, cycle)
+    with open_ledger(ledger) as store:
+        entries = _select_entries(store, member, scheme, cycle)
         if output is not None:
-            proof = with_genesis(prove_state(store, _last_statement(found)), store.genesis)
+            proof = with_genesis(prove_state(store, _last_statement(entries)), store.genesis)
             write_proof(proof, store.last_filled(), output)
             return
         currency = store.genesis.currency
     if as_json:
         from gridpact.apps.cli.proofs.statement_text import plain
 
-        print_json({"currency": currency, "entries": {key: plain(value) for key, value in found}})
+        print_json({"currency": currency, "entries": {key: plain(value) for key, value in entries}})
     elif member:
-        _print_statements(found, currency)
+        _print_statements(entries, currency)
     else:
-        _print_cycles(found, currency)
+        _print_cycles(entries, currency)
 
 
-def _chosen(store: LedgerStore, member: str, scheme: str, cycle: int) -> list[tuple[str, Wire]]:
+def _select_entries(
+    store: LedgerStore, member: str, scheme: str, cycle: int
+) -> list[tuple[str, Wire]]:
     """Return the requested cycles, or a member's statements and holdings.
 
     They are sorted by scheme, then chronologically.
@@ -78,30 +80,30 @@ def _chosen(store: LedgerStore, member: str, scheme: str, cycle: int) -> list[tu
         InputError: nothing matches.
     """
     kinds = ("allowance-statement", "allowances") if member else ("allowance-cycle",)
-    found = []
+    matches = []
     for key, entry in store.entries():
-        what, *names = key.split("/")
-        if what not in kinds or (member and names.pop(0) != member):
+        kind, *names = key.split("/")
+        if kind not in kinds or (member and names.pop(0) != member):
             continue
         number = int(names[1]) if len(names) > 1 else NOW
         if scheme in ("", names[0]) and cycle in (0, number):
-            found.append(((names[0], number), key, entry.value))
-    if not found:
+            matches.append(((names[0], number), key, entry.value))
+    if not matches:
         whose = f"allowance of {member!r}" if member else "carbon cycle"
         message = (
             f"no {whose} is on this ledger with that scheme and cycle; leave them out to see all"
         )
         raise InputError([Problem("allowances", message)])
-    return [(key, value) for _, key, value in sorted(found, key=lambda row: row[0])]
+    return [(key, value) for _, key, value in sorted(matches, key=lambda row: row[0])]
 
 
-def _last_statement(found: list[tuple[str, Wire]]) -> str:
+def _last_statement(entries: list[tuple[str, Wire]]) -> str:
     """Return the key of the last closed cycle's statement.
 
     Raises:
         InputError: no cycle is closed.
     """
-    closed = [key for key, _ in found if key.startswith("allowance-statement/")]
+    closed = [key for key, _ in entries if key.startswith("allowance-statement/")]
     if not closed:
         text = (
             "no cycle is closed, so there is no statement yet; `prove --state` has what is held now"
@@ -110,23 +112,23 @@ def _last_statement(found: list[tuple[str, Wire]]) -> str:
     return closed[-1]
 
 
-def _print_statements(found: list[tuple[str, Wire]], currency: str) -> None:
+def _print_statements(entries: list[tuple[str, Wire]], currency: str) -> None:
     from gridpact.apps.cli.proofs.statement_text import print_allowances, print_holding
     from gridpact.ledger.allowances.types import AllowanceHolding, AllowanceStatement
 
-    for key, value in found:
+    for key, value in entries:
         if isinstance(value, AllowanceStatement):
             print_allowances(key, value, currency)
         elif isinstance(value, AllowanceHolding):
             print_holding(key, value)
 
 
-def _print_cycles(found: list[tuple[str, Wire]], currency: str) -> None:
+def _print_cycles(entries: list[tuple[str, Wire]], currency: str) -> None:
     from gridpact.apps.cli.proofs.exact_text import money
     from gridpact.ledger.allowances.types import Cycle
 
     rows = [["scheme", "cycle", "from", "to", "state", *FLOWS, "missing", f"fines {currency}"]]
-    for key, value in found:
+    for key, value in entries:
         if isinstance(value, Cycle):
             _, scheme, number = key.split("/")
             flows = [str(getattr(value.flows, name)) for name in FLOWS]

@@ -16,15 +16,15 @@ if TYPE_CHECKING:
 
 def every_hour(days: Iterable[DailyUse]) -> list[dict[str, object]]:
     """Return the score of each hour in which there were slots, in time order."""
-    found = matched_by(days, lambda start_s: start_s - start_s % SECONDS_PER_HOUR)
+    scores = matched_by(days, lambda start_s: start_s - start_s % SECONDS_PER_HOUR)
     return [
         {
             "start_utc": datetime.fromtimestamp(start_s, UTC).isoformat().replace("+00:00", "Z"),
-            "used_wh": one.used_wh,
-            "retired_wh": one.retired_wh,
-            "matched_permille": one.permille,
+            "used_wh": score.used_wh,
+            "retired_wh": score.retired_wh,
+            "matched_permille": score.permille,
         }
-        for start_s, one in sorted(found.items())
+        for start_s, score in sorted(scores.items())
     ]
 
 
@@ -37,10 +37,10 @@ def scores_json(uses: Mapping[str, Iterable[DailyUse]]) -> dict[str, object]:
 
 def hours_table(days: Iterable[DailyUse], zone: tzinfo) -> list[list[str]]:
     """Return a header and one row per hour of the day in a time zone."""
-    found = matched_by(days, lambda start_s: datetime.fromtimestamp(start_s, zone).hour)
+    scores = matched_by(days, lambda start_s: datetime.fromtimestamp(start_s, zone).hour)
     rows = [
-        [f"{hour:02d}:00", str(one.used_wh), str(one.retired_wh), str(one.permille)]
-        for hour, one in sorted(found.items())
-        if one.permille is not None
+        [f"{hour:02d}:00", str(score.used_wh), str(score.retired_wh), str(score.permille)]
+        for hour, score in sorted(scores.items())
+        if score.permille is not None
     ]
     return [["hour", "used_wh", "retired_wh", "matched_permille"], *rows]

@@ -12,7 +12,7 @@ import typer
 
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, print_rows, zone_from
-from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder, opened, signing_with
+from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder, open_ledger, signing_with
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.scenario.external_certificates import CertifiedPeriod
 
 FORMS = ("energytag", "eu-go")
-SHOWN = 20
+SHOWN_MAX = 20
 
 FileArgument = Annotated[
     Path,
@@ -74,7 +74,7 @@ def show(
     from gridpact.ledger.kernel import owner_of
 
     zone = zone_from(time_zone) if time_zone else UTC
-    with opened(ledger) as store:
+    with open_ledger(ledger) as store:
         entries = [(key, entry.value) for key, entry in store.entries()]
     unit_wh = {
         key.split("/")[2]: value.scheme.certificate_wh
@@ -85,12 +85,12 @@ def show(
         {
             "zone": key.split("/")[1],
             "day": key.split("/")[2],
-            **{name: getattr(one, name) for name in type(one).__struct_fields__},
-            "residual_wh": residual_wh(one, unit_wh[key.split("/")[1]]),
+            **{name: getattr(source, name) for name in type(source).__struct_fields__},
+            "residual_wh": residual_wh(source, unit_wh[key.split("/")[1]]),
         }
         for key, value in sorted(entries, key=lambda entry: entry[0])
         if isinstance(value, ZoneDay)
-        for one in value.sources
+        for source in value.sources
     ]
     uses: dict[str, list[DailyUse]] = {}
     for key, value in entries:
@@ -107,18 +107,20 @@ def show(
         typer.echo("this ledger has no certificates")
         return
     print_rows([list(sums[0]), *([str(value) for value in row.values()] for row in sums)])
-    typer.echo(f"\nof all use {_percent(everybody)} is matched by certificates of the same slot")
+    typer.echo(
+        f"\nof all use {_format_percent(everybody)} is matched by certificates of the same slot"
+    )
     known = [(score, name) for name, score in scores.items() if score is not None]
-    for score, name in sorted(known, reverse=True)[:SHOWN]:
-        typer.echo(f"  {name:<20} {_percent(score):>8}")
-    if len(known) > SHOWN:
-        typer.echo(f"  and {len(known) - SHOWN} more (--json shows all)")
+    for score, name in sorted(known, reverse=True)[:SHOWN_MAX]:
+        typer.echo(f"  {name:<20} {_format_percent(score):>8}")
+    if len(known) > SHOWN_MAX:
+        typer.echo(f"  and {len(known) - SHOWN_MAX} more (--json shows all)")
     if hours:
         typer.echo()
         print_rows(hours_table((day for days in uses.values() for day in days), zone))
 
 
-def _percent(permille: int | None) -> str:
+def _format_percent(permille: int | None) -> str:
     return "nothing" if permille is None else f"{permille // 10}.{permille % 10} %"
 
 
@@ -132,7 +134,7 @@ def devices(ledger: LedgerArgument, as_json: Json = False) -> None:
     """
     from gridpact.ledger.certificates.devices import devices_by_owner
 
-    _, draft = _state_of(ledger)
+    _, draft = _load_state(ledger)
     rows = [
         {
             "device": name,
@@ -170,7 +172,7 @@ def export(
 
     if form not in FORMS:
         raise InputError([Problem("--form", f"{form!r} is not one of: {', '.join(FORMS)}")])
-    rows = _rows(ledger, participant)
+    rows = _list_certificates(ledger, participant)
     if not rows:
         raise InputError([Problem(participant, "holds no certificates and has retired none")])
     write_atomically(output, certificates_csv(rows, form))
@@ -193,24 +195,24 @@ def compare(
     """
     from gridpact.ledger.certificates.keys import listed_key
 
-    there = _by_device(_certified(file, time_zone))
-    _, draft = _state_of(ledger)
-    unknown = sorted(name for name in there if draft.entry(listed_key(name)) is None)
-    if len(unknown) == len(there):
-        raise _none_known(file, unknown)
+    external = _group_by_device(_read_registry_file(file, time_zone))
+    _, draft = _load_state(ledger)
+    unknown = sorted(name for name in external if draft.entry(listed_key(name)) is None)
+    if len(unknown) == len(external):
+        raise _build_unknown_devices_error(file, unknown)
     twice: dict[str, int] = {}
-    for row in _rows(ledger, None):
-        if row.device in there and there[row.device].meet(row.start_s, row.end_s):
+    for row in _list_certificates(ledger, None):
+        if row.device in external and external[row.device].meet(row.start_s, row.end_s):
             twice[row.device] = twice.get(row.device, 0) + row.count * row.certificate_wh
     if as_json:
         print_json({"ok": not twice, "twice_wh": dict(sorted(twice.items())), "unknown": unknown})
     elif not twice:
-        known = len(there) - len(unknown)
+        known = len(external) - len(unknown)
         typer.echo(f"no energy of {file.name} has certificates here; compared devices: {known}")
     for device, energy_wh in sorted(twice.items()) if not as_json else ():
         typer.echo(f"{device}: {energy_wh} Wh have certificates here and in {file.name}")
     if unknown and not as_json:
-        typer.echo(f"not registered here: {', '.join(unknown[:SHOWN])}")
+        typer.echo(f"not registered here: {', '.join(unknown[:SHOWN_MAX])}")
     if twice:
         sys.exit(EXIT_FAILED_CHECK)
 
@@ -241,61 +243,61 @@ def import_file(
     from gridpact.ledger.certificates.imports import official_energy
 
     signing = signing_with(seed, key)
-    periods = [one for one in _certified(file, time_zone) if one.official]
+    periods = [period for period in _read_registry_file(file, time_zone) if period.official]
     if not periods:
         text = "all of it are internal claims there, which take nothing away here; see `compare`"
         raise InputError([Problem(file.name, text)])
-    rules, draft = _state_of(ledger)
-    found = official_energy(rules, draft, _by_device(periods))
-    if not found.known:
-        raise _none_known(file, found.unknown)
-    at_once = _send(ledger_folder(ledger), draft, found.reports, signing)
-    _, after = _state_of(ledger)
-    devices = {report.payload.device for report in found.reports}
+    rules, draft = _load_state(ledger)
+    official = official_energy(rules, draft, _group_by_device(periods))
+    if not official.known:
+        raise _build_unknown_devices_error(file, official.unknown)
+    in_force = _send(ledger_folder(ledger), draft, official.reports, signing)
+    _, after = _load_state(ledger)
+    devices = {report.payload.device for report in official.reports}
     sums = {
         "devices": len(devices),
-        "device_days": len(found.reports),
-        "withdrawn": _withdrawn(after) - _withdrawn(draft),
+        "device_days": len(official.reports),
+        "withdrawn": _count_withdrawn(after) - _count_withdrawn(draft),
         "deficit_wh": _deficit_wh(after) - _deficit_wh(draft),
     }
     if as_json:
-        more = {"unknown": found.unknown, "waiting": found.waiting, "in_force": at_once}
+        more = {"unknown": official.unknown, "waiting": official.waiting, "in_force": in_force}
         print_json({**sums, **more})
         return
-    if not found.reports:
+    if not official.reports:
         typer.echo("nothing new: the ledger knows all of it")
-    elif at_once:
+    elif in_force:
         typer.echo(
             f"{sums['withdrawn']} certificates of {len(devices)} devices withdrawn; "
             f"{sums['deficit_wh']} Wh were sold or used and count against their next certificates"
         )
     else:
         typer.echo(f"reported energy of {len(devices)} devices; in force from the next phase on")
-    if found.unknown:
-        typer.echo(f"not registered here: {', '.join(found.unknown[:SHOWN])}")
-    if found.waiting:
+    if official.unknown:
+        typer.echo(f"not registered here: {', '.join(official.unknown[:SHOWN_MAX])}")
+    if official.waiting:
         typer.echo("periods go on after the last final slot: import the file again later")
 
 
-def _none_known(file: Path, unknown: Sequence[str]) -> InputError:
+def _build_unknown_devices_error(file: Path, unknown: Sequence[str]) -> InputError:
     text = f"none of its devices is registered here, such as {unknown[0]!r}; write the "
     return InputError([Problem(file.name, f"{text}ids that devices have on this ledger")])
 
 
-def _certified(file: Path, time_zone: str) -> list[CertifiedPeriod]:
+def _read_registry_file(file: Path, time_zone: str) -> list[CertifiedPeriod]:
     """Read a file exported by another registry."""
     from gridpact.simulation.scenario.external_certificates import read_certified
 
     return read_certified(file, zone_from(time_zone) if time_zone else None)
 
 
-def _by_device(certified: Iterable[CertifiedPeriod]) -> dict[str, Periods]:
+def _group_by_device(certified: Iterable[CertifiedPeriod]) -> dict[str, Periods]:
     from gridpact.ledger.certificates.imports import Periods
 
-    found: dict[str, list[tuple[int, int]]] = {}
-    for one in certified:
-        found.setdefault(one.device, []).append((one.start_s, one.end_s))
-    return {device: Periods(periods) for device, periods in found.items()}
+    intervals: dict[str, list[tuple[int, int]]] = {}
+    for period in certified:
+        intervals.setdefault(period.device, []).append((period.start_s, period.end_s))
+    return {device: Periods(periods) for device, periods in intervals.items()}
 
 
 def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: SigningKey | int) -> bool:
@@ -320,13 +322,16 @@ def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: Signin
     return at_once
 
 
-def _withdrawn(draft: Draft) -> int:
+def _count_withdrawn(draft: Draft) -> int:
     """Count the certificates that were ever withdrawn."""
     from gridpact.core.model.certificates import ZoneDay
 
     values = (entry.value for entry in draft.state.entries.values())
     return sum(
-        one.withdrawn for value in values if isinstance(value, ZoneDay) for one in value.sources
+        source.withdrawn
+        for value in values
+        if isinstance(value, ZoneDay)
+        for source in value.sources
     )
 
 
@@ -338,13 +343,13 @@ def _deficit_wh(draft: Draft) -> int:
     return sum(value.deficit_wh for value in values if isinstance(value, Device))
 
 
-def _state_of(ledger: Path) -> tuple[Rules, Draft]:
+def _load_state(ledger: Path) -> tuple[Rules, Draft]:
     """Return the rules and the state of a ledger."""
-    with opened(ledger) as store:
-        return _read(store)
+    with open_ledger(ledger) as store:
+        return _read_state(store)
 
 
-def _read(store: LedgerStore) -> tuple[Rules, Draft]:
+def _read_state(store: LedgerStore) -> tuple[Rules, Draft]:
     from gridpact.ledger.app.transaction_types import LEAVES, rules_of
     from gridpact.ledger.kernel import Draft, State
 
@@ -354,20 +359,20 @@ def _read(store: LedgerStore) -> tuple[Rules, Draft]:
     return rules_of(store.genesis), Draft(state, 0)
 
 
-def _rows(ledger: Path, participant: str | None) -> list[CertificateRow]:
+def _list_certificates(ledger: Path, participant: str | None) -> list[CertificateRow]:
     """Return the certificates of a participant, or of all."""
     from gridpact.core.codec import decode
     from gridpact.core.model.certificates import UseLine
     from gridpact.ledger.certificates.export_rows import rows_of
     from gridpact.ledger.kernel import owner_of
 
-    with opened(ledger) as store:
-        rules, draft = _read(store)
+    with open_ledger(ledger) as store:
+        rules, draft = _read_state(store)
         state = draft.state
         owners = [owner_of(key) for key in state.group("account")]
         if participant is not None and participant not in owners:
             raise InputError([Problem(participant, "is no participant of this ledger")])
-        found: list[CertificateRow] = []
+        rows: list[CertificateRow] = []
         for owner in owners if participant is None else [participant]:
             lines = [
                 decode(UseLine, document.data)
@@ -375,5 +380,5 @@ def _rows(ledger: Path, participant: str | None) -> list[CertificateRow]:
                 if key.startswith(f"use/{owner}/")
                 for document in store.documents(key)
             ]
-            found += rows_of(rules, draft, owner, lines)
-    return found
+            rows += rows_of(rules, draft, owner, lines)
+    return rows

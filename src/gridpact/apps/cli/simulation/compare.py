@@ -49,14 +49,14 @@ def markets(
     if out is not None:
         _check_free(out, NUMBERS)
     with progress_bar("trading", quiet=as_json) as progress:
-        found = compare_markets(scenario, progress)
-    page = None if out is None else write_comparison(found, out)
+        result = compare_markets(scenario, progress)
+    page = None if out is None else write_comparison(result, out)
     if as_json:
-        print_json(comparison_json(found))
+        print_json(comparison_json(result))
         return
     from rich.console import Console
 
-    Console().print(ComparisonTable(found, page), crop=False)
+    Console().print(ComparisonTable(result, page), crop=False)
 
 
 @compare.command()
@@ -73,12 +73,12 @@ def consensus(
     if out is not None:
         _check_free(out, comparison.NUMBERS)
     with progress_bar("simulating", quiet=as_json) as progress:
-        found = comparison.compare_protocols(progress=progress)
-    page = None if out is None else found.write(out)
+        result = comparison.compare_protocols(progress=progress)
+    page = None if out is None else result.write(out)
     if as_json:
-        print_json(found.json)
+        print_json(result.json)
         return
-    for table in found.tables:
+    for table in result.tables:
         typer.echo(f"{table.title}\n\n{table.text}\n\n{fill(table.words, WIDTH)}\n")
     if page is not None:
         typer.echo(f"Open the page: {page}")

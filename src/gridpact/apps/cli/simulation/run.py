@@ -11,7 +11,7 @@ import typer
 
 from gridpact.apps.cli.jit_notice import announce_compilation
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import numbered, print_json, program, trading_display
+from gridpact.apps.cli.output import choose_numbered_folder, print_json, program, trading_display
 from gridpact.consensus.engines import ENGINES, NETWORK_ENGINES
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model.certificate_schemes import SCHEMES
@@ -79,9 +79,9 @@ def run(
         market=market,
         certificates=certificates,
         prefix="--",
-        problems=_wrong_engine(engine, validators),
+        problems=_check_engine(engine, validators),
     )
-    target = _target(out, chosen.name, replace)
+    target = _choose_folder(out, chosen.name, replace)
     with (
         trading_display(chosen, quiet=as_json) as progress,
         announce_compilation(quiet=as_json),
@@ -99,7 +99,7 @@ def run(
     Console().print(RunTable(result, target / "report.html", program()), crop=False)
 
 
-def _wrong_engine(engine: str, validators: int | None) -> list[Problem]:
+def _check_engine(engine: str, validators: int | None) -> list[Problem]:
     if engine not in ENGINES:
         return [Problem("--engine", f"{engine!r} is not one of: {', '.join(ENGINES)}")]
     if validators is None:
@@ -110,12 +110,12 @@ def _wrong_engine(engine: str, validators: int | None) -> list[Problem]:
     return []
 
 
-def _target(out: Path | None, name: str, replace: bool) -> Path:
+def _choose_folder(out: Path | None, name: str, replace: bool) -> Path:
     """Return the output folder: a new one, an empty one, or an earlier run to replace."""
     from gridpact.apps.api.run_folder import MANIFEST
 
     if out is None:
-        return numbered(name)
+        return choose_numbered_folder(name)
     if not out.exists() or (out.is_dir() and not any(out.iterdir())):
         return out
     if replace and (out / MANIFEST).is_file():

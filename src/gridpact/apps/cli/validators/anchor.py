@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, progress_bar
-from gridpact.apps.cli.proofs.audit import ledger_folder, opened, signing_with
+from gridpact.apps.cli.proofs.audit import ledger_folder, open_ledger, signing_with
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.units import NANO_PER_CURRENCY
 
-if TYPE_CHECKING:
-    pass
-
-NANO = 10**9
 DEPOSIT_MAX = 1_000_000_000
 
 
@@ -63,36 +60,41 @@ def anchor(
     if not 0 <= deposit <= DEPOSIT_MAX:
         raise InputError([Problem("--deposit", f"{deposit} is not in 0..{DEPOSIT_MAX}")])
     signing = signing_with(seed, key)
-    master, slave = ledger_folder(to), ledger_folder(ledger)
-    with opened(slave):
+    master, child = ledger_folder(to), ledger_folder(ledger)
+    with open_ledger(child):
         pass  # fail on an unreadable ledger before creating a master chain
     if seed is not None and not master.exists():
         create_master(master, seed)
     with progress_bar("anchoring", quiet=as_json):
-        found = anchor_ledger(slave, master, Anchorer(party, signing, deposit * NANO), validators)
-    with opened(master) as store:
+        anchoring = anchor_ledger(
+            child, master, Anchorer(party, signing, deposit * NANO_PER_CURRENCY), validators
+        )
+    with open_ledger(master) as store:
         master_height, record = store.last_filled() or (0, b"")
     if as_json:
         print_json(
             {
-                "chain": found.chain.hex(),
-                "height": found.height,
-                "sent": found.sent,
-                "proved": found.proved,
-                "waits": found.waits,
+                "chain": anchoring.chain.hex(),
+                "height": anchoring.height,
+                "sent": anchoring.sent,
+                "proved": anchoring.proved,
+                "waits": anchoring.waits,
                 "master_height": master_height,
                 "master_record": record.hex(),
             }
         )
-    elif found.waits:
+    elif anchoring.waits:
         typer.echo("the chain is registered from the master's next phase on; run this again then")
     else:
         proved = (
-            "with the decisions of its validators" if found.proved else "by word of its anchorer"
+            "with the decisions of its validators"
+            if anchoring.proved
+            else "by word of its anchorer"
         )
         typer.echo(
-            f"anchored up to block {found.height}, {found.sent} of them just now, {proved}\n"
-            f"chain {found.chain.hex()}\n"
+            f"anchored up to block {anchoring.height}, {anchoring.sent} of them just now, "
+            f"{proved}\n"
+            f"chain {anchoring.chain.hex()}\n"
             f"master record {record.hex()} (block {master_height})\n"
             "publish that record: `gridpact verify --root` checks with it what `prove --anchored` "
             "writes now"

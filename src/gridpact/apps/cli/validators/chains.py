@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 TRACE = "trace"
 """Folder for the output of carbon tracing, beside the chains."""
-LOOK_S = 2.0
+REFRESH_S = 2.0
 """Interval between anchoring rounds and table refreshes."""
 
 
@@ -57,25 +57,25 @@ def chains_of(
     """
     from gridpact.lab.chains import CHAINS_MAX, SLAVE_ENGINE, find_communities, make_communities
 
-    there = find_communities(out)
-    count = chains or (len(there.slaves) if there is not None else 0)
+    existing = find_communities(out)
+    count = chains or (len(existing.slaves) if existing is not None else 0)
     if not 1 <= count <= CHAINS_MAX:
         raise InputError([Problem("--chains", f"{count} is not in 1..{CHAINS_MAX}")])
-    if there is not None and not replace:
-        if count != len(there.slaves):
-            text = f"{out} has {len(there.slaves)}; leave --chains out, or --replace it"
+    if existing is not None and not replace:
+        if count != len(existing.slaves):
+            text = f"{out} has {len(existing.slaves)}; leave --chains out, or --replace it"
             raise InputError([Problem("--chains", text)])
         if scenario is not None:
             text = f"{out} has chains already, and trading begins on new ones; --replace them"
             raise InputError([Problem("--trade", text)])
-        return there
-    if there is not None:
+        return existing
+    if existing is not None:
         shutil.rmtree(out)
     return make_communities(out, engine or SLAVE_ENGINE, validators, count, scenario)
 
 
 @dataclass
-class _Seen:
+class _ChainsStatus:
     """Figures of all chains for the table on the terminal."""
 
     anchored: dict[str, int] = field(default_factory=dict)
@@ -122,15 +122,15 @@ def run_chains(
     """
     from rich.console import Console
 
-    seen, console = _Seen(), Console(stderr=quiet, quiet=quiet)
-    watching = _watch(communities, seconds, scenario, seen, console)
+    state, console = _ChainsStatus(), Console(stderr=quiet, quiet=quiet)
+    watching = _watch(communities, seconds, scenario, state, console)
     stopped = asyncio.run(run_networks(list(communities.networks.values()), watching))
     if quiet:
-        print_json(_json(seen))
-    elif seen.trace is not None:
+        print_json(_encode_status(state))
+    elif state.trace is not None:
         if not console.is_terminal:
             console.line()  # `Live` ends the last line of its table on terminals only
-        _print_trace(communities, seen.trace)
+        _print_trace(communities, state.trace)
     else:
         console.print("stopped; start it again with the same command")
     if stopped:
@@ -175,7 +175,7 @@ async def _watch(
     communities: Communities,
     seconds: float | None,
     scenario: Scenario | None,
-    seen: _Seen,
+    state: _ChainsStatus,
     console: Console,
 ) -> None:
     """Anchor the communities' blocks until a validator stops or all days are traded."""
@@ -190,80 +190,78 @@ async def _watch(
     anchorers = await begin_anchoring(communities, master)
     if not console.is_terminal:
         console.print(f"{len(engines)} communities and their master chain are up")
-    trading, told = None, ""
+    trading, last_progress = None, ""
     if scenario is not None:
         console.print("trading begins; a day takes minutes")
-        trading = asyncio.create_task(trade(engines, scenario, seen.add))
+        trading = asyncio.create_task(trade(engines, scenario, state.add))
     networks = communities.networks
     async with asyncio.timeout(seconds):
         with Live(console=console, auto_refresh=False) as live:
-            while seen.trace is None and not any(network.stopped for network in networks.values()):
+            while state.trace is None and not any(network.stopped for network in networks.values()):
                 if trading is not None and trading.done():
-                    seen.trace = await trace(
+                    state.trace = await trace(
                         trading.result(), anchorers, communities.folder / TRACE
                     )
-                seen.anchored = await anchorers.anchor(whole=seen.trace is not None)
-                if seen.trace is not None:
+                state.anchored = await anchorers.anchor(whole=state.trace is not None)
+                if state.trace is not None:
                     await until_proved(communities.master.ledger())
                 for name, network in networks.items():
-                    seen.statuses[name] = await network.status(next(iter(network.homes)))
-                live.update(_table(communities, seen), refresh=True)
-                if not console.is_terminal and seen.progress() not in ("", told):
-                    told = seen.progress()
-                    console.print(told)
-                await asyncio.sleep(LOOK_S)
+                    state.statuses[name] = await network.status(next(iter(network.homes)))
+                live.update(_build_table(communities, state), refresh=True)
+                if not console.is_terminal and state.progress() not in ("", last_progress):
+                    last_progress = state.progress()
+                    console.print(last_progress)
+                await asyncio.sleep(REFRESH_S)
     for engine in (master, *engines.values()):
         await engine.close()
 
 
-def _table(communities: Communities, seen: _Seen) -> Table:
+def _build_table(communities: Communities, state: _ChainsStatus) -> Table:
     from rich.table import Table
 
-    title = seen.progress() or None
+    title = state.progress() or None
     table = Table(title=title, title_justify="left", box=None, pad_edge=False)
     for name in ("chain", "engine"):
         table.add_column(name)
-    traded = ("slots", "kWh traded") if seen.slots else ()
+    traded = ("slots", "kWh traded") if state.slots else ()
     for name in ("validators", "height", "anchored", *traded):
         table.add_column(name, justify="right")
     for name, network in communities.networks.items():
-        status = seen.statuses.get(name)
+        status = state.statuses.get(name)
         cells = [
             "" if status is None else f"{status.height:,}",
-            f"{seen.anchored[name]:,}" if name in seen.anchored else "",
+            f"{state.anchored[name]:,}" if name in state.anchored else "",
         ]
-        if name in seen.slots:
-            cells += [str(seen.slots[name]), f"{seen.traded_wh[name] / 1000:,.1f}"]
+        if name in state.slots:
+            cells += [str(state.slots[name]), f"{state.traded_wh[name] / 1000:,.1f}"]
         table.add_row(name, network.engine, str(len(network.running)), *cells)
     return table
 
 
-def _json(seen: _Seen) -> dict[str, object]:
-    shown: dict[str, object] = {
-        "heights": {name: status and status.height for name, status in seen.statuses.items()},
-        "anchored": seen.anchored,
+def _encode_status(state: _ChainsStatus) -> dict[str, object]:
+    result: dict[str, object] = {
+        "heights": {name: status and status.height for name, status in state.statuses.items()},
+        "anchored": state.anchored,
     }
-    if seen.trace is not None:
-        shown["traded_wh"] = dict(seen.traded_wh)
-        shown["trace"] = {
-            "job": seen.trace.key,
-            "state": seen.trace.job.state.name.lower(),
-            "start_s": seen.trace.job.terms.first_start_s,
-            "load_t_per_h": seen.trace.load_t_per_h,
-            "loss_t_per_h": seen.trace.loss_t_per_h,
+    if state.trace is not None:
+        result["traded_wh"] = dict(state.traded_wh)
+        result["trace"] = {
+            "job": state.trace.key,
+            "state": state.trace.job.state.name.lower(),
+            "start_s": state.trace.job.terms.first_start_s,
+            "load_t_per_h": state.trace.load_t_per_h,
+            "loss_t_per_h": state.trace.loss_t_per_h,
         }
-    return shown
+    return result
 
 
-def _print_trace(communities: Communities, found: OutsourcedRun) -> None:
+def _print_trace(communities: Communities, run: OutsourcedRun) -> None:
     """Print the tracing result and the commands that check it offline."""
-    start = datetime.fromtimestamp(found.job.terms.first_start_s, UTC)
+    start = datetime.fromtimestamp(run.job.terms.first_start_s, UTC)
     master = communities.master.ledger().parent
     typer.echo(f"traced the slot of {start:%Y-%m-%d %H:%M} UTC over all chains")
-    typer.echo(
-        f"carbon of loads {found.load_t_per_h:.6f} t/h, of losses {found.loss_t_per_h:.6f} t/h"
-    )
-    typer.echo(f"prove it with: gridpact prove {master} --state {found.key} -o job.proof")
+    typer.echo(f"carbon of loads {run.load_t_per_h:.6f} t/h, of losses {run.loss_t_per_h:.6f} t/h")
+    typer.echo(f"prove it with: gridpact prove {master} --state {run.key} -o job.proof")
     for network in communities.slaves.values():
         ledger = network.ledger().parent
         typer.echo(f"check a chain with: gridpact audit {ledger} --anchored {master}")

@@ -30,7 +30,7 @@ VALIDATORS = 3
 VALIDATORS_MAX = 16
 BUILT_IN = "built-in"
 """Value of `--trade` that selects the built-in scenario."""
-LOOK_S = 1.0
+REFRESH_S = 1.0
 """Interval between table refreshes."""
 
 
@@ -81,26 +81,26 @@ def devnet(
     """
     from gridpact.lab.load import find_network, load_network
 
-    typed = _given(context)
+    explicit = _get_explicit_options(context)
     if chains or (out / "master").is_dir():
-        problems = _wrong_options(engine, validators, seconds)
+        problems = _check_options(engine, validators, seconds)
         if trace:
             problems.append(Problem("--trace", "records a single network; leave --chains out"))
         if problems:
             raise InputError(problems)
-        chosen = engine if "engine" in typed else ""
-        scenario = _scenario(trade)
+        chosen = engine if "engine" in explicit else ""
+        scenario = _load_scenario(trade)
         communities = chains_of(out, chosen, validators, chains, scenario, replace=replace)
         run_chains(communities, seconds, scenario, quiet=as_json)
         return
     # Refuses a folder of anything else, so that --replace never deletes one.
-    there = find_network(out) if out.exists() and any(out.iterdir()) else None
-    network = None if replace else there
-    problems = _wrong_options(engine, validators, seconds)
+    existing = find_network(out) if out.exists() and any(out.iterdir()) else None
+    network = None if replace else existing
+    problems = _check_options(engine, validators, seconds)
     if trade is not None:
         problems.append(Problem("--trade", "is for communities; add --chains"))
     if not problems and network is not None:
-        problems = _differences(network, out, typed)
+        problems = _find_conflicts(network, out, explicit)
     chosen = engine if network is None else network.engine
     if trace and chosen not in REPLICA_ENGINES:
         text = f"only these are recorded: {', '.join(REPLICA_ENGINES)}"
@@ -111,13 +111,13 @@ def devnet(
     if problems:
         raise InputError(problems)
     if network is None:
-        if there is not None:
+        if existing is not None:
             shutil.rmtree(out)
         network = load_network(out, chosen, validators, trace=trace)
     _run(network, seconds, quiet=as_json)
 
 
-def _scenario(named: str | None) -> Scenario | None:
+def _load_scenario(source: str | None) -> Scenario | None:
     """Load the scenario that the communities will trade.
 
     Raises:
@@ -125,29 +125,29 @@ def _scenario(named: str | None) -> Scenario | None:
     """
     from gridpact.simulation.scenario import builtin_scenario, load_scenario
 
-    if named is None:
+    if source is None:
         return None
-    found = builtin_scenario() if named == BUILT_IN else load_scenario(Path(named))
-    tables = {"[network]": found.network, "[carbon]": found.carbon}
+    scenario = builtin_scenario() if source == BUILT_IN else load_scenario(Path(source))
+    tables = {"[network]": scenario.network, "[carbon]": scenario.carbon}
     problems = []
     if missing := [name for name, table in tables.items() if table is None]:
-        text = f"{named} lacks what its carbon is traced with; add {' and '.join(missing)}"
+        text = f"{source} lacks what its carbon is traced with; add {' and '.join(missing)}"
         problems.append(Problem("--trade", text))
     if find_spec("scipy") is None:
         problems.append(Problem("--trade", f"tracing carbon needs scipy; {install('outsourcing')}"))
     if problems:
         raise InputError(problems)
-    return found
+    return scenario
 
 
-def _given(context: typer.Context) -> dict[str, object]:
+def _get_explicit_options(context: typer.Context) -> dict[str, object]:
     """Return only the options that were given explicitly."""
     sources = {name: context.get_parameter_source(name) for name in context.params}
     typed = [name for name, source in sources.items() if source and source.name != "DEFAULT"]
     return {name: context.params[name] for name in typed}
 
 
-def _wrong_options(engine: str, validators: int, seconds: float | None) -> list[Problem]:
+def _check_options(engine: str, validators: int, seconds: float | None) -> list[Problem]:
     """Return the problems with options that are invalid for any network."""
     problems = []
     if engine not in NETWORK_ENGINES:
@@ -160,7 +160,7 @@ def _wrong_options(engine: str, validators: int, seconds: float | None) -> list[
     return problems
 
 
-def _differences(network: Devnet, out: Path, wanted: Mapping[str, object]) -> list[Problem]:
+def _find_conflicts(network: Devnet, out: Path, wanted: Mapping[str, object]) -> list[Problem]:
     """Return the problems with options that conflict with the existing network."""
     problems = []
     if wanted.get("engine", network.engine) != network.engine:
@@ -216,11 +216,11 @@ async def _watch(
                 before = dict(statuses)
                 for name in network.homes:
                     statuses[name] = await network.status(name)
-                live.update(_table(network, statuses, before), refresh=True)
-                await asyncio.sleep(LOOK_S)
+                live.update(_build_table(network, statuses, before), refresh=True)
+                await asyncio.sleep(REFRESH_S)
 
 
-def _table(
+def _build_table(
     network: Devnet,
     statuses: Mapping[str, NodeStatus | None],
     before: Mapping[str, NodeStatus | None],
@@ -241,7 +241,7 @@ def _table(
             table.add_row(name, "starting" if up else "down", "", "", "", "", "")
             continue
         last = before.get(name)
-        rate = "" if last is None else f"{(status.height - last.height) / LOOK_S:.0f}"
+        rate = "" if last is None else f"{(status.height - last.height) / REFRESH_S:.0f}"
         role = "validator"
         if status.leader or status.term:  # CometBFT's validators name neither
             role = "leader" if status.leader == name else "follower"

@@ -20,7 +20,7 @@ from gridpact.core.errors import InputError, Problem
 if TYPE_CHECKING:
     from gridpact.node.rpc import RemoteEngine
 
-DOOR_WAITS_S = 10.0
+CONNECT_TIMEOUT_S = 10.0
 
 signer = typer.Typer(
     name="signer", help="Manage a validator's signing key and double-sign protection."
@@ -64,17 +64,17 @@ def load(
     """
     from gridpact.lab.load import find_network, put_load, workload_of
 
-    found = find_network(network)
+    devnet = find_network(network)
 
     async def run() -> dict[str, object]:
         from gridpact.node.rpc import RemoteEngine
 
-        engine = await _within(RemoteEngine.connect(found.doors), network)
+        engine = await _connect_with_timeout(RemoteEngine.connect(devnet.doors), network)
         try:
             if not (await engine.status()).leader:
                 text = "no leader yet: nothing is decided before more than half of the weight runs"
                 typer.echo(text, err=True)
-            workload = await workload_of(found, engine)
+            workload = await workload_of(devnet, engine)
             if workload.room() < orders:
                 text = f"{orders} is more than the {workload.room()} left; make a new network"
                 raise InputError([Problem("--orders", text)])
@@ -98,9 +98,11 @@ def load(
         typer.echo(f"{name:<16} {value:>12,}")
 
 
-async def _within(connecting: Coroutine[Any, Any, RemoteEngine], network: Path) -> RemoteEngine:
+async def _connect_with_timeout(
+    connecting: Coroutine[Any, Any, RemoteEngine], network: Path
+) -> RemoteEngine:
     try:
-        return await asyncio.wait_for(connecting, DOOR_WAITS_S)
+        return await asyncio.wait_for(connecting, CONNECT_TIMEOUT_S)
     except TimeoutError as error:
         text = f"no validator answers; start them with `gridpact devnet --out {network}`"
         raise InputError([Problem(str(network), text)]) from error

@@ -128,7 +128,7 @@ def test_load_says_how_fast_orders_became_durable(network: Devnet) -> None:
 def test_load_needs_a_network_that_runs(
     network: Devnet, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(network_commands, "DOOR_WAITS_S", 0.01)
+    monkeypatch.setattr(network_commands, "CONNECT_TIMEOUT_S", 0.01)
     folder = next(iter(network.homes.values())).parent
     assert "gridpact devnet" in call("load", folder).err
     done = call("load", tmp_path, "--orders", 0)
