@@ -46,15 +46,23 @@ class Sender(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """The community's address and accounts, for documents."""
 
     street: str = ""
+    """Street and house number on invoices."""
     post_code: str = ""
+    """Postal code on invoices."""
     town: str = ""
+    """Town on invoices."""
     register_id: str = ""
     """Number in the register of associations or companies."""
     tax_number: str = ""
+    """Tax number assigned by the tax office."""
     vat_id: str = ""
+    """VAT identification number."""
     email: str = ""
+    """Contact address on invoices."""
     iban: str = ""
+    """The community's bank account, for invoices and SEPA files."""
     bic: str = ""
+    """BIC of the community's bank."""
     creditor_id: str = ""
     """SEPA creditor identifier, required for direct debits."""
 
@@ -65,7 +73,9 @@ class Mail(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     server: str = ""
     """Host name of the SMTP server."""
     port: Annotated[int, Meta(ge=1, le=65_535)] = 587
+    """SMTP port: 465 uses implicit TLS; others use STARTTLS unless the server is local."""
     user: str = ""
+    """Login name at the SMTP server; without it, no login is attempted."""
     sender: str = ""
     """Sender address; defaults to the address on the invoices."""
 

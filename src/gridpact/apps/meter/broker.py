@@ -22,10 +22,15 @@ class Broker(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Connection settings of the broker, from the table `[mqtt]`."""
 
     host: Annotated[str, Meta(min_length=1)] = "localhost"
+    """Host name or address of the MQTT broker."""
     port: Annotated[int, Meta(ge=1, le=65_535)] = 1883
+    """TCP port of the broker."""
     user: str = ""
+    """Login name, if the broker requires one."""
     password: str = ""
+    """Password of that user."""
     tls: bool = False
+    """Whether to connect with TLS."""
     publish: bool = True
     """Whether to publish this program's results for Home Assistant and other subscribers."""
 

@@ -69,8 +69,11 @@ class RegisterNames(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_
     """Configured register names; if none are given, those of `DEVICE_TYPES` are tried."""
 
     import_: list[PathSuffix] = msgspec.field(default=[], name="import")
+    """Cumulative import registers, each named by the end of its path; several are added up."""
     export: list[PathSuffix] = []
+    """Cumulative export registers, named in the same way."""
     unit: Literal["Wh", "kWh", "MWh"] = "kWh"
+    """Unit of the registers in `import` and `export`."""
 
 
 class RegisterFinder:

@@ -33,8 +33,11 @@ class StandingLimits(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     key: str
     """File with the member's private key; anyone who holds it can sign for the member."""
     passphrase_file: str = ""
+    """File with the passphrase of that key."""
     sell_above: Cents | None = None
+    """Lowest price at which to sell a surplus; without it, nothing is offered."""
     buy_below: Cents | None = None
+    """Highest price at which to buy, before the network fee; without it, no bid is placed."""
 
     def unlock(self, folder: Path) -> SigningKey:
         """Read and decrypt the member's key; raises the errors of `unlock_with`."""

@@ -56,6 +56,7 @@ class Settings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Contents of `meter.toml`."""
 
     source: dict[str, Any]
+    """Source of the readings: its `kind` (default `mqtt`) and the keys of that kind."""
     mqtt: Broker = Broker()
     prices: OwnPrices = OwnPrices()
     orders: StandingLimits | None = None
@@ -64,8 +65,11 @@ class Settings(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     keep: str = "meter.sqlite"
     """SQLite file that stores the energy of each slot."""
     time_zone: str = "Europe/Vienna"
+    """IANA time zone in which days begin and times are shown."""
     slot_minutes: Annotated[int, Meta(ge=1, le=60)] = 15
+    """Length of a metering slot; it must divide an hour."""
     currency: Annotated[str, Meta(pattern="^[A-Z]{3}$")] = "EUR"
+    """ISO 4217 code shown with prices and costs."""
     surplus_w: Annotated[float, Meta(gt=0, le=10**6)] = 1500
     """Minimum export power that signals a surplus for switching a load on."""
     highest_kw: Annotated[float, Meta(gt=0, le=100_000)] = 100

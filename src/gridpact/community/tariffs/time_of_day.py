@@ -31,15 +31,19 @@ class TimePrice(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     hours: Annotated[str, Meta(pattern=rf"^{_CLOCK}-({_CLOCK}|24:00)\Z")]
     """Local time, such as `10:00-16:00`; `22:00-06:00` is the beginning and end of each day."""
     shared: Annotated[Steps, Meta(min_length=1)]
-    """The table applies from the first date."""
+    """Price that members pay in these hours, by start date; the first date starts the table."""
     delivered: Price
+    """Price that members receive for shared energy in these hours."""
     text: Annotated[str, Meta(max_length=60)] = ""
     """Name on invoices; by default the hours."""
     weekdays: Annotated[tuple[Weekday, ...], Meta(min_length=1)] = get_args(Weekday)
+    """Days of the week on which the prices apply."""
     months: Annotated[tuple[Annotated[int, Meta(ge=1, le=12)], ...], Meta(min_length=1)] = tuple(
         range(1, 13)
     )
+    """Months in which the prices apply."""
     last_day: date = date.max
+    """Last day on which the prices apply."""
 
     @property
     def label(self) -> str:

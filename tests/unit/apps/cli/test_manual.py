@@ -70,6 +70,18 @@ def test_reference_is_generated_from_the_code(topic, line):
     assert line in call("manual", topic).out
 
 
+@pytest.mark.parametrize("topic", ["commands", "community-settings", "meter-settings"])
+def test_every_option_and_setting_has_a_description(topic):
+    lines = call("manual", topic).out.splitlines()
+    assert [
+        line for line in lines if line.startswith("| `") and not line.split("|")[2].strip()
+    ] == []
+    # A table without any description has no such column.
+    headers = [line for line in lines if line.startswith(("| Key |", "| Argument or option |"))]
+    assert headers
+    assert all("| Meaning |" in header for header in headers)
+
+
 def test_http_reference_has_every_api_route():
     """If this fails, add the new route's part to apps/manual/generated/http_api.py."""
     modules = (Path(gridpact.__file__).parent / "apps" / "web").rglob("*.py")

@@ -24,7 +24,9 @@ class File(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
     """Lines of JSON, or numbers in columns that are named `1`, `2` and so on."""
 
     path: str
+    """File to which another program appends readings."""
     every_s: Annotated[float, Meta(ge=0.01, le=60)] = 1
+    """Seconds between checks for new lines."""
 
     async def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
         """Yield the registers of lines appended from now on; see `Source.readings`."""

@@ -29,8 +29,11 @@ class Hdlc(Keys, frozen=True, forbid_unknown_fields=True, kw_only=True):
     """A serial port with an adapter for the HAN port."""
 
     port: str = "/dev/ttyUSB0"
+    """Serial device, or `socket://` with the address and port of a gateway."""
     baud: Baud = 2400
+    """Speed of the serial port, in bits per second."""
     parity: Parity = "N"
+    """Parity bit: `N` for none, `E` for even."""
 
     def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
         """Yield the registers of each message."""

@@ -20,7 +20,9 @@ class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
     """A URL that is polled periodically."""
 
     url: Annotated[str, Meta(pattern=r"^https?://[^\s/]+")]
+    """URL that returns the current readings."""
     every_s: Annotated[float, Meta(ge=1, le=60)] = 10
+    """Seconds between requests."""
 
     async def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
         """Poll the URL and yield the registers in each response."""

@@ -43,7 +43,9 @@ class P1(Keys, frozen=True, forbid_unknown_fields=True, kw_only=True):
     port: str = "/dev/ttyUSB0"
     """Serial device, or `socket://` with the address and port of a gateway."""
     baud: Baud = 115_200
+    """Speed of the serial port, in bits per second."""
     parity: Parity = "N"
+    """Parity bit: `N` for none, `E` for even."""
 
     def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
         """Yield the registers of each valid telegram."""

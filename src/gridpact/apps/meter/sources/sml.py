@@ -37,8 +37,11 @@ class Sml(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_only=True)
     """A serial port with an infrared reading head."""
 
     port: str = "/dev/ttyUSB0"
+    """Serial device, or `socket://` with the address and port of a gateway."""
     baud: Baud = 9600
+    """Speed of the serial port, in bits per second."""
     parity: Parity = "N"
+    """Parity bit: `N` for none, `E` for even."""
 
     def readings(self, broker: Broker) -> AsyncIterator[Mapping[Register, int]]:
         """Yield the registers of each SML file."""
