@@ -42,8 +42,12 @@ def load_formats(folder: Path) -> dict[str, FormatProfile]:
 def remember_formats(folder: Path, formats: Sequence[FileFormat]) -> list[Path]:
     """Store the profiles that were detected or chosen, and return their new files."""
     written = []
+    previous = None
     for file_format in formats:
         profile = file_format.profile
+        if profile == previous:
+            continue  # The daily files of a month share one profile.
+        previous = profile
         # A profile without a signature would claim the files of other senders.
         if file_format.basis in {"bundled", "confirmed"} or not profile.recognise.columns:
             continue

@@ -211,6 +211,8 @@ class _PointFinder:
             (_split_words(member.name), list({h.point: h for h in member.holdings}.values()))
             for member in members
         ]
+        self._columns: dict[str, str] = {}
+        """Results of `identify_column`, which every file of a month asks for again."""
 
     def find_holdings(self, series: MeterSeries) -> list[Holding]:
         """Return the metering points to which a series can belong; none for a stranger's."""
@@ -222,8 +224,10 @@ class _PointFinder:
 
     def identify_column(self, column: str) -> str:
         """Return the metering points that a column's name refers to, or ""."""
-        holdings = self._find_by_id(column) or self._find_by_name(owner_in(column))
-        return " ".join(holding.point for holding in holdings)
+        if column not in self._columns:
+            holdings = self._find_by_id(column) or self._find_by_name(owner_in(column))
+            self._columns[column] = " ".join(holding.point for holding in holdings)
+        return self._columns[column]
 
     def _find_by_id(self, text: str) -> list[Holding]:
         text = key_of(text)

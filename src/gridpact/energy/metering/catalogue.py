@@ -14,6 +14,7 @@ import msgspec
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.energy.metering.detection.vocabulary import DATA_EXPORT, role_in
 from gridpact.energy.metering.profile import FormatProfile, Role
+from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.toml_file import read_toml
 
 if TYPE_CHECKING:
@@ -70,7 +71,9 @@ def load_profile(path: Path) -> FormatProfile:
 def _list_faults(profile: FormatProfile) -> Iterator[tuple[str, str]]:
     """Yield the key and message of each fault that the profile's types cannot express."""
     zone = profile.time.zone
-    if zone and zone not in _list_zones():
+    try:
+        parse_zone(zone or "UTC")
+    except ValueError:
         hint = closest(zone, _list_zones()) or "; write a name such as 'Europe/Vienna'"
         yield "time.zone", f"{shown(zone)} is not a time zone{hint}"
     if len(profile.time.columns) not in {1, 2}:

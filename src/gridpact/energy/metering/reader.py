@@ -6,13 +6,14 @@ import math
 from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import accumulate
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.catalogue import recognise
 from gridpact.energy.metering.channels import UNIT_NAMES
 from gridpact.energy.metering.detection.proposal import propose
+from gridpact.energy.metering.detection.repetition import is_repetition, is_reusable
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.merging import Part, SeriesMerger
 from gridpact.energy.metering.meter_file import MeterFile
@@ -49,10 +50,21 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.table import Table
 
 
+class _Choice(NamedTuple):
+    """The profile with which a table is read, and the reason for it."""
+
+    profile: FormatProfile
+    basis: Basis
+    is_proposed: bool = False
+    """Whether the profile comes from detection."""
+
+
 @dataclass(frozen=True, slots=True)
 class _PlacedTable:
     """A table whose rows have been assigned to series and placed in time."""
 
+    table: Table
+    choice: _Choice
     format: FileFormat
     problems: ProblemLog
     layouts: ProfileLayouts
@@ -88,8 +100,10 @@ def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
     for path in dict.fromkeys(files):
         try:
             for table in open_meter_tables(path, delimiter):
-                profile, basis = _choose_profile(table, options)
-                placed.append(_place(table, profile, basis, options, policy))
+                repeated = _place_like(placed[-1], table, options, policy) if placed else None
+                placed.append(
+                    repeated or _place(table, _choose_profile(table, options), options, policy)
+                )
         except AmbiguousFormatError:
             if not problems:
                 raise
@@ -98,25 +112,63 @@ def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
     if problems or not placed:
         problems += [problem for table in placed for problem in table.problems.problems()]
         raise InputError(problems or [Problem("files", "no meter file was given")])
+    _share_standard_time(placed, options, policy)
     return _assemble(placed, options, policy)
 
 
-def _choose_profile(table: Table, options: ReadOptions) -> tuple[FormatProfile, Basis]:
+def _choose_profile(table: Table, options: ReadOptions) -> _Choice:
     known = recognise(table, options)
     if known is None:
         keys = options.settings.keys() - POLICY_KEYS
-        return propose(table, options), "chosen" if keys else "detected"
+        return _Choice(propose(table, options), "chosen" if keys else "detected", is_proposed=True)
     profile = apply_settings(known[0], options.settings)
-    return profile, known[1] if profile == known[0] else "chosen"
+    return _Choice(profile, known[1] if profile == known[0] else "chosen")
 
 
-def _place(
-    table: Table,
-    profile: FormatProfile,
-    basis: Basis,
-    options: ReadOptions,
-    policy: DataPolicy,
-) -> _PlacedTable:
+def _place_like(
+    previous: _PlacedTable, table: Table, options: ReadOptions, policy: DataPolicy
+) -> _PlacedTable | None:
+    """Place a table with the profile detected for the previous one, or return None if in doubt."""
+    choice = previous.choice
+    if not (
+        choice.is_proposed
+        and is_reusable(previous.table, choice.profile)
+        and is_repetition(previous.table, table)
+    ):
+        return None
+    try:
+        placed = _place(table, choice, options, policy)
+    except InputError:
+        return None
+    # Other time labels or a clock change show as a span that does not follow on with equal length.
+    before, after = previous.files[0], placed.files[0]
+    follows = (after.start_s, after.end_s) == (before.end_s, 2 * before.end_s - before.start_s)
+    is_regular = after.interval_s == before.interval_s and not placed.problems.count
+    return placed if follows and is_regular else None
+
+
+def _share_standard_time(
+    placed: list[_PlacedTable], options: ReadOptions, policy: DataPolicy
+) -> None:
+    """Apply a fixed UTC offset that was detected in one file to all files with its header.
+
+    Only the file that spans a clock change shows that its sender ignores daylight saving time.
+    """
+    proposed = {index: table for index, table in enumerate(placed) if table.choice.is_proposed}
+    zones = {
+        tuple(table.table.header): table.choice.profile.time.zone
+        for table in proposed.values()
+        if table.choice.profile.time.zone
+    }
+    for index, table in proposed.items():
+        profile, zone = table.choice.profile, zones.get(tuple(table.table.header))
+        if zone and not profile.time.zone:
+            choice = table.choice._replace(profile=apply_settings(profile, {"time_zone": zone}))
+            placed[index] = _place(table.table, choice, options, policy)
+
+
+def _place(table: Table, choice: _Choice, options: ReadOptions, policy: DataPolicy) -> _PlacedTable:
+    profile, basis, _ = choice
     problems = ProblemLog(table.name, table.row_term)
     layouts = ProfileLayouts(table, profile, parse_zone(options.time_zone), problems)
     # Gaps are judged once the files are merged, because another file or register may fill them.
@@ -127,7 +179,7 @@ def _place(
         fault = Problem(problems.file, "has no complete interval; export a longer period")
         raise InputError(problems.problems() or [fault])
     file_format = FileFormat(table.path, profile, basis, _describe(table, profile, layouts, files))
-    return _PlacedTable(file_format, problems, layouts, files)
+    return _PlacedTable(table, choice, file_format, problems, layouts, files)
 
 
 def _describe(
@@ -141,6 +193,8 @@ def _describe(
         f"{table.name}: {profile.sender}; {meters} {'meter' if meters == 1 else 'meters'} "
         f"({roles}) in intervals of {minutes} minutes, in {' and '.join(sorted(units))}"
     )
+    if profile.time.zone.startswith(("+", "-")):
+        text += f"; its clock is UTC{profile.time.zone} all year"
     unused = [f"{name} ({why})" if why else name for name, why in layouts.unused.items()]
     if len(unused) > 10:
         unused[9:] = [f"and {len(unused) - 9} more"]

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 
 FOOTER_ROWS = 5
 """Maximum number of rows with totals at the end of a file."""
+SHORT_ROWS = 1_000
+"""Length up to which Python encodes a column faster than polars, whose calls have a fixed cost."""
 _CLOCK = re.compile(r"\d\d?[:.]\d\d.*$")
 
 
@@ -37,6 +39,10 @@ class TextColumn:
     @classmethod
     def encode(cls, column: pl.Series) -> TextColumn:
         """Encode a column, and strip the spaces around its texts."""
+        if len(column) <= SHORT_ROWS:
+            cells = [cell or "" for cell in column.cast(pl.String).to_list()]
+            index = {text: code for code, text in enumerate(dict.fromkeys(cells))}
+            return cls([*map(str.strip, index)], np.fromiter(map(index.get, cells), np.uint32))
         texts, codes = split_distinct(column)
         return cls(texts.str.strip_chars().to_list(), codes)
 

@@ -85,8 +85,13 @@ def sum_intervals(
     per_bin = int(np.diff(bins_s).max(initial=0)) // interval_s + 1
     if int(amounts.max(initial=0)) * per_bin * factor.numerator + factor.denominator >= 2**62:
         amounts = amounts.astype(object)  # the sums could overflow 64 bits
-    wh, covered_s = np.zeros(size, dtype=np.int64), np.zeros(size, dtype=np.int64)
     flags = np.zeros(size, dtype=np.uint8)
+    is_plain = intervals.flags is None and intervals.repeats_s is None and intervals.valid.all()
+    if is_plain and np.array_equal(intervals.starts_s, bins_s[:-1]):
+        # The usual file has exactly one reading for each bin, so there is nothing to add up.
+        wh = round_half_even(amounts, factor).astype(np.int64)
+        return wh, np.full(size, interval_s, dtype=np.int64), flags
+    wh, covered_s = np.zeros(size, dtype=np.int64), np.zeros(size, dtype=np.int64)
     bins = np.searchsorted(bins_s, intervals.starts_s, side="right") - 1
     wanted = intervals.valid & (bins >= 0) & (bins < size)
     if intervals.repeats_s is not None:

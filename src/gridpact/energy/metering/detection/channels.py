@@ -10,14 +10,16 @@ import numpy as np
 
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.layout import combine_codes
+from gridpact.energy.metering.numbers import BLOCK_CELLS
 from gridpact.energy.metering.plausibility import register_in
 from gridpact.energy.metering.profile import Role
+from gridpact.energy.metering.rows import concatenate
 from gridpact.energy.tables import fixed_point
 from gridpact.energy.tables.calendar import SECONDS_PER_DAY
 from gridpact.energy.tables.encoded import split_distinct
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from datetime import tzinfo
 
     from gridpact.core.quantize import FloatArray, IntArray
@@ -86,6 +88,8 @@ def local_hours(instants_s: IntArray, zone: tzinfo) -> IntArray:
 
 def is_solar(hours: IntArray, energies: FloatArray | IntArray) -> bool:
     """Test whether a curve that covers the night has nearly all of its energy by day."""
+    if not energies.any():
+        return False
     by_hour = np.bincount(hours, weights=energies, minlength=24)
     covers_night = np.bincount(hours, minlength=24)[list(NIGHT_HOURS)].all()
     night, noon, total = by_hour[list(NIGHT_HOURS)].sum(), by_hour[9:17].sum(), by_hour.sum()
@@ -103,8 +107,7 @@ def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]
     varying = [name for name in layout.selectors if len(axis.data.text(name).texts) > 1]
     channels = []
     selections = list(_select_rows(axis, layout, keys))
-    for column in layout.values:
-        numbers = _parse_floats(axis, column, layout.decimal or ".")
+    for column, numbers in _parse_floats(axis, layout.values, layout.decimal or "."):
         for where, selected in selections:
             rows = selected[~np.isnan(numbers[selected])]
             if not len(rows):
@@ -136,12 +139,17 @@ def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]
     return channels
 
 
-def _parse_floats(axis: TimeAxis, column: str, decimal: str) -> FloatArray:
-    """Parse a column approximately; cells without a number become NaN."""
-    texts, codes = split_distinct(axis.data.columns[column])
-    numbers, _ = fixed_point.parse(texts.str.strip_chars_end("kKwWhH "), decimal)
-    floats: FloatArray = numbers.cast(float).to_numpy() / float(fixed_point.ONE)
-    return floats.round(9)[codes]
+def _parse_floats(
+    axis: TimeAxis, columns: Sequence[str], decimal: str
+) -> Iterator[tuple[str, FloatArray]]:
+    """Parse columns approximately, many in one call; cells without a number become NaN."""
+    width = BLOCK_CELLS // (len(axis.rows) + 1) + 1
+    for first in range(0, len(columns), width):
+        names = columns[first : first + width]
+        texts, codes = split_distinct(concatenate([axis.data.columns[name] for name in names]))
+        numbers, _ = fixed_point.parse(texts.str.strip_chars_end("kKwWhH "), decimal)
+        floats = (numbers.cast(float).to_numpy() / float(fixed_point.ONE)).round(9)
+        yield from zip(names, floats[codes].reshape(len(names), -1), strict=True)
 
 
 def _select_rows(

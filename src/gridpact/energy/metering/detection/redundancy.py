@@ -177,14 +177,16 @@ def discard_sums(channels: Sequence[Channel], options: ReadOptions) -> None:
 
 def _discard_sum(group: Sequence[Channel], suspects: Sequence[Channel], parts_min: int) -> None:
     """Discard the first suspect that equals the sum of the group's other channels."""
-    total = sum((np.nan_to_num(channel.sample) for channel in group), np.zeros(1))
+    if len(group) < 2:
+        return
+    total = np.nansum([channel.sample for channel in group], axis=0)
     parts = sum(channel.amount > 0 for channel in group) - 1
     # If two columns are equal, the one that is named like a sum must go.
     for channel in sorted(suspects, key=lambda c: c.text not in words.TOTAL):
-        values = np.nan_to_num(channel.sample)
+        values = np.where(np.isnan(channel.sample), 0, channel.sample)
         has_parts = parts >= (1 if channel.text in words.TOTAL else parts_min)
         is_open = has_parts and values.any() and not channel.is_chosen
-        if is_open and np.allclose(total - values, values, rtol=0, atol=ROUNDING * parts):
+        if is_open and np.abs(total - 2 * values).max() <= ROUNDING * parts:
             channel.discard("the sum of other columns")
             return
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from itertools import zip_longest
 from typing import TYPE_CHECKING, Literal
 
 import numpy as np
@@ -69,8 +70,15 @@ def sample_cells(table: Table, column: str) -> list[str]:
 
 def _columns_where(table: Table, test: Callable[[str], bool]) -> list[str]:
     """Return the columns in which most of the first cells pass a test."""
-    samples = {name: sample_cells(table, name) for name in table.header}
-    return [name for name, cells in samples.items() if sum(map(test, cells)) * 2 > len(cells)]
+    # A wide table repeats few texts, so each is tested once and most columns are skipped unread.
+    passing = {cell for cell in set().union(*table.sample) if cell.strip() and test(cell.strip())}
+    columns = zip(table.header, zip_longest(*table.sample, fillvalue=""), strict=False)
+    return [
+        name
+        for name, cells in columns
+        if not passing.isdisjoint(cells)
+        and sum(cell in passing for cell in cells) * 2 > len(sample_cells(table, name))
+    ]
 
 
 def find_time_columns(table: Table) -> tuple[str, ...]:

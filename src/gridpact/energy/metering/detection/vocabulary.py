@@ -17,11 +17,13 @@ class Words:
     """A set of words, given as a regular expression that ignores case and underscores."""
 
     def __init__(self, pattern: str) -> None:
-        self._pattern = re.compile(pattern, re.IGNORECASE)
+        words = re.compile(pattern, re.IGNORECASE)
+        # The daily files of a month ask about the same column names again and again.
+        self._occurs_in = lru_cache(maxsize=4096)(lambda text: bool(words.search(_separate(text))))
         self._whole_words = re.compile(rf"\w*(?:{pattern})\w*", re.IGNORECASE)
 
     def __contains__(self, text: str) -> bool:
-        return self._pattern.search(_separate(text)) is not None
+        return self._occurs_in(text)
 
     def remove(self, text: str) -> str:
         """Remove every word that contains a match."""
@@ -166,12 +168,12 @@ def owner_in(name: str) -> str:
 
 def units_in(*texts: str) -> set[Unit]:
     """Return the units that the texts mention."""
-    return {
-        unit
-        for text in texts
-        for unit, pattern in _UNITS.items()
-        if re.search(pattern, text.strip())
-    }
+    return {unit for text in texts for unit in _find_units(text)}
+
+
+@lru_cache(maxsize=4096)
+def _find_units(text: str) -> tuple[Unit, ...]:
+    return tuple(unit for unit, pattern in _UNITS.items() if re.search(pattern, text.strip()))
 
 
 def quality_of(code: str) -> Quality | None:

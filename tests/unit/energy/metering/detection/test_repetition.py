@@ -1,0 +1,56 @@
+"""Daily files share one detection, unless a file is written differently from the one before."""
+
+import random
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from gridpact.energy.metering.catalogue import dump_profile, load_profile
+from gridpact.energy.metering.reader import read_meter_files
+from gridpact.energy.metering.types import Flag, ReadOptions
+
+OPTIONS = ReadOptions("Europe/Vienna")
+HEADER = "time;Ada Bezug;Ben Bezug"
+
+
+def write_day(folder, day, *, divisor=1000, shift_minutes=0):
+    """Write 96 readings of two meters, and return the file with Ada's energy in Wh."""
+    rng, start = random.Random(day), datetime.fromisoformat(day) + timedelta(minutes=shift_minutes)
+    rows = [(rng.randint(20, 300), rng.randint(20, 300)) for _ in range(96)]
+    lines = [
+        f"{start + timedelta(minutes=15 * i):%Y-%m-%d %H:%M};{ada / divisor:g};{ben / divisor:g}"
+        for i, (ada, ben) in enumerate(rows)
+    ]
+    path = folder / f"{day}.csv"
+    path.write_text("\n".join([HEADER, *lines]) + "\n")
+    return path, [ada for ada, _ in rows]
+
+
+def test_files_of_consecutive_days_are_detected_once(tmp_path):
+    files, energies = zip(*(write_day(tmp_path, f"2025-01-0{d}") for d in (1, 2, 3)), strict=True)
+    data = read_meter_files(files, OPTIONS)
+    assert len({id(file.profile) for file in data.formats}) == 1
+    assert data.series[0].energy_wh.tolist() == [wh for day in energies for wh in day]
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [({}, {"divisor": 1}), ({"divisor": 1}, {}), ({}, {"shift_minutes": 15})],
+    ids=["kWh then Wh", "Wh then kWh", "start then end times"],
+)
+def test_a_file_in_another_unit_or_with_other_labels_is_detected_anew(tmp_path, first, second):
+    days = write_day(tmp_path, "2025-01-01", **first), write_day(tmp_path, "2025-01-02", **second)
+    data = read_meter_files([path for path, _ in days], OPTIONS)
+    assert data.series[0].energy_wh.tolist() == days[0][1] + days[1][1]
+
+
+def test_standard_time_seen_at_a_clock_change_holds_for_all_daily_files(tmp_path):
+    days = [write_day(tmp_path, day) for day in ("2025-03-29", "2025-03-30", "2025-03-31")]
+    data = read_meter_files([path for path, _ in days], OPTIONS)
+    is_read = data.series[0].flags == Flag.MEASURED
+    assert data.series[0].energy_wh[is_read].tolist() == [wh for _, day in days for wh in day]
+    assert data.starts_s[is_read][-1] == datetime(2025, 3, 31, 22, 45, tzinfo=UTC).timestamp()
+    # A community stores the profile, so it must load again with its fixed offset.
+    saved = tmp_path / "format.toml"
+    saved.write_text(dump_profile(data.formats[0].profile))
+    assert load_profile(saved).time.zone == "+01:00"
