@@ -102,7 +102,8 @@ ESTIMATED = Words(r"ersatzwert|estimated|geschätzt")
 _FILLER = Words(
     r"energ|énerg|gemessen|measured|value|valeur|valor|waarde|\bwert|messwert|volume|menge|meter"
     r"|z(?:ä|ae)hler|\b[km]?wh?\b|a[ck]tiv|wirk|\bgrid\b|\bnetz?\b|\bfrom\b|\bto\b|\bin\b|\blt\b"
-    r"|electricity|strom|\bmessung\b|gemeinschaft|lastprofil|lastgang|\bcolumn \d+|\b\d-\d:"
+    r"|\bk wh\b|electricity|strom|\bmessung\b|gemeinschaft|lastprofil|lastgang"
+    r"|\bcolumn \d+|\b\d-\d:"
 )
 _NOT_OWNER = (
     *(SHARE, DERIVED, EXPORT, IMPORT, TWO_SIDED, GENERATION, PRODUCTION, CONSUMPTION),
@@ -159,6 +160,8 @@ def owner_in(name: str) -> str:
 
     >>> owner_in("Huber Bezug (kWh)"), owner_in("maier_conso"), owner_in("electricity_returned_low")
     ('Huber', 'maier', '')
+    >>> owner_in("Huber Import (K Wh)")
+    'Huber'
     """
     name = _OBIS_PREFIX.sub(" ", name)
     for words in _NOT_OWNER:
