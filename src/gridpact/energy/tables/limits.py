@@ -6,7 +6,7 @@ from gridpact.core.errors import InputError, Problem
 
 BYTES_MAX = 1_000_000_000
 UNPACKED_BYTES_MAX = 2_000_000_000
-"""Size of a workbook or Parquet file after decompression."""
+"""Size of a workbook or Parquet file after decompression, and of the text in a workbook's cells."""
 ROWS_MAX = 50_000_000
 COLUMNS_MAX = 20_000
 CELLS_MAX = 250_000_000

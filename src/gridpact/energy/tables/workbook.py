@@ -1,4 +1,4 @@
-"""XLSX, XLS and ODS workbooks: the choice of the sheets that hold the wanted table."""
+"""XLSX, XLSB, XLS and ODS workbooks: the choice of the sheets that hold the wanted table."""
 
 from __future__ import annotations
 

@@ -10,59 +10,31 @@ import re
 import struct
 import zipfile
 import zlib
-from dataclasses import dataclass
 from functools import lru_cache
-from importlib import import_module
-from typing import IO, TYPE_CHECKING, Any
+from itertools import pairwise
+from typing import IO
 from xml.parsers import expat
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables import limits
+from gridpact.energy.tables.binary_workbooks import measure_xls, measure_xlsb
 from gridpact.energy.tables.problems import damaged_file
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+from gridpact.energy.tables.sheet_size import SheetSize
 
 ZIP_MAGIC, XLS_MAGIC = b"PK\x03\x04", b"\xd0\xcf\x11\xe0"
 WORKBOOK_MAGIC = (ZIP_MAGIC, XLS_MAGIC)
-"""First bytes of XLSX and ODS files, and of XLS files."""
+"""First bytes of XLSX, XLSB and ODS files, and of XLS files."""
 _CHUNK_BYTES = 1 << 22
 _CELL_TAG = re.compile(rb"[<:]c[\s/>]")
 _CELL_REFERENCE = re.compile(rb'<c r="([A-Z]{1,3}\d{1,7})"')
 _STRING_COUNT = re.compile(rb"""uniqueCount\s*=\s*["'](\d{1,30})""")
-_XLS_DIMENSIONS, _XLS_END_OF_SHEET, _XLS_MULRK = 0x200, 0x0A, 0xBD
-_XLS_CELLS = {0x06, 0xD6, 0xFD, 0x203, 0x204, 0x205, 0x27E, _XLS_MULRK}
-"""BIFF records of filled cells; each starts with its row and column."""
 _READ_ERRORS = (zipfile.BadZipFile, zlib.error, expat.ExpatError, struct.error, EOFError,
                 LookupError, OSError, RuntimeError, ValueError)  # fmt: skip
 
 
-@dataclass(slots=True)
-class _Extent:
-    """The rectangle from A1 that contains all filled cells of a sheet."""
-
-    rows: int = 0
-    columns: int = 0
-
-    def include(self, row: int, column: int) -> None:
-        self.rows, self.columns = max(self.rows, row), max(self.columns, column)
-
-    @property
-    def cells(self) -> int:
-        return self.rows * self.columns
-
-    @property
-    def last_cell(self) -> str:
-        letters, column = "", self.columns
-        while column:
-            column, letter = divmod(column - 1, 26)
-            letters = chr(ord("A") + letter) + letters
-        return f"{letters}{self.rows}"
-
-
 def check_workbook(stream: IO[bytes], name: str, cells_max: int) -> None:
-    """Reject an XLSX, ODS or XLS file that is damaged or too large to load.
+    """Reject a workbook that is damaged or too large to load.
 
     Args:
         stream: the file, positioned at its start.
@@ -71,22 +43,24 @@ def check_workbook(stream: IO[bytes], name: str, cells_max: int) -> None:
     """
     try:
         if stream.read(len(XLS_MAGIC)) == XLS_MAGIC:
-            extents = list(_measure_xls(stream))
+            sheets = list(measure_xls(stream))
         else:
-            extents = _measure_archive(stream, name, cells_max)
+            sheets = _measure_archive(stream, name, cells_max)
     except _READ_ERRORS as error:
         raise damaged_file(name, "a workbook", error) from error
-    largest = max(extents, key=lambda extent: extent.cells, default=_Extent())
+    largest = max(sheets, key=lambda sheet: sheet.cells, default=SheetSize())
     if largest.cells > cells_max or largest.columns > limits.COLUMNS_MAX:
         message = Message(
             "A sheet extends to cell {cell}. Delete the cells outside the table.",
             cell=largest.last_cell,
         )
         raise InputError([Problem(name, message)])
-    limits.check_limit(name, sum(extent.cells for extent in extents), cells_max, "cells")
+    limits.check_limit(name, sum(sheet.cells for sheet in sheets), cells_max, "cells")
+    text_bytes = sum(sheet.text_bytes for sheet in sheets)
+    limits.check_limit(name, text_bytes, limits.UNPACKED_BYTES_MAX, "bytes after unpacking")
 
 
-def _measure_archive(stream: IO[bytes], name: str, cells_max: int) -> list[_Extent]:
+def _measure_archive(stream: IO[bytes], name: str, cells_max: int) -> list[SheetSize]:
     with zipfile.ZipFile(stream) as archive:
         members = archive.infolist()
         size = sum(member.file_size for member in members)
@@ -97,31 +71,43 @@ def _measure_archive(stream: IO[bytes], name: str, cells_max: int) -> list[_Exte
         if methods - {zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED}:
             raise ValueError("unsupported compression method")
         names = {member.filename.lower().replace("\\", "/") for member in members}
-        if "xl/workbook.bin" in names or not names & {"xl/workbook.xml", "content.xml"}:
+        if len(names & {"xl/workbook.xml", "xl/workbook.bin", "content.xml"}) != 1:
             message = "is not an XLSX, XLS or ODS workbook; unpack it, or save it as XLSX or CSV"
             raise InputError([Problem(name, message)])
-        extents = []
+        if "xl/workbook.bin" in names:
+            return list(measure_xlsb(archive))
+        lengths = []
+        for member in members:
+            if member.filename.lower().endswith("sharedstrings.xml"):
+                with archive.open(member) as part:
+                    lengths += _measure_xlsx_strings(part)
+        longest = max(lengths, default=0)
+        # Below this number of cells, even the longest text in each of them is within the limit.
+        cells_max = min(cells_max, limits.UNPACKED_BYTES_MAX // (longest or 1))
+        sheets = []
         for member in members:
             with archive.open(member) as part:
                 bound = _bound_xlsx_part(part, member.file_size)
             if member.filename.lower() == "content.xml":
                 with archive.open(member) as part:
-                    extents += _measure_ods(part)
-            elif bound is None or sum(sheet.cells for sheet in (*extents, bound)) > cells_max:
+                    sheets += _measure_ods(part)
+            elif bound and not bound.cells:
+                continue
+            elif bound is None or sum(sheet.cells for sheet in (*sheets, bound)) > cells_max:
                 with archive.open(member) as part:
-                    extents.append(_measure_xlsx_sheet(part))
-            elif bound.cells:
-                extents.append(bound)
-        return extents
+                    sheets.append(_measure_xlsx_sheet(part, lengths))
+            else:
+                sheets.append(bound)
+        return sheets
 
 
-def _bound_xlsx_part(part: IO[bytes], size: int) -> _Extent | None:
+def _bound_xlsx_part(part: IO[bytes], size: int) -> SheetSize | None:
     """Return an upper bound of a sheet's extent, several times as fast as an XML parser.
 
     The bound includes cells that only have a format. It is None if cells are not written in the
     usual way, as `<c r="A1"`, and empty for parts that are not sheets.
     """
-    extent, is_sheet, is_usual, overlap = _Extent(), False, True, b""
+    extent, is_sheet, is_usual, overlap = SheetSize(), False, True, b""
     while chunk := part.read(_CHUNK_BYTES):
         # The last tag may be incomplete, so it is scanned with the next chunk.
         text = overlap + chunk
@@ -147,13 +133,29 @@ def _column_number(letters: str) -> int:
     return sum((ord(letter) - ord("@")) * 26**i for i, letter in enumerate(reversed(letters)))
 
 
-def _measure_xlsx_sheet(part: IO[bytes]) -> _Extent:
-    """Return the exact extent of a sheet. A row or cell without a reference follows the last."""
-    extent, row, cell_row, column = _Extent(), 0, 0, 0
+def _measure_xlsx_strings(part: IO[bytes]) -> list[int]:
+    """Return the size of each shared string, including its markup."""
+    starts = []
+
+    def start_element(tag: str, _: dict[str, str]) -> None:
+        if tag.rpartition(":")[2] == "si":
+            starts.append(parser.CurrentByteIndex)
+
+    parser = expat.ParserCreate()
+    parser.StartElementHandler = start_element
+    parser.ParseFile(part)
+    return [end - start for start, end in pairwise([*starts, part.tell()])]
+
+
+def _measure_xlsx_sheet(part: IO[bytes], string_lengths: list[int]) -> SheetSize:
+    """Return the exact size of a sheet. A row or cell without a reference follows the last."""
+    extent, row, cell_row, column, is_shared = SheetSize(), 0, 0, 0, False
 
     def start_element(tag: str, attributes: dict[str, str]) -> None:
-        nonlocal row, cell_row, column
+        nonlocal row, cell_row, column, is_shared
         tag = tag.rpartition(":")[2]
+        if tag == "c":
+            is_shared = attributes.get("t") == "s"
         if tag == "row":
             row, column = int(attributes.get("r", row + 1)), 0
         elif tag == "c" and (reference := attributes.get("r")):
@@ -164,55 +166,45 @@ def _measure_xlsx_sheet(part: IO[bytes]) -> _Extent:
         elif tag in {"v", "is"}:
             extent.include(cell_row, column)
 
+    def add_text(text: str) -> None:
+        if is_shared and text.strip().isdecimal():
+            extent.text_bytes += string_lengths[int(text)]
+
     parser = expat.ParserCreate()
+    parser.buffer_text, parser.CharacterDataHandler = True, add_text
     parser.StartElementHandler = start_element
     parser.ParseFile(part)
     return extent
 
 
-def _measure_ods(part: IO[bytes]) -> list[_Extent]:
-    """Return the extents of an ODS file's sheets, whose rows and cells have repeat counts."""
-    extents: list[_Extent] = []
-    row = column = 0
+def _measure_ods(part: IO[bytes]) -> list[SheetSize]:
+    """Return the sizes of an ODS file's sheets, whose rows and cells have repeat counts."""
+    sheets: list[SheetSize] = []
+    row = column = row_copies = copies = 0
 
     def start_element(tag: str, attributes: dict[str, str]) -> None:
-        nonlocal row, column
+        nonlocal row, column, row_copies, copies
         if tag == "table:table":
-            extents.append(_Extent())
+            sheets.append(SheetSize())
             row = 0
         elif tag == "table:table-row":
-            row, column = row + int(attributes.get("table:number-rows-repeated", 1)), 0
+            row_copies = int(attributes.get("table:number-rows-repeated", 1))
+            row, column = row + row_copies, 0
         elif tag in {"table:table-cell", "table:covered-table-cell"}:
-            column += int(attributes.get("table:number-columns-repeated", 1))
+            column_copies = int(attributes.get("table:number-columns-repeated", 1))
+            column, copies = column + column_copies, row_copies * column_copies
+            add_text(attributes.get("office:string-value", ""))
             if any("value" in key or key == "table:formula" for key in attributes):
-                extents[-1].include(row, column)
+                sheets[-1].include(row, column)
+        elif tag == "text:s" and copies:  # a run of spaces
+            sheets[-1].text_bytes += copies * int(attributes.get("text:c", 1))
+
+    def add_text(text: str) -> None:
+        if copies and not text.isspace():
+            sheets[-1].text_bytes += copies * len(text)
 
     parser = expat.ParserCreate()
+    parser.CharacterDataHandler = add_text
     parser.StartElementHandler = start_element
     parser.ParseFile(part)
-    return extents
-
-
-def _measure_xls(stream: IO[bytes]) -> Iterator[_Extent]:
-    """Yield the extents of an XLS file's sheets, from its BIFF records."""
-    olefile: Any = import_module("olefile")
-    with olefile.OleFileIO(stream) as container:
-        data = container.openstream("Workbook" if container.exists("Workbook") else "Book").read()
-    extent, position = _Extent(), 0
-    while position + 4 <= len(data):
-        record, length = struct.unpack_from("<HH", data, position)
-        position += 4
-        if record in _XLS_CELLS:
-            row, column = struct.unpack_from("<HH", data, position)
-            width = (length - 6) // 6 if record == _XLS_MULRK else 1
-            extent.include(row + 1, column + width)
-        elif record == _XLS_DIMENSIONS:
-            # For this format the library also reserves memory for the declared dimension.
-            layout = "<IIHH" if length >= 14 else "<HHHH"
-            _, rows, _, columns = struct.unpack_from(layout, data, position)
-            extent.include(rows, columns)
-        elif record == _XLS_END_OF_SHEET:
-            yield extent
-            extent = _Extent()
-        position += length
-    yield extent
+    return sheets

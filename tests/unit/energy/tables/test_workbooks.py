@@ -52,6 +52,33 @@ def write_ods(path, last_rows):
     return path
 
 
+def write_xlsb(path, rows, first_row=0):
+    def record(kind, body=b""):
+        numbers = ([n & 0x7F | 0x80, n >> 7] if n > 0x7F else [n] for n in (kind, len(body)))
+        return b"".join(map(bytes, numbers)) + body
+
+    def wide(text):
+        return struct.pack("<I", len(text)) + text.encode("utf-16-le")
+
+    texts = list(dict.fromkeys(text for row in rows for text in row))
+    cells = b"".join(
+        record(0, struct.pack("<I13x", number))
+        + b"".join(record(7, struct.pack("<3I", i, 0, texts.index(t))) for i, t in enumerate(row))
+        for number, row in enumerate(rows, start=first_row)
+    )
+    with zipfile.ZipFile(path, "w") as archive:
+        sheet = record(0x9C, bytes(8) + wide("rId1") + wide("June"))
+        archive.writestr("xl/workbook.bin", sheet + record(0x90) + record(0x9D))
+        link = '<Relationships><Relationship Id="rId1" Target="worksheets/1.bin"/></Relationships>'
+        archive.writestr("xl/_rels/workbook.bin.rels", link)
+        strings = b"".join(record(0x13, b"\0" + wide(text)) for text in texts)
+        count = record(0x9F, struct.pack("<2I", len(texts), len(texts)))
+        archive.writestr("xl/sharedStrings.bin", count + strings)
+        start = record(0x94, bytes(16)) + record(0x91)
+        archive.writestr("xl/worksheets/1.bin", start + cells + record(0x92))
+    return path
+
+
 def read_values(table):
     return table.rows(["kwh"], ProblemLog(""))[0]["0"].to_list()
 
@@ -170,6 +197,39 @@ def test_file_above_a_limit_is_rejected(tmp_path, monkeypatch, suffix, limit, va
     monkeypatch.setattr(limits, limit, value)
     with pytest.raises(InputError, match=message):
         read_values(open_table(path))
+
+
+def test_binary_workbook_is_read_and_measured(tmp_path):
+    assert read_values(open_table(write_xlsb(tmp_path / "m.xlsb", JUNE))) == ["1", "2"]
+    with pytest.raises(InputError, match="extends to cell AD1000000"):
+        open_table(write_xlsb(tmp_path / "m.xlsb", [["x"] * 30], first_row=999_999))
+
+
+@pytest.mark.parametrize("suffix", ["xlsx", "xlsb", "ods"])
+def test_long_text_counts_once_for_each_of_its_cells(tmp_path, monkeypatch, suffix):
+    def write(count):
+        path, text = tmp_path / f"m.{suffix}", "x" * 5000
+        if suffix == "ods":
+            return write_ods(
+                path,
+                f'<table:table-row table:number-rows-repeated="{count}"><table:table-cell '
+                f'office:value-type="string"><text:p>{text}</text:p></table:table-cell>'
+                "</table:table-row>",
+            )
+        rows = JUNE + [[text]] * count + [["short", "short"]] * 100
+        return write_xlsx(path, June=rows) if suffix == "xlsx" else write_xlsb(path, rows)
+
+    monkeypatch.setattr(limits, "UNPACKED_BYTES_MAX", 100_000)
+    assert read_values(open_table(write(10)))[:2] == ["1", "2"]
+    with pytest.raises(InputError, match=r"has 15\d{4} bytes after unpacking"):
+        open_table(write(30))
+
+
+def test_text_of_xls_cells_is_counted(monkeypatch):
+    monkeypatch.setattr(limits, "UNPACKED_BYTES_MAX", 10)
+    length = sum(len(cell) for row in JUNE for cell in row)
+    with pytest.raises(InputError, match=f"has {length} bytes after unpacking"):
+        open_table(XLS)
 
 
 def test_archive_that_is_not_a_workbook_is_named(tmp_path):
