@@ -22,7 +22,7 @@ from gridpact.community.tariffs.prices import SHARED_CENTS, cents_text
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.amounts import counted, energy_text, price_text
 from gridpact.core.text.translation import Translator, check_language
-from gridpact.energy.metering.folders import listed
+from gridpact.energy.metering.folders import describe_skipped, listed
 from gridpact.energy.metering.types import ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
 
@@ -127,7 +127,7 @@ def preview(  # noqa: PLR0913 (the options of the command)
         listed(files, besides=table), members, ReadOptions(time_zone, form or {})
     )
     comparison = compare_amounts(members, sum_readings(readings), {})
-    remarks = [*map(str, skipped), *map(str, member_table.warnings)]
+    remarks = list(map(str, [*describe_skipped(files), *skipped, *member_table.warnings]))
     deviations = list(differences(readings, rules, zone)) if readings.stated else []
     if deviations:
         counts = counted(len(deviations), "reading")

@@ -33,7 +33,7 @@ from gridpact.community.readings.settlement import settling
 from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
-from gridpact.energy.metering.folders import listed
+from gridpact.energy.metering.folders import describe_skipped, listed
 from gridpact.energy.metering.types import FileFormat, ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.markets.sharing.days.types import DayEnergy
@@ -134,7 +134,7 @@ def import_of(
         InputError: a file cannot be read, or no series belongs to a member.
     """
     require_issued(office)
-    files = listed(files)
+    skipped_files, files = describe_skipped(files), listed(files)
     people = read_people(office.folder)
     require_enrolled(office, people)
     members = [one.member for one in people]
@@ -142,7 +142,7 @@ def import_of(
     confirmed = list(load_formats(office.folder).values())
     options = ReadOptions(office.settings.time_zone, form, confirmed)
     readings, formats, about_files, skipped = read_member_readings(files, members, options)
-    left_out: list[str | Message] = [*skipped]
+    left_out: list[str | Message] = [*skipped_files, *skipped]
     differing: list[Difference] = []
     reported = None
     if readings.stated:

@@ -5,6 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.energy.metering.adapters import green_button
+from gridpact.energy.metering.adapters.dispatch import read_head
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -16,6 +19,29 @@ ENDINGS = {".csv", ".txt", ".tsv", ".xlsx", ".xls", ".ods", ".parquet", ".xml"}
 
 def files_in(folder: Path) -> list[Path]:
     """List a folder's meter files by name, skipping hidden files and editors' lock files."""
+    return [file for file in _list_candidates(folder) if not _is_other_xml(file)]
+
+
+def describe_skipped(paths: Sequence[Path]) -> list[Message]:
+    """Name the XML files that are skipped in the folders among `paths`."""
+    return [
+        Message("{file} is skipped, because it is not a Green Button file", file=file.name)
+        for folder in paths
+        if folder.is_dir()
+        for file in filter(_is_other_xml, _list_candidates(folder))
+    ]
+
+
+def _is_other_xml(file: Path) -> bool:
+    if file.suffix.lower() != ".xml":
+        return False
+    try:
+        return not green_button.SIGNATURE.match(read_head(file))
+    except OSError:  # The reader reports why the file cannot be opened.
+        return False
+
+
+def _list_candidates(folder: Path) -> list[Path]:
     return sorted(
         file
         for file in folder.iterdir()

@@ -64,6 +64,7 @@ class Table(ABC):
         """Cells of the rows above the header, and of a units row below it."""
         self.sample = [row for _, row in rows[index + 1 :]]
         """The first rows after the header."""
+        self._field_count = len(names)
         names = _complete_names(names)
         limits.check_limit(path.name, len(names), limits.COLUMNS_MAX, "columns")
         self.repeated = {name: count for name, count in Counter(names).items() if count > 1}
@@ -73,6 +74,16 @@ class Table(ABC):
         self._normalised_indexes: dict[str, int] = {}
         for i, name in enumerate(map(normalise_name, self.header)):
             self._normalised_indexes[name] = -1 if name in self._normalised_indexes else i
+
+    def keep_unnamed_column(self) -> None:
+        """Add the first unnamed field at the end of the header as a column, if there is one.
+
+        Call this before rows are read, and only if the column's cells will be checked: where commas
+        separate the fields, a number with a decimal comma would spill into it unnoticed.
+        """
+        if (index := len(self.header)) < self._field_count:
+            self.header.append(f"column {index + 1}")
+            self._indexes[self.header[-1]] = index
 
     @abstractmethod
     def compact_rows(

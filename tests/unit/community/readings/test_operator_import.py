@@ -90,6 +90,16 @@ def test_a_file_of_a_year_to_come_is_refused(folder: Path, monkeypatch: pytest.M
     assert Office.open(folder).entries == before
 
 
+def test_a_bank_statement_in_the_folder_is_named_and_skipped(folder: Path) -> None:
+    downloads = folder.parent / "downloads"
+    downloads.mkdir()
+    report(folder, 1.5).rename(downloads / "report.xlsx")
+    (downloads / "camt.xml").write_text("<Document/>", encoding="utf-8")
+    output = run("import", folder, downloads).output
+    assert "camt.xml is skipped" in output
+    assert "1 settled" in output
+
+
 def test_two_commands_do_not_change_a_community_at_once(folder: Path) -> None:
     path = report(folder, 2.0)
     with alone(folder):

@@ -6,6 +6,7 @@ import pytest
 
 from gridpact.core.errors import InputError
 from gridpact.energy.metering.adapters import dispatch
+from gridpact.energy.metering.folders import describe_skipped, listed
 from gridpact.energy.metering.reader import read_meter_files
 from gridpact.energy.metering.types import Flag, ReadOptions
 
@@ -135,3 +136,17 @@ def test_limits_apply_to_converted_files(monkeypatch, limit, unit):
     monkeypatch.setattr(dispatch, limit, 100)
     with pytest.raises(InputError, match=f"{unit}.*the limit is 100"):
         dispatch.open_meter_tables(SAMPLES / "nem12.csv")
+
+
+def test_unknown_text_in_the_unnamed_column_of_wiener_netze_is_rejected(tmp_path):
+    with pytest.raises(InputError, match="'49' is not a known quality code"):
+        read_edited(tmp_path, "wiener-netze.csv", "0,049;;", "0;49;")
+
+
+def test_other_xml_files_in_a_folder_are_named_and_skipped(tmp_path):
+    read_edited(tmp_path, "green-button-xml.xml")
+    (tmp_path / "statement.xml").write_text("<Document/>")
+    assert [file.name for file in listed([tmp_path])] == ["green-button-xml.xml"]
+    assert list(map(str, describe_skipped([tmp_path]))) == [
+        "statement.xml is skipped, because it is not a Green Button file"
+    ]

@@ -9,6 +9,7 @@ from decimal import ROUND_HALF_EVEN, Decimal
 
 import msgspec
 import pytest
+from tests.unit.energy.tables.test_workbooks import write_xlsx
 
 from gridpact.core.errors import InputError
 from gridpact.energy.metering.profile import FormatProfile
@@ -236,3 +237,25 @@ def test_settings_are_checked_and_override_the_profile(read):
     assert (energies(data), data.formats[0].basis) == ({"m/export": [1, 2] * 12}, "chosen")
     with pytest.raises(InputError, match="--set unti"):
         read(PLAIN, hourly([1, 2]), unti="wh")
+
+
+def read_sheets(folder, first, second, **settings):
+    sheets = {
+        title: [["time", "import Wh"], *zip(stamps("2024-06-01", 24), values, strict=True)]
+        for title, values in (("Sheet1", first), ("Sheet2", second))
+    }
+    path = write_xlsx(folder / "m.xlsx", **sheets)
+    return read_meter_files([path], ReadOptions("Europe/Vienna", settings))
+
+
+def test_sheets_that_name_no_meter_and_differ_throughout_are_separate_meters(tmp_path):
+    first, second = [200, 300, 250] * 8, [500, 400, 700] * 8
+    data = read_sheets(tmp_path, first, second)
+    assert energies(data) == {"m Sheet1/import": first, "m Sheet2/import": second}
+
+
+@pytest.mark.parametrize("duplicates", ["refuse", "first", "last"])
+def test_sheets_that_name_no_meter_and_differ_in_a_few_slots_are_rejected(tmp_path, duplicates):
+    first = [200, 300, 250] * 8
+    with pytest.raises(InputError, match=r"Sheet2.* 2 slots.*save each as a separate file"):
+        read_sheets(tmp_path, first, [1, 2, *first[2:]], duplicates=duplicates)

@@ -23,8 +23,7 @@ def find_sample(name):
 
 def test_every_profile_has_a_sample_and_a_source():
     profiles = load_bundled_profiles()
-    # The tests of the grid operator's reports build workbooks of their own.
-    assert set(profiles) == {*EXPECTED, "eda-report", "eegfaktura"}
+    assert set(profiles) == set(EXPECTED)
     assert all(profile.source.startswith("https://") for profile in profiles.values())
 
 

@@ -53,7 +53,7 @@ def init(
     findings: tuple[str, ...] = ()
     if source:
         from gridpact.apps.cli.interpretations import read_with_questions
-        from gridpact.energy.metering.folders import listed
+        from gridpact.energy.metering.folders import describe_skipped, listed
         from gridpact.simulation.scenario.survey import survey
 
         files = listed([*source, *more])
@@ -64,7 +64,7 @@ def init(
             profile_keys(settings or []),
         )
         contents = {name: text.encode() for name, text in result.contents.items()}
-        findings = result.findings
+        findings = (*result.findings, *(f"! {note}" for note in describe_skipped([*source, *more])))
         if not result.profiles.pv_wh.any():
             findings = (*findings, _nothing_to_share(files))
     else:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import codecs
+import re
 from itertools import islice
 from typing import TYPE_CHECKING
 
@@ -27,6 +28,7 @@ BYTES_MAX = 100_000_000
 CELLS_MAX = 30_000_000
 _BATCH_CELLS = 300_000
 _HEAD_BYTES = 8192
+_WIENER_NETZE = re.compile(r"Datum;Zeit von;Zeit bis;.* - (Verbrauch|Einspeiser) \[kWh\]")
 _ADAPTERS = (
     (nem12.SIGNATURE, nem12.read_rows),
     (green_button.SIGNATURE, green_button.read_rows),
@@ -44,15 +46,25 @@ def open_meter_tables(
         InputError: the file cannot be opened, or is too large or malformed.
     """
     try:
-        with path.open("rb") as stream:
-            head = stream.read(_HEAD_BYTES).removeprefix(codecs.BOM_UTF8)
+        head = read_head(path)
         for signature, read_rows in _ADAPTERS:
             if signature.match(head):
                 check_limit(path.name, path.stat().st_size, BYTES_MAX, "bytes")
                 return [FrameTable(path, _build_frame(path.name, read_rows(path)))]
     except OSError as error:
         raise unreadable_file(path, error) from error
-    return adapt_reports(open_tables(path, delimiter, known_columns))
+    tables = open_tables(path, delimiter, known_columns)
+    for table in tables:
+        # Wiener Netze marks substitute values in an unnamed column after each meter's values.
+        if _WIENER_NETZE.fullmatch(";".join(table.header)):
+            table.keep_unnamed_column()
+    return adapt_reports(tables)
+
+
+def read_head(path: Path) -> bytes:
+    """Return the first bytes of a file, by which the adapters recognise their formats."""
+    with path.open("rb") as stream:
+        return stream.read(_HEAD_BYTES).removeprefix(codecs.BOM_UTF8)
 
 
 def _build_frame(name: str, rows: Iterator[list[str]]) -> pl.DataFrame:
