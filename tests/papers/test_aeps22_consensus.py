@@ -275,4 +275,4 @@ def test_the_command_refuses_options_of_other_studies() -> None:
     for option in (["--seeds", "3"], ["--day", "day.json"]):
         result = CliRunner().invoke(app, ["study", "byzantine", *option])
         assert result.exit_code != 0
-        assert f"leave out {option[0]}" in str(result.exception) + result.output
+        assert f"omit {option[0]}" in str(result.exception) + result.output

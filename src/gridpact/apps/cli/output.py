@@ -204,7 +204,7 @@ def file_bytes(path: Path, largest: int) -> bytes:
     """
     try:
         if path.stat().st_size > largest:
-            raise InputError([Problem(str(path), f"is above {largest} bytes")])
+            raise InputError([Problem(str(path), f"is larger than the limit of {largest:,} bytes")])
         return path.read_bytes()
     except OSError as error:
         raise InputError([Problem(str(path), f"cannot be read: {error.strerror}")]) from error

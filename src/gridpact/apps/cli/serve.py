@@ -16,7 +16,8 @@ if TYPE_CHECKING:
     from gridpact.apps.web.server import Place
 
 ONLY_HERE = (
-    "only this computer can open that; members need HTTPS and --url, see `gridpact manual serving`"
+    "Only this computer can open that address. Members need HTTPS and --url; see "
+    "`gridpact manual serving`."
 )
 
 
@@ -75,7 +76,9 @@ def serve(
     place = Place(host, port, url, tuple(proxy or ()), certificate, key)
     place.check()
     if demo == (what is not None):
-        raise InputError([Problem("serve", "name a community's folder or a scenario, or --demo")])
+        raise InputError(
+            [Problem("serve", "give either a community's folder, a scenario or --demo")]
+        )
     place.check_port()
     if what is not None and (homes := sorted(what.glob(f"*/{NODE}"))):
         text = f"holds several validators; name one of them, such as {homes[0].parent}"

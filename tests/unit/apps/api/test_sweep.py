@@ -122,4 +122,4 @@ def test_the_command_reads_fields_as_they_are_typed(scenario, tmp_path):
     wrong = call("sweep", scenario, "--vary", "seed", "--vary", "days=1", "--vary", "days=2")
     assert wrong.code == 2
     assert "--vary seed: has no values; write FIELD=VALUE,VALUE" in wrong.err
-    assert "days is there twice" in wrong.err
+    assert "days is given twice" in wrong.err

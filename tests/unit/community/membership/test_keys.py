@@ -105,11 +105,11 @@ def test_audits_follow_replaced_keys_where_payloads_are_gone(office: Office) -> 
     [
         (("--member", "Ida"), "no member is called 'Ida'"),
         (("--member", ""), "no member is called ''"),
-        (("--member", "m1", "--public-key", "00"), "no Ed25519 public key"),
-        (("--member", "m1", "--public-key", "00" * 32), "no Ed25519 public key"),
+        (("--member", "m1", "--public-key", "00"), "not an Ed25519 public key"),
+        (("--member", "m1", "--public-key", "00" * 32), "not an Ed25519 public key"),
         (("--member", "m1", "--public-key", "no.key"), "cannot be read"),
-        (("--member", "m1", "--recover"), "is for the office's key"),
-        (("--public-key", "00" * 32), "name one with --member"),
+        (("--member", "m1", "--recover"), "applies only to the office's key"),
+        (("--public-key", "00" * 32), "add --member"),
     ],
 )
 def test_wrong_options_change_nothing(office: Office, args: tuple[str, ...], problem: str) -> None:

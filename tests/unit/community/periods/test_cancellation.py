@@ -274,7 +274,7 @@ def test_a_document_that_counts_on_a_lost_file_is_named(office: Office) -> None:
     """With the commands that mend it."""
     office, file = cancelled_while_collected(office)
     said = CliRunner().invoke(app, ["community", "pay", str(office.folder), "--not-at-bank", file])
-    assert "! 2026-0004 says that this money is under way." in said.output
+    assert "! 2026-0004 still announces this payment." in said.output
     commands = re.findall(r"^  gridpact (.*)", said.output, re.MULTILINE)
     assert [CliRunner().invoke(app, one.split()).exit_code for one in commands] == [0, 0]
     assert is_collected_anew(Office.open(office.folder))

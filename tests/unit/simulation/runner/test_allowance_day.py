@@ -113,7 +113,7 @@ def test_command_lists_cycles_and_rejects_unknown_members(village: Village) -> N
     assert (
         "no allowance of 'nobody'" in call("allowances", village.folder, "--member", "nobody").err
     )
-    assert "name its --member" in call("allowances", village.folder, "-o", "x").err
+    assert "add --member" in call("allowances", village.folder, "-o", "x").err
 
 
 def test_command_shows_the_current_debt_of_a_member(village: Village) -> None:

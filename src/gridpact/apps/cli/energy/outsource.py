@@ -97,7 +97,10 @@ def outsource(
     factors = dict(parse_factor(text) for text in factor or [])
     series = load_flow_series(file, ReadOptions(), Intensities(factors, None))
     if series.many:
-        message = f"{file} has several snapshots, and one is handed out; give a file of one"
+        message = (
+            f"{file} has several snapshots, but a job traces one; give a file with a single "
+            "snapshot"
+        )
         raise InputError([Problem("FILE", message)])
     run = outsource_on_ledger(
         _build_network(series),

@@ -56,7 +56,7 @@ def bench(
         problems.append(
             Problem(
                 "--days",
-                "has no meaning here; allowed: with `bench day`, `community` and `web`",
+                "applies only to the benchmarks `day`, `community` and `web`",
             )
         )
     if days is not None and not 1 <= days <= DAYS_MAX:

@@ -50,7 +50,7 @@ def fuzz(
     notes = Path(tempfile.gettempdir(), "gridpact-hypothesis")
     os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(notes))
     if frames and certificates:
-        fact = "and --frames break different things; allowed: one of them"
+        fact = "cannot be combined with --frames; give one of them"
         raise InputError([Problem("--certificates", fact)])
     run: Callable[[int, int, Callable[[int, int], None]], Report]
     if certificates:

@@ -106,7 +106,9 @@ def _explore_orderings(
     from gridpact.lab.simulator.orders import explore
     from gridpact.lab.simulator.schedule import BEARS_LIARS
 
-    problems = [Problem(name, "cannot go with --orders, which draws nothing") for name in others]
+    problems = [
+        Problem(name, "applies only to random runs; omit it with --orders") for name in others
+    ]
     problems += _check_names(protocol, BEARS_LIARS, profile)
     if problems:
         raise InputError(problems)
@@ -164,7 +166,7 @@ def _parse_request(
     ]
     kept = None if keep is None else _split_names(keep)
     problems += [
-        Problem("--keep", f"{number!r} is no number of an action; give numbers from 0, or none")
+        Problem("--keep", f"{number!r} is not an action number; give numbers from 0, or none")
         for number in kept or ()
         if not number.isdecimal()
     ]

@@ -64,9 +64,9 @@ def study(
     if name not in STUDIES:
         raise InputError([Problem("study", f"{name!r} is not one of: {', '.join(STUDIES)}")])
     if seeds is not None and name not in SEEDED_STUDIES:
-        raise InputError([Problem(f"study {name}", "has one draw of one day; leave out --seeds")])
+        raise InputError([Problem(f"study {name}", "does not average over seeds; omit --seeds")])
     if day is not None and name != "microgrids":
-        raise InputError([Problem(f"study {name}", "has its own days; leave out --day")])
+        raise InputError([Problem(f"study {name}", "uses fixed data; omit --day")])
     chosen: dict[str, Any] = {"seeds": seeds, "day": day}
     options = {option: value for option, value in chosen.items() if value is not None}
     with progress_bar("studying", quiet=as_json) as progress:

@@ -116,7 +116,7 @@ def clear_bilateral(
         message = (
             f"each contract lasts as long as {readings_per_contract} readings, which were added up"
         )
-        typer.echo(f"{message}; --contract-minutes says otherwise")
+        typer.echo(f"{message}; set another length with --contract-minutes")
     if output is not None:
         typer.echo(f"contracts written to {output}")
 
@@ -169,7 +169,7 @@ def _print_members(settlement: FileSettlement) -> None:
     )
     delivered_wh = sum(delivery.counted_wh for _, delivery in settlement.contracts)
     typer.echo(
-        f"{kwh_text(delivered_wh)} of {kwh_text(signed_wh)} kWh came by "
+        f"{kwh_text(delivered_wh)} of {kwh_text(signed_wh)} kWh were delivered under "
         f"{counted(len(settlement.contracts), 'contract')}"
     )
 

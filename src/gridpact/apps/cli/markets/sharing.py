@@ -177,7 +177,7 @@ def _print_meters(allocations: Allocations) -> None:
         )
     print_rows(rows)
     shared = counted(summary["shared_intervals"], "interval")
-    typer.echo(f"something was shared in {shared} of {summary['intervals']}")
+    typer.echo(f"energy was shared in {shared} of {summary['intervals']}")
 
 
 def _print_differences(against: Path, mismatches: list[Difference]) -> None:

@@ -321,7 +321,7 @@ def cancel(
             typer.echo(f"! {amount} for it is in the {what} of {sent}, {file}")
             run = command_line("pay", folder, "--not-at-bank", file or "FILE")
             typer.echo(f"  if the bank does not have that file yet, run `{run}` now")
-            typer.echo("  else `pay` settles the difference once the bank has booked it")
+            typer.echo("  otherwise `pay` settles the difference once the bank has booked it")
     again = command_line("close", folder, period)
     typer.echo(f"correct the data, then `{again}` issues a replacement")
     output.print_documents(office, {number, page.stem}, period=period, file=page)
@@ -385,8 +385,14 @@ def forget(
         f"forgot {name}: {erasure.removed.documents} bill lines, {erasure.removed.payloads} records"
     )
     if erasure.documents:
-        typer.echo(f"law keeps {counted(len(erasure.documents), 'document')} until {erasure.until}")
-    typer.echo("take its rows out of the member table, or it joins again; backups still have them")
+        typer.echo(
+            f"{counted(len(erasure.documents), 'document')} must be retained by law until "
+            f"{erasure.until}"
+        )
+    typer.echo(
+        "Delete the member's rows from the member table, or `members` registers the "
+        "member again. Backups still contain the data."
+    )
 
 
 def open_office(folder: Path, command: typer.Context | None = None) -> Office:
@@ -424,7 +430,7 @@ def key_for_pages(folder: Path, passphrase_file: Path | None) -> SigningKey | No
     given = passphrase_file is not None or PASSPHRASE in os.environ
     if given or sys.stdin.isatty() or not is_sealed(folder / KEY):
         return open_key(office, passphrase_file)
-    typer.echo("no passphrase: the office's pages change nothing; give --passphrase-file")
+    typer.echo("Without a passphrase the office's pages are read-only; give --passphrase-file.")
     return None
 
 
@@ -447,7 +453,9 @@ def ask(text: str) -> str:
     except typer.Abort as error:
         if sys.stdin.isatty():
             raise
-        message = "nobody answers; give --passphrase-file, or set GRIDPACT_PASSPHRASE"
+        message = (
+            "cannot prompt without a terminal; give --passphrase-file, or set GRIDPACT_PASSPHRASE"
+        )
         raise InputError([Problem(text.strip(" :"), message)]) from error
 
 

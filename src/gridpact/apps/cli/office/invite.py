@@ -54,7 +54,7 @@ def invite(
             invitee, path = invite_party(accounts, folder, name, rights, now_s)
         else:
             invitee, path = invite_person(accounts, read_people(folder), name, rights, now_s)
-    typer.echo(f"{invitee} chooses a password here, once and within two weeks:")
+    typer.echo(f"{invitee} can set a password with this link, once and within two weeks:")
     if is_local(url):
         typer.echo(
             "Only this computer can open it; for others give the server's --url, see "

@@ -53,9 +53,9 @@ def key(
     from gridpact.node.signer.keyfile import unlock_with
 
     if public_key is not None and member is None:
-        raise InputError([Problem("--public-key", "is for members; name one with --member")])
+        raise InputError([Problem("--public-key", "applies only to a member's key; add --member")])
     if lost and member is not None:
-        text = "is for the office's key; run it without --member first"
+        text = "applies only to the office's key; run it without --member first"
         raise InputError([Problem("--recover", text)])
     member_key = None if public_key is None else _read_key(public_key)
     office = open_office(folder, command)
@@ -63,7 +63,7 @@ def key(
         person = replace_member_key(office, member, member_key, open_key(office, passphrase_file))
         holder = "the office" if member_key is None else "the member alone"
         typer.echo(f"the ledger has the new key of {person.member.name}, {person.public_key}")
-        typer.echo(f"{holder} has its secret half")
+        typer.echo(f"{holder} holds the private key")
         return
     if lost:
         old = recovered(folder, ask("Recovery code: "))
@@ -89,5 +89,5 @@ def _read_key(text: str) -> bytes:
         except InputError as error:
             raise InputError([*error.problems, hint]) from error
     if len(key_bytes) != KEY_BYTES or not crypto_core_ed25519_is_valid_point(key_bytes):
-        raise InputError([Problem(text, "is no Ed25519 public key"), hint])
+        raise InputError([Problem(text, "is not an Ed25519 public key"), hint])
     return key_bytes

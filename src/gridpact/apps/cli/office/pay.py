@@ -234,7 +234,7 @@ def _take_back(office: Office, file: str) -> Output:
         f"Do not send this file. `{again}` writes a new one, with new ids.",
     ]
     for number, period in outdated:
-        lines.append(f"! {number} says that this money is under way. To correct it, run")
+        lines.append(f"! {number} still announces this payment. To correct it, run")
         lines.append(f"  {command_line('cancel', office.folder, number)}")
         lines.append(f"  {command_line('close', office.folder, period)}")
     numbers = [number for number, _ in outdated]

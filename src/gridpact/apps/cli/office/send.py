@@ -41,7 +41,7 @@ def send(
     mailed = [letter for letter in letters if letter.documents and letter.address]
     for letter in letters:
         for number in letter.unanswered:
-            text = "the server gave no answer; ask whether it came, else add"
+            text = "the mail server did not confirm it; ask the member, and if it is missing add"
             typer.echo(f"! {number} to {letter.name}: {text} --again {number}")
         if letter.documents and not letter.address:
             typer.echo(

@@ -256,7 +256,7 @@ def prove(
         message = f"give one of {', '.join((*provers, '--decision'))}"
         raise InputError([Problem("prove", f"{message}; found {', '.join(selected) or 'none'}")])
     if decision and anchored is not None:
-        raise InputError([Problem("--anchored", "is for entries and transactions, not --decision")])
+        raise InputError([Problem("--anchored", "cannot be combined with --decision")])
     with open_ledger(ledger) as store:
         if decision:
             _write_decision(store, decision, output)
@@ -315,7 +315,7 @@ def _describe_correction(store: LedgerStore, proof: ProofFile, output: Path) -> 
     other = output.with_name(f"{output.stem}-corrected{output.suffix}")
     command = credit_command(str(store.folder), proof.state.key, str(other))
     return (
-        "this proves the bill as issued, which is not what holds: a credit note changed it, "
+        "this proves the bill as issued, but a credit note has since changed it: "
         f"{due}\nprove that with: {command}"
     )
 
@@ -351,5 +351,5 @@ def signing_with(seed: int | None, key: Path | None) -> SigningKey | int:
         return seed
     if key is not None and seed is None:
         return unlock_with(key, prompt=getpass.getpass)
-    text = "give --seed for a simulated ledger, or --key for a party's own key"
+    text = "give either --seed for a simulated ledger or --key with a key file"
     raise InputError([Problem("--seed", text)])

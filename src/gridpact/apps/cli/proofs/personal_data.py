@@ -38,7 +38,7 @@ def export(
 
     value = export_participant(ledger_folder(ledger), participant)
     write_atomically(output, json.dumps(value, indent=1).encode() + b"\n", OWNER_ONLY)
-    typer.echo(f"wrote {output}; it opens commitments, so keep it as you keep your bills")
+    typer.echo(f"wrote {output}; it contains personal data and secrets, so keep it private")
 
 
 def forget(
@@ -86,9 +86,14 @@ def forget(
     for path in copies:
         action = remove_from(path, participant) if delete else "still names it:"
         typer.echo(f"{action} {path}")
-    typer.echo("snapshots, exports and backups elsewhere still hold it: delete them yourself")
+    typer.echo(
+        "snapshots, exports and backups elsewhere still contain the data: delete them yourself"
+    )
     if copies and not delete:
-        typer.echo("remove it from them yourself, or run the command again with --delete-copies")
+        typer.echo(
+            "remove the data from these files yourself, or run the command again with "
+            "--delete-copies"
+        )
 
 
 def snapshot(
@@ -140,7 +145,7 @@ def restore(
     record = restore_ledger(data, folder, where=str(snapshot), genesis=expected, root=root)
     typer.echo(f"restored {folder}: block {record.height}, record {record_hash(record).hex()}")
     if not root:
-        typer.echo("compare this record with one from a source you trust")
+        typer.echo("compare this block hash with one from a source that you trust")
 
 
 def _genesis_of(path: Path) -> Genesis:

@@ -67,11 +67,11 @@ def verify(
     from gridpact.ledger.kernel.proofs import ProofError
 
     if bool(root) == (validators is not None):
-        text = "give --root for a proof under a record, --validators for one of a decision"
+        text = "give either --root or, for a proof from `prove --decision`, --validators"
         raise InputError([Problem("verify", text)])
     data = file_bytes(proof, LARGEST_PROOF_BYTES)
     if root and DECISION in data[: len(DECISION) * 4]:
-        text = f"{proof} proves a decision; check it with --validators in place of --root"
+        text = f"{proof} is a commit proof; verify it with --validators instead of --root"
         raise InputError([Problem("verify", text)])
     try:
         if validators is not None:

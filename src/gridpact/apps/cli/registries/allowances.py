@@ -51,7 +51,7 @@ def allowances(
     from gridpact.node import prove_state
 
     if output is not None and not member:
-        raise InputError([Problem("-o", "a proof is of one statement; name its --member")])
+        raise InputError([Problem("-o", "a proof covers one member's statement; add --member")])
     with open_ledger(ledger) as store:
         entries = _select_entries(store, member, scheme, cycle)
         if output is not None:
@@ -91,7 +91,8 @@ def _select_entries(
     if not matches:
         whose = f"allowance of {member!r}" if member else "carbon cycle"
         message = (
-            f"no {whose} is on this ledger with that scheme and cycle; leave them out to see all"
+            f"this ledger has no {whose} with that scheme and cycle; omit --scheme and "
+            "--cycle to see all"
         )
         raise InputError([Problem("allowances", message)])
     return [(key, value) for _, key, value in sorted(matches, key=lambda row: row[0])]
@@ -106,7 +107,8 @@ def _last_statement(entries: list[tuple[str, Wire]]) -> str:
     closed = [key for key, _ in entries if key.startswith("allowance-statement/")]
     if not closed:
         text = (
-            "no cycle is closed, so there is no statement yet; `prove --state` has what is held now"
+            "no cycle is closed, so there is no statement yet; `prove --state` proves "
+            "current holdings"
         )
         raise InputError([Problem("-o", text)])
     return closed[-1]

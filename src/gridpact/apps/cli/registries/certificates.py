@@ -245,7 +245,10 @@ def import_file(
     signing = signing_with(seed, key)
     periods = [period for period in _read_registry_file(file, time_zone) if period.official]
     if not periods:
-        text = "all of it are internal claims there, which take nothing away here; see `compare`"
+        text = (
+            "has only internal claims, which withdraw no certificates; use `compare` to "
+            "find overlaps"
+        )
         raise InputError([Problem(file.name, text)])
     rules, draft = _load_state(ledger)
     official = official_energy(rules, draft, _group_by_device(periods))
@@ -265,7 +268,7 @@ def import_file(
         print_json({**sums, **more})
         return
     if not official.reports:
-        typer.echo("nothing new: the ledger knows all of it")
+        typer.echo("nothing new: all of this energy was already reported")
     elif in_force:
         typer.echo(
             f"{sums['withdrawn']} certificates of {len(devices)} devices withdrawn; "
@@ -276,7 +279,7 @@ def import_file(
     if official.unknown:
         typer.echo(f"not registered here: {', '.join(official.unknown[:SHOWN_MAX])}")
     if official.waiting:
-        typer.echo("periods go on after the last final slot: import the file again later")
+        typer.echo("some periods end after the last final slot; import the file again later")
 
 
 def _build_unknown_devices_error(file: Path, unknown: Sequence[str]) -> InputError:
@@ -371,7 +374,7 @@ def _list_certificates(ledger: Path, participant: str | None) -> list[Certificat
         state = draft.state
         owners = [owner_of(key) for key in state.group("account")]
         if participant is not None and participant not in owners:
-            raise InputError([Problem(participant, "is no participant of this ledger")])
+            raise InputError([Problem(participant, "is not a participant of this ledger")])
         rows: list[CertificateRow] = []
         for owner in owners if participant is None else [participant]:
             lines = [

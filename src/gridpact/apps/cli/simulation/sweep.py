@@ -45,7 +45,7 @@ def sweep(
         if not sign or not values:
             problems.append(Problem(f"--vary {text}", "has no values; write FIELD=VALUE,VALUE"))
         elif field in grid:
-            problems.append(Problem(f"--vary {text}", f"{field} is there twice; write it once"))
+            problems.append(Problem(f"--vary {text}", f"{field} is given twice; remove one"))
         else:
             grid[field] = values_from(values)
     if problems:

@@ -84,12 +84,13 @@ def anchor(
             }
         )
     elif anchoring.waits:
-        typer.echo("the chain is registered from the master's next phase on; run this again then")
+        typer.echo(
+            "the registration takes effect in the master chain's next phase; run this "
+            "command again then"
+        )
     else:
         proved = (
-            "with the decisions of its validators"
-            if anchoring.proved
-            else "by word of its anchorer"
+            "with commit proofs of its validators" if anchoring.proved else "without commit proofs"
         )
         typer.echo(
             f"anchored up to block {anchoring.height}, {anchoring.sent} of them just now, "

@@ -63,10 +63,13 @@ def chains_of(
         raise InputError([Problem("--chains", f"{count} is not in 1..{CHAINS_MAX}")])
     if existing is not None and not replace:
         if count != len(existing.slaves):
-            text = f"{out} has {len(existing.slaves)}; leave --chains out, or --replace it"
+            text = (
+                f"the number of communities in {out} is {len(existing.slaves)}; omit --chains, or "
+                "add --replace"
+            )
             raise InputError([Problem("--chains", text)])
         if scenario is not None:
-            text = f"{out} has chains already, and trading begins on new ones; --replace them"
+            text = f"{out} already has chains, but trading needs new ones; add --replace"
             raise InputError([Problem("--trade", text)])
         return existing
     if existing is not None:

@@ -85,7 +85,7 @@ def devnet(
     if chains or (out / "master").is_dir():
         problems = _check_options(engine, validators, seconds)
         if trace:
-            problems.append(Problem("--trace", "records a single network; leave --chains out"))
+            problems.append(Problem("--trace", "cannot be combined with --chains"))
         if problems:
             raise InputError(problems)
         chosen = engine if "engine" in explicit else ""
@@ -98,15 +98,17 @@ def devnet(
     network = None if replace else existing
     problems = _check_options(engine, validators, seconds)
     if trade is not None:
-        problems.append(Problem("--trade", "is for communities; add --chains"))
+        problems.append(Problem("--trade", "requires --chains"))
     if not problems and network is not None:
         problems = _find_conflicts(network, out, explicit)
     chosen = engine if network is None else network.engine
     if trace and chosen not in REPLICA_ENGINES:
-        text = f"only these are recorded: {', '.join(REPLICA_ENGINES)}"
+        text = f"supports only these engines: {', '.join(REPLICA_ENGINES)}"
         problems.append(Problem("--trace", text))
     elif trace and network is not None and not network.traces:
-        text = f'{out} was made without it; set "trace" to true in each node.json there'
+        text = (
+            f"{out} was created without --trace; set `trace` to true in each of its node.json files"
+        )
         problems.append(Problem("--trace", text))
     if problems:
         raise InputError(problems)
@@ -131,7 +133,7 @@ def _load_scenario(source: str | None) -> Scenario | None:
     tables = {"[network]": scenario.network, "[carbon]": scenario.carbon}
     problems = []
     if missing := [name for name, table in tables.items() if table is None]:
-        text = f"{source} lacks what its carbon is traced with; add {' and '.join(missing)}"
+        text = f"{source} lacks the tables for carbon tracing; add {' and '.join(missing)}"
         problems.append(Problem("--trade", text))
     if find_spec("scipy") is None:
         problems.append(Problem("--trade", f"tracing carbon needs scipy; {install('outsourcing')}"))
@@ -164,10 +166,13 @@ def _find_conflicts(network: Devnet, out: Path, wanted: Mapping[str, object]) ->
     """Return the problems with options that conflict with the existing network."""
     problems = []
     if wanted.get("engine", network.engine) != network.engine:
-        text = f"{out} is a network of {network.engine}; leave --engine out, or --replace it"
+        text = f"{out} uses the engine {network.engine}; omit --engine, or add --replace"
         problems.append(Problem("--engine", text))
     if wanted.get("validators", len(network.homes)) != len(network.homes):
-        text = f"{out} has {len(network.homes)}; leave --validators out, or --replace it"
+        text = (
+            f"the number of validators in {out} is {len(network.homes)}; omit --validators, "
+            "or add --replace"
+        )
         problems.append(Problem("--validators", text))
     return problems
 

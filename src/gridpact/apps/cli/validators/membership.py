@@ -54,7 +54,7 @@ def join(
     elif genesis is not None and like is None:
         member = make_founder(home, genesis, engine, name, host, port)
     else:
-        text = "give --like for a network that runs, or --genesis for one that begins"
+        text = "give either --like to join a running network or --genesis to found one"
         raise InputError([Problem("join", text)])
     write_member(output, member)
     typer.echo(f"{output}: for the operator of each validator: `gridpact admit FOLDER {output}`")

@@ -72,11 +72,17 @@ def load(
         engine = await _connect_with_timeout(RemoteEngine.connect(devnet.doors), network)
         try:
             if not (await engine.status()).leader:
-                text = "no leader yet: nothing is decided before more than half of the weight runs"
+                text = (
+                    "no leader yet: committing requires validators with more than half of the "
+                    "voting weight"
+                )
                 typer.echo(text, err=True)
             workload = await workload_of(devnet, engine)
             if workload.room() < orders:
-                text = f"{orders} is more than the {workload.room()} left; make a new network"
+                text = (
+                    f"this network has capacity for {workload.room()} more orders, not {orders}; "
+                    "create a new one"
+                )
                 raise InputError([Problem("--orders", text)])
             result = await put_load(engine, workload.orders(orders), clients=clients, batch=batch)
         finally:
@@ -126,7 +132,7 @@ def allow(
     first, second = allow_signer(folder).reach
     # (term, height) of our replicas, (height, round) of CometBFT
     height = second if show_signer(folder).settings.kind in REPLICA_ENGINES else first
-    typer.echo(f"allowed: it votes again once its log has come to height {height} again")
+    typer.echo(f"allowed: it votes again once its log has reached height {height}")
 
 
 @signer.command()
@@ -193,7 +199,7 @@ def rotate(
 
     folder = _signer_folder(home)
     if show(folder).settings.kind not in REPLICA_ENGINES:
-        text = "CometBFT's validators are changed on its chain, not here"
+        text = "this command cannot rotate CometBFT keys; change the validator on its chain"
         raise InputError([Problem(str(home), text)])
     secret = os.environ.get("GRIDPACT_PASSPHRASE")
     rotation = add_key(folder, None if secret is None else secret.encode())
@@ -221,7 +227,7 @@ def accept(
         rotation = msgspec.json.decode(statement.read_bytes(), type=Rotation)
     except (OSError, msgspec.MsgspecError) as error:
         raise InputError(
-            [Problem(str(statement), f"no statement of a new key: {error}")]
+            [Problem(str(statement), f"is not a key rotation statement: {error}")]
         ) from error
     typer.echo(f"{accept_rotation(home, rotation)} has a new key for {home}")
 

@@ -71,5 +71,5 @@ def test_of_several_snapshots_none_is_chosen(tmp_path: Path) -> None:
     series = lines(tmp_path, [snapshot(0, 0.5, 0.0), snapshot(1, 0.5, 0.0)])
     done = call("outsource", series, "--out", tmp_path / "traced")
     assert done.code == 2
-    assert "has several snapshots, and one is handed out" in done.err
+    assert "has several snapshots, but a job traces one" in done.err
     assert not (tmp_path / "traced").exists()

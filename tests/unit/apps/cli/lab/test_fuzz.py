@@ -16,4 +16,4 @@ def test_tampered_certificates_are_counted() -> None:
 def test_one_thing_is_broken_at_a_time() -> None:
     done = call("fuzz", "--certificates", "--frames")
     assert done.code == 2
-    assert "--certificates: and --frames break different things" in done.err
+    assert "--certificates: cannot be combined with --frames" in done.err

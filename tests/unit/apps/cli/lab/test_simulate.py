@@ -76,10 +76,10 @@ def test_the_paper_decides_two_blocks_in_some_order() -> None:
         (["raft", "--seeds", "5:5"], "is empty"),
         (["raft", "--seeds", "0:99999999"], "more than 10000000 seeds"),
         (["raft", "--faults", "crash,rain"], "'rain' is not one of: crash"),
-        (["raft", "--keep", "1,x"], "'x' is no number of an action"),
+        (["raft", "--keep", "1,x"], "'x' is not an action number"),
         (["raft", "--orders", "1"], "'raft' is not one of: pbft"),
-        (["pbft", "--orders", "1", "--twins"], "--twins: cannot go with --orders"),
-        (["pbft", "--orders", "1", "--seeds", "0:5"], "--seeds: cannot go with --orders"),
+        (["pbft", "--orders", "1", "--twins"], "--twins: applies only to random runs"),
+        (["pbft", "--orders", "1", "--seeds", "0:5"], "--seeds: applies only to random runs"),
     ],
 )
 def test_bad_requests_are_named(words: list[str], problem: str) -> None:

@@ -281,8 +281,8 @@ def proofs_say_what_holds(run: Path, folder: Path) -> None:
     proof = folder / "bill.proof"
     proved = call("prove", run / "ledger", "--bill", "home-1", "-o", proof).out
     _, check, changed, command = proved.splitlines()
-    assert "not what holds: a credit note changed it, " in changed
-    due = changed.rpartition(" changed it, ")[2]
+    assert "but a credit note has since changed it: " in changed
+    due = changed.rpartition(" changed it: ")[2]
     root = check.split("--root ")[1].split()[0]
     issued = call("verify", proof, "--root", root).out
     assert "bill of home-1 for 2024-03-09 as issued:" in issued

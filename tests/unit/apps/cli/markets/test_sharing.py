@@ -40,7 +40,7 @@ def test_people_read_kwh(meters: Path) -> None:
         file.write("2024-06-01 12:15,ada,0,0\n")
     lines = call("clear", "sharing", meters).out.splitlines()
     assert lines[1].split() == ["ada", "6.0", "6.0", "100.0", "%", "0.0", "0.0"]
-    assert lines[-1] == "something was shared in 1 interval of 2"
+    assert lines[-1] == "energy was shared in 1 interval of 2"
     assert lines[-2].split() == ["all", "10.0", "10.0", "100.0", "%", "10.0", "0.0"]
 
 

@@ -71,7 +71,7 @@ def test_what_changes_nothing_is_refused_by_name(run: Path, tmp_path: Path) -> N
     key = tmp_path / "key.json"
     new_key(key, None)
     for arguments, said in (
-        ((file,), "--seed for a simulated ledger, or --key"),
+        ((file,), "--seed for a simulated ledger or --key"),
         ((file, "--seed", SEED + 1), "seed of the scenario"),
         ((file, "--key", key), "is not the key of issuer"),
         ((claims, "--seed", SEED), "internal claims"),

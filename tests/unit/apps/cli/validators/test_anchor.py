@@ -111,7 +111,7 @@ def test_a_transaction_in_the_middle_is_linked_to_the_anchored_block(anchored: P
 def test_what_cannot_be_anchored_is_said_plainly(anchored: Path) -> None:
     write_ledger(anchored / "longer", *MEMBERS, "fay")
     for arguments, reason in (
-        (("anchor", "slave", "--to", "master"), "give --seed"),
+        (("anchor", "slave", "--to", "master"), "give either --seed"),
         (("anchor", "slave", "--to", "master", "--seed", 2), "does not give substation its key"),
         (("anchor", "slave", "--to", "master", "--seed", 1, "--deposit", -1), "is not in 0.."),
         (("anchor", "slave", "--to", "none", "--key", "k"), "k"),

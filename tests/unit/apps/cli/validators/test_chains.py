@@ -17,7 +17,10 @@ def test_networks_are_made_once_and_replaced_only_by_sound_ones(tmp_path: Path) 
     assert list(made.networks) == ["master", "community-1", "community-2"]
     assert {network.engine for network in made.slaves.values()} == {"improved-pbft"}
     names = [home.name for home in out.rglob("genesis.json")]
-    for chains, replace, reason in ((3, False, "has 2"), (99, True, r"99 is not in 1\.\.16")):
+    for chains, replace, reason in (
+        (3, False, "is 2; omit --chains"),
+        (99, True, r"99 is not in 1\.\.16"),
+    ):
         with pytest.raises(InputError, match=reason):
             chains_of(out, "", 1, chains, replace=replace)
     assert [home.name for home in out.rglob("genesis.json")] == names
@@ -38,9 +41,9 @@ def test_trading_needs_new_chains_and_a_scenario_that_can_be_traced(tmp_path: Pa
     names = sorted(out.rglob("*"))
     bare = write_scenario(tmp_path)
     for options, reason in (
-        (("--out", out, "--trade", "built-in"), "trading begins on new ones"),
+        (("--out", out, "--trade", "built-in"), "trading needs new ones"),
         (("--out", out, "--trade", bare, "--replace"), "add [network] and [carbon]"),
-        (("--out", tmp_path / "other", "--trade", "built-in"), "add --chains"),
+        (("--out", tmp_path / "other", "--trade", "built-in"), "requires --chains"),
     ):
         done = call("devnet", *options)
         assert done.code == 2

@@ -64,9 +64,9 @@ def test_devnet_names_what_the_network_in_the_folder_is_not(network: Devnet) -> 
     done = call("devnet", "--out", home.parent, "--engine", "sdbft", "--validators", 5, "--trace")
     assert done.code == 2
     engine, validators, trace = done.err.splitlines()
-    assert engine.endswith("is a network of raft; leave --engine out, or --replace it")
-    assert validators.endswith("has 1; leave --validators out, or --replace it")
-    assert 'set "trace" to true in each node.json' in trace
+    assert engine.endswith("uses the engine raft; omit --engine, or add --replace")
+    assert validators.endswith("is 1; omit --validators, or add --replace")
+    assert "set `trace` to true in each of its node.json files" in trace
     same = ("--engine", "raft", "--validators", 1)
     assert call("devnet", "--out", home.parent, *same, "--trace").err == f"{trace}\n"
     assert (home / "node.json").read_bytes() == before
@@ -211,5 +211,5 @@ def test_a_statement_that_no_member_has_signed_changes_nothing(
     assert done.code == 2
     assert "of no member" in done.err
     statement.write_text("{")
-    assert "no statement" in call("signer", "accept", home, statement).err
+    assert "not a key rotation statement" in call("signer", "accept", home, statement).err
     assert (home / "node.json").read_bytes() == before
