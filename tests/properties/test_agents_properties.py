@@ -15,7 +15,6 @@ from hypothesis import strategies as st
 from gridpact.core.model import Slot, SlotRow
 from gridpact.core.model.asset_checks import home_problems
 from gridpact.core.model.assets import (
-    UWH_PER_WH,
     Battery,
     DeferrableLoad,
     ElectricVehicle,
@@ -28,6 +27,7 @@ from gridpact.core.model.assets import (
     Stay,
     Window,
 )
+from gridpact.core.units import UWH_PER_WH
 from gridpact.simulation.agents import HomePlanner, LinearSolver
 from gridpact.simulation.agents.storage import floors_uwh, step, storage_of
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import GridpactError, invariant
-from gridpact.core.units import QUANTITY_MAX, WH_PER_KWH
+from gridpact.core.units import PPM, QUANTITY_MAX, SECONDS_PER_HOUR, WH_PER_KWH
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -20,9 +20,6 @@ if TYPE_CHECKING:
     FloatArray = NDArray[np.float64]
     IntArray = NDArray[np.int64]
 
-SECONDS_PER_HOUR = 3600
-PPM = 10**6
-"""Relative values are integers in millionths of the nominal value."""
 FLOAT_EXACT_MAX = 2**53
 """Above this, a float64 cannot distinguish neighbouring integers."""
 

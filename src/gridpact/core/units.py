@@ -35,6 +35,16 @@ PICO_PER_NANO = 1000
 PICO_PER_CURRENCY = 10**12
 SECONDS_PER_HOUR = 3_600
 SECONDS_PER_DAY = 86_400
+MS_PER_S = 1000
+UWH_PER_WH = 10**6
+UWH_PER_KWH = 10**9
+UG_PER_G = 10**6
+PERMILLE = 1000
+"""The whole, for shares in thousandths."""
+PPM = 10**6
+"""The whole, for shares in parts per million."""
+PPB = 10**9
+"""The whole, for shares in parts per billion."""
 
 
 def fits_int64(value: int) -> bool:

@@ -10,7 +10,7 @@ import time
 from typing import NamedTuple
 
 from gridpact.apps.meter.client import Market
-from gridpact.apps.meter.registers import MS_PER_S
+from gridpact.core.units import MS_PER_S
 
 JUMP_MS = 30_000
 """Threshold for a clock jump; gradual corrections between two readings stay below it."""

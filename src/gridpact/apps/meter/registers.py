@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-MS_PER_S = 1000
+from gridpact.core.units import MS_PER_S
+
 MILLIWH_PER_WH = 1000
 _W_MS_PER_MILLIWH = 3600
 

@@ -19,7 +19,6 @@ from gridpact.apps.meter.home_assistant import build_state
 from gridpact.apps.meter.messages import MILLIWH
 from gridpact.apps.meter.overview import Overview, compute_overview
 from gridpact.apps.meter.publisher import Publisher
-from gridpact.apps.meter.registers import MS_PER_S
 from gridpact.apps.meter.settings import Meter
 from gridpact.apps.meter.slots import Register, SlotEnergy
 from gridpact.apps.meter.sources.source import NoReading, SourceError
@@ -29,7 +28,7 @@ from gridpact.apps.meter.uploader import MAX_RETRY_S, MIN_RETRY_S, Uploader
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import take_lock
 from gridpact.core.model import Quality
-from gridpact.core.units import WH_PER_KWH
+from gridpact.core.units import MS_PER_S, WH_PER_KWH
 
 FIRST_MESSAGE_S = 55.0
 """A source that has sent nothing this long after the start is reported."""

@@ -14,7 +14,6 @@ from typing import NamedTuple
 from gridpact.apps.meter.prices import SlotPrice
 from gridpact.apps.meter.registers import (
     MILLIWH_PER_WH,
-    MS_PER_S,
     Boundary,
     Limits,
     RegisterState,
@@ -26,7 +25,7 @@ from gridpact.apps.meter.registers import (
 from gridpact.apps.meter.slots import Direction, Register, SlotEnergy, compute_slot_energy
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Quality
-from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY
 
 FORMAT = 1
 """File format version, stored as SQLite's `user_version`."""

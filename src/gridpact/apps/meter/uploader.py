@@ -12,12 +12,11 @@ from gridpact.apps.meter.health import Health, Log
 from gridpact.apps.meter.orders import place_orders
 from gridpact.apps.meter.overview import compute_overview
 from gridpact.apps.meter.prices import fetch_market_prices
-from gridpact.apps.meter.registers import MS_PER_S
 from gridpact.apps.meter.settings import Device, Meter
 from gridpact.apps.meter.signed_readings import Signer, submit_readings
 from gridpact.apps.meter.store import MeterStore
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY
 from gridpact.node.signer.keyfile import SigningKey
 
 MIN_RETRY_S, MAX_RETRY_S = 2.0, 300.0

@@ -19,13 +19,13 @@ from nacl.pwhash import argon2id
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY
+from gridpact.core.units import SECONDS_PER_DAY
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 FILE = "accounts.sqlite"
-DAY_S = 86_400
-INVITED_S, SIGNED_IN_S, KNOWN_S = 14 * DAY_S, 30 * DAY_S, 365 * DAY_S
+INVITED_S, SIGNED_IN_S, KNOWN_S = 14 * SECONDS_PER_DAY, 30 * SECONDS_PER_DAY, 365 * SECONDS_PER_DAY
 """Lifetimes of invitation, session and known-browser tokens, in seconds."""
 PASSWORD_LETTERS, PASSWORD_LETTERS_MAX = 10, 200
 PASSWORD_BYTES_MAX = 4 * PASSWORD_LETTERS_MAX

@@ -6,9 +6,6 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import Problem
 from gridpact.core.model.assets import (
-    PERMILLE,
-    PPM,
-    SECONDS_PER_HOUR,
     Battery,
     DeferrableLoad,
     ElectricVehicle,
@@ -23,7 +20,7 @@ from gridpact.core.model.assets import (
     whole_slots,
 )
 from gridpact.core.model.slots import row_of
-from gridpact.core.units import QUANTITY_MAX, ceil_divide
+from gridpact.core.units import PERMILLE, PPM, QUANTITY_MAX, SECONDS_PER_HOUR, ceil_divide
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -14,17 +14,13 @@ from enum import IntEnum
 from typing import TYPE_CHECKING
 
 from gridpact.core.model.slots import row_of
-from gridpact.core.units import ceil_divide
+from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR, ceil_divide
 
 if TYPE_CHECKING:
     from datetime import tzinfo
 
     from gridpact.core.model.slots import Slot, SlotRow
 
-PERMILLE = 1000
-PPM = 10**6
-UWH_PER_WH = 10**6
-SECONDS_PER_HOUR = 3600
 SECONDS_PER_MINUTE = 60
 MINUTES_PER_DAY = 1440
 

@@ -9,13 +9,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from gridpact.core.units import SECONDS_PER_DAY
+
 if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
     IntArray = NDArray[np.int64]
-
-SECONDS_PER_DAY = 86_400
 
 
 @dataclass(frozen=True, slots=True)

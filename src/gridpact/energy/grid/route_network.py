@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model.routes import RouteBranch, RouteNetwork
-from gridpact.core.quantize import PPM, round_half_even
-from gridpact.core.units import W_PER_MW
+from gridpact.core.quantize import round_half_even
+from gridpact.core.units import PPM, W_PER_MW
 from gridpact.energy.grid.topology import topology_of
 
 if TYPE_CHECKING:

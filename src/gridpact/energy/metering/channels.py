@@ -11,12 +11,11 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
-from gridpact.core.units import QUANTITY_MAX
+from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY
 from gridpact.energy.metering.file_format import holds_power, unit_by_size
 from gridpact.energy.metering.numbers import NumberReader
 from gridpact.energy.metering.plausibility import HIGHEST_W, RISING_W, register_in
 from gridpact.energy.metering.types import Flag
-from gridpact.energy.tables.calendar import SECONDS_PER_DAY
 from gridpact.energy.tables.fixed_point import decimal_point
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.energy.tables.calendar import SECONDS_PER_DAY
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.tables.timestamps import NOT_A_TIME, constant_offset_s, wall_instants
 
 if TYPE_CHECKING:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model import IntervalLabel, ProfileUnit
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.layout import NUMBER
 from gridpact.energy.metering.detection.time_axis import (
@@ -19,7 +20,6 @@ from gridpact.energy.metering.detection.time_axis import (
 from gridpact.energy.metering.detection.units import HOUSEHOLD_WH_A_DAY
 from gridpact.energy.metering.rows import load_rows
 from gridpact.energy.metering.series_names import SUM
-from gridpact.energy.tables.calendar import SECONDS_PER_DAY
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.timestamps import Clock
 

@@ -8,17 +8,12 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.settings import read_policy
 from gridpact.energy.metering.substitutes import mend
 from gridpact.energy.metering.types import Flag
-from gridpact.energy.tables.calendar import (
-    SECONDS_PER_DAY,
-    local_text,
-    parse_zone,
-    slots_of_days,
-    wall_clock,
-)
+from gridpact.energy.tables.calendar import local_text, parse_zone, slots_of_days, wall_clock
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

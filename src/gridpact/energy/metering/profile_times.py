@@ -12,11 +12,12 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import IntervalLabel
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.layout import TimeRules
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.rows import TextColumn, join_date_and_clock
 from gridpact.energy.metering.timeline import has_month_first
-from gridpact.energy.tables.calendar import SECONDS_PER_DAY, day_bounds, parse_zone, wall_text
+from gridpact.energy.tables.calendar import day_bounds, parse_zone, wall_text
 from gridpact.energy.tables.timestamps import Clock
 
 if TYPE_CHECKING:

@@ -9,6 +9,7 @@ from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.catalogue import recognise
 from gridpact.energy.metering.channels import UNIT_NAMES
@@ -30,13 +31,7 @@ from gridpact.energy.metering.types import (
     FileFormat,
     MeterData,
 )
-from gridpact.energy.tables.calendar import (
-    SECONDS_PER_DAY,
-    days_between,
-    edges_s,
-    parse_zone,
-    slots_of_days,
-)
+from gridpact.energy.tables.calendar import days_between, edges_s, parse_zone, slots_of_days
 from gridpact.energy.tables.problems import ProblemLog
 
 if TYPE_CHECKING:

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model import Quality
-from gridpact.core.model.wall_clock import SECONDS_PER_DAY, as_long_as
+from gridpact.core.model.wall_clock import as_long_as
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import wall_text
 

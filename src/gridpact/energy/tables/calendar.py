@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 
     from gridpact.core.quantize import IntArray
 
-SECONDS_PER_DAY = 86400
 SECONDS_PER_MINUTE = 60
 FIRST_DATE = date(1971, 1, 1)
 """Earliest supported date. It leaves a year for history and offsets before Unix time zero."""

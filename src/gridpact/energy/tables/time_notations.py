@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, SECONDS_PER_DAY
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.energy.tables.encoded import split_distinct
 
 if TYPE_CHECKING:
@@ -44,7 +45,6 @@ _SERIAL_TOLERANCE_S = 5
 """A serial date that was saved with four decimals is off by up to 4.32 seconds."""
 NO_OFFSET = 2**40
 """Stands for the UTC offset of a label without one, or of a day on which it changes."""
-SECONDS_PER_HOUR = 3600
 _ANY_DATE, _ANY_DATE_S = "1971-01-01", 365 * SECONDS_PER_DAY
 """A date, and its wall-clock seconds, that turns a time of day into a complete label."""
 

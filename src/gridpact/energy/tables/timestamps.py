@@ -15,12 +15,11 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model import IntervalLabel
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables import time_notations
-from gridpact.energy.tables.calendar import SECONDS_PER_DAY
 from gridpact.energy.tables.encoded import split_distinct
 from gridpact.energy.tables.time_notations import (
     NO_OFFSET,
-    SECONDS_PER_HOUR,
     SERIAL_DATE,
     TIME_OF_DAY,
     TIMESTAMP,

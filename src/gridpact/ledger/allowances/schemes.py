@@ -8,8 +8,8 @@ import msgspec
 
 from gridpact.core.codec import plus
 from gridpact.core.model import CarbonStatement, Metering, Verdict
-from gridpact.core.units import floor_divide, split_by_largest_remainder
-from gridpact.ledger.allowances.calculation import PERMILLE, within_budget
+from gridpact.core.units import PERMILLE, floor_divide, split_by_largest_remainder
+from gridpact.ledger.allowances.calculation import within_budget
 from gridpact.ledger.allowances.emissions import add_up, emitted_on, final_days, is_day
 from gridpact.ledger.allowances.keys import (
     NO_FLOWS,

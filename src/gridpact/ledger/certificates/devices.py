@@ -7,7 +7,7 @@ from math import isqrt
 
 from gridpact.core.model import Metering, Verdict
 from gridpact.core.model.certificates import Device, DeviceTerms, ListedDevice, PowerLimits, Scheme
-from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide, floor_divide
+from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR, ceil_divide, floor_divide
 from gridpact.ledger.certificates.keys import device_key, listed_key
 from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
 from gridpact.ledger.certificates.zones import zone_of
@@ -17,7 +17,6 @@ from gridpact.ledger.rules.keys import metering_key, power_key
 
 STORAGE, LOAD = "storage", "load"
 """Technologies that generate nothing."""
-PERMILLE = 1000
 OVERRUN_PERMILLE = 100
 """Tolerated output above capacity, to allow for brief inverter overload and meter error."""
 

@@ -6,9 +6,7 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from gridpact.core.model.certificates import DailyUse
-from gridpact.core.units import floor_divide
-
-PERMILLE = 1000
+from gridpact.core.units import PERMILLE, floor_divide
 
 
 class Coverage(NamedTuple):

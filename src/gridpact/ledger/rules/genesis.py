@@ -14,12 +14,8 @@ from msgspec import Meta
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Wire
 from gridpact.core.model import CarbonRules
-from gridpact.ledger.settlement.score_parts import (
-    GENERATOR_FACTORS,
-    PERMILLE,
-    POINT_MICRO,
-    PartMicro,
-)
+from gridpact.core.units import PERMILLE
+from gridpact.ledger.settlement.score_parts import GENERATOR_FACTORS, POINT_MICRO, PartMicro
 from gridpact.ledger.settlement.scores import PAPER_RULES
 
 

@@ -12,12 +12,11 @@ from msgspec import Meta
 
 from gridpact.core.codec import Natural, Wire
 from gridpact.core.errors import invariant
-from gridpact.core.units import floor_divide
+from gridpact.core.units import PERMILLE, floor_divide
 
 POINT_MICRO = 1_000_000
 """Millionths in a point."""
 SCORE_MAX_MICRO = 100 * POINT_MICRO
-PERMILLE = 1000
 
 PartMicro = Annotated[int, Meta(ge=0, le=SCORE_MAX_MICRO)]
 """A score component in millionths of a point."""

@@ -16,13 +16,8 @@ from typing import NamedTuple
 import msgspec
 
 from gridpact.core.errors import invariant
-from gridpact.core.units import floor_divide
-from gridpact.ledger.settlement.score_parts import (
-    PERMILLE,
-    POINT_MICRO,
-    SCORE_MAX_MICRO,
-    ScoreParts,
-)
+from gridpact.core.units import PERMILLE, floor_divide
+from gridpact.ledger.settlement.score_parts import POINT_MICRO, SCORE_MAX_MICRO, ScoreParts
 
 Board = Mapping[str, ScoreParts]
 """Score components of every participant, by id."""

@@ -11,11 +11,11 @@ from collections.abc import Collection, Mapping
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, Quantity, Wire
 from gridpact.core.model import Side, SlotState, SlotTariff
-from gridpact.core.units import ceil_divide, money_nano
+from gridpact.core.units import PERMILLE, ceil_divide, money_nano
 from gridpact.ledger.kernel import Draft, Leg, account_key
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.settlement import deliverable_wh
-from gridpact.ledger.settlement.score_parts import PERMILLE, SCORE_MAX_MICRO
+from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO
 from gridpact.markets.bilateral.delivery import Delivery
 from gridpact.markets.bilateral.rules import FineMode, PenaltyRules, bilateral_rules
 

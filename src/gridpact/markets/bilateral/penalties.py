@@ -11,13 +11,13 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
 from gridpact.core.model import BillLine, LineKind
-from gridpact.core.units import ceil_divide, floor_divide, split_by_largest_remainder
+from gridpact.core.units import PERMILLE, ceil_divide, floor_divide, split_by_largest_remainder
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import EndedRound
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.settlement import trade_id
-from gridpact.ledger.settlement.score_parts import PERMILLE, SCORE_MAX_MICRO
+from gridpact.ledger.settlement.score_parts import SCORE_MAX_MICRO
 from gridpact.markets.bilateral.defaults import PLEDGE, Default, SlotDefaults, defaults_group
 from gridpact.markets.bilateral.rules import (
     FineMode,

@@ -11,14 +11,12 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.core.model import Storage, Turbine
-from gridpact.core.units import MICRO_PER_CURRENCY, SECONDS_PER_HOUR
+from gridpact.core.units import MICRO_PER_CURRENCY, PERMILLE, SECONDS_PER_HOUR, UWH_PER_WH
 
 if TYPE_CHECKING:
     from gridpact.core.model import Member, Scenario
     from gridpact.core.model.assets import Battery
 
-UWH_PER_WH = 10**6
-PERMILLE = 1000
 NO_TURBINE = Turbine(0, 0, 0)
 NO_STORAGE = Storage(0, PERMILLE, PERMILLE, 0, 0, 0, 0)
 PLANT_SUFFIX = ".plant"

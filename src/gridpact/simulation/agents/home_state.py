@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.core.model.assets import SECONDS_PER_HOUR
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.simulation.agents.storage import storage_of, storage_of_vehicle
 
 if TYPE_CHECKING:

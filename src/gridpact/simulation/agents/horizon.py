@@ -9,9 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from gridpact.core.model.assets import UWH_PER_WH
-from gridpact.core.units import floor_divide
-from gridpact.simulation.agents.loads import PICO_PER_NANO
+from gridpact.core.units import PICO_PER_NANO, UWH_PER_WH, floor_divide
 from gridpact.simulation.agents.storage import Path, floors_uwh, path
 
 if TYPE_CHECKING:

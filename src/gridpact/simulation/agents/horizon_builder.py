@@ -10,7 +10,8 @@ from bisect import bisect_left
 from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.core.model.assets import SECONDS_PER_HOUR, Window, room_wh, whole_slots
+from gridpact.core.model.assets import Window, room_wh, whole_slots
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.simulation.agents.horizon import HomeBattery, Horizon, ParkedVehicle, WaitingLoad
 from gridpact.simulation.agents.loads import (
     SlotMarket,

@@ -10,16 +10,13 @@ from bisect import bisect_left, bisect_right
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from gridpact.core.model.assets import SECONDS_PER_HOUR
-from gridpact.core.units import ceil_divide
+from gridpact.core.units import PICO_PER_NANO, SECONDS_PER_HOUR, ceil_divide
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.core.model import Slot
     from gridpact.core.model.assets import FlexibleLoad, Window
-
-PICO_PER_NANO = 1000
 
 
 @dataclass(frozen=True, slots=True)

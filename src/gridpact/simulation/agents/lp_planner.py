@@ -15,8 +15,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from gridpact.core.errors import GridpactError, InputError, Problem, install
-from gridpact.core.model.assets import UWH_PER_WH
-from gridpact.core.units import MICRO_PER_CURRENCY, WH_PER_KWH
+from gridpact.core.units import MICRO_PER_CURRENCY, UWH_PER_WH, WH_PER_KWH
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -12,8 +12,7 @@ from itertools import repeat
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import invariant
-from gridpact.core.model.assets import PERMILLE, PPM, SECONDS_PER_HOUR, UWH_PER_WH
-from gridpact.core.units import ceil_divide
+from gridpact.core.units import PERMILLE, PPM, SECONDS_PER_HOUR, UWH_PER_WH, ceil_divide
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from gridpact.core.model.assets import PPM
 from gridpact.core.quantize import round_half_even
-from gridpact.core.units import QUANTITY_MAX, ceil_divide
+from gridpact.core.units import PPM, QUANTITY_MAX, ceil_divide
 from gridpact.simulation.agents.horizon import Choice
 from gridpact.simulation.agents.loads import fill_cheapest, repair_rounding
 

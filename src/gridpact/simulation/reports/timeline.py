@@ -10,9 +10,8 @@ from math import gcd, isnan
 import polars as pl
 
 from gridpact.core.model import RunResult
-from gridpact.core.model.wall_clock import SECONDS_PER_DAY
 from gridpact.core.text.times import offset_of, zone_of
-from gridpact.core.units import WH_PER_KWH
+from gridpact.core.units import SECONDS_PER_DAY, WH_PER_KWH
 from gridpact.simulation.reports.export.columns import GRID_SLOTS, SLOTS
 from gridpact.simulation.reports.export.tables import START, frame_of
 

@@ -22,7 +22,7 @@ from gridpact.core.model import (
     Phase,
     Side,
 )
-from gridpact.core.units import QUANTITY_MAX
+from gridpact.core.units import PERMILLE, QUANTITY_MAX, UG_PER_G
 from gridpact.ledger.allowances.keys import REGISTER, holding_key
 from gridpact.ledger.allowances.types import (
     UNITS_MAX,
@@ -53,8 +53,6 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.stored_results import RunLedger
 
 Filled = TypeVar("Filled", AllowanceCycleResult, AllowanceStatementResult)
-UG_PER_G = 10**6
-PERMILLE = 1000
 SCHEMES = {AllowanceRule.TRADING: "trading", AllowanceRule.PERSONAL: "personal"}
 """Name of each scheme on the ledger."""
 BASES = {

@@ -13,6 +13,7 @@ import numpy as np
 from gridpact.core.errors import invariant
 from gridpact.core.model import MemberCarbon, SlotCarbon
 from gridpact.core.model.assets import utc_text
+from gridpact.core.units import UWH_PER_WH
 from gridpact.energy.carbon import TracingError
 from gridpact.ledger.rules.keys import slot_carbon_key
 from gridpact.ledger.rules.transactions import (
@@ -39,7 +40,6 @@ SLOTS_PER_ALLOTMENT = 24
 MG_PER_KWH_MAX = 3_000_000
 """Cap on the carbon intensity of storage discharge. Self-discharge removes energy but no carbon, so
 the intensity of an idle storage would grow without bound. Carbon above the cap stays stored."""
-UWH_PER_WH = 10**6
 
 
 @dataclass(slots=True)

@@ -16,6 +16,7 @@ from gridpact.core.codec import decode
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import MemberCarbon, SlotCarbon, Verdict
 from gridpact.core.model.slots import SlotRow
+from gridpact.core.units import PPB
 from gridpact.energy.carbon import TracingError
 from gridpact.energy.tables.calendar import parse_zone, row_of_days
 from gridpact.ledger.kernel.envelope import Envelope, open_payload
@@ -37,7 +38,6 @@ DIFFERENCE_MAX_PPB = 1
 """Tolerance relative to a slot's carbon, for floating-point differences between processors."""
 UG_ALWAYS = 1000
 """Absolute tolerance of one milligram, for rounding in slots with almost no flow."""
-PPB = 10**9
 
 
 @dataclass(slots=True)

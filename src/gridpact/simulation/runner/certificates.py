@@ -24,7 +24,7 @@ from gridpact.core.model.certificates import (
     MeasuredDay,
     Support,
 )
-from gridpact.core.units import ceil_divide
+from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide
 from gridpact.ledger.certificates.devices import STORAGE, output_max_wh
 from gridpact.ledger.certificates.keys import device_key, holding_key, measured_key, use_key
 from gridpact.ledger.certificates.measurements import register_of
@@ -62,8 +62,6 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.runner.market_agents import Delivered, MemberMeter
     from gridpact.simulation.runner.outbox import Outbox, Signed
-
-SECONDS_PER_HOUR = 3600
 
 
 @dataclass(slots=True)

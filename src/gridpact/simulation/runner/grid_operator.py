@@ -10,6 +10,7 @@ import numpy as np
 
 from gridpact.core.model import BranchPeak, BusBand, GridResult, SlotGrid, SlotPaths, TradeCut
 from gridpact.core.model.grid import BusTrade, LimitKind, Violation
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.grid import (
     GridModel,
     curtail,
@@ -34,7 +35,6 @@ if TYPE_CHECKING:
     Energies = Sequence[Sequence[int]]
     """Energy in Wh, indexed by slot and then by member."""
 
-SECONDS_PER_HOUR = 3600
 PLACE_MAX = 100
 """Maximum length of a branch or bus name in a transaction."""
 WHOLE_NETWORK = "network"

@@ -12,6 +12,7 @@ from gridpact.core.errors import InvariantError, invariant
 from gridpact.core.model import SlotPaths, TradePath
 from gridpact.core.model.grid import CurtailmentRule, GridLimits
 from gridpact.core.model.routes import RoutingMethod, Undelivered
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.grid import GridModel, curtail
 from gridpact.energy.grid.route_network import route_network
 from gridpact.energy.routing import Ways, fault_of, losses_uwh, queue_hash, route_greedily
@@ -31,7 +32,6 @@ METHODS = {
     RoutingMethod.GREEDY: route_greedily,
     RoutingMethod.OPTIMAL: route_with_least_loss,
 }
-SECONDS_PER_HOUR = 3600
 ROUNDS_MAX = 20
 """Maximum number of alternations of power flow and routing; two almost always suffice. Limits still
 exceeded after the last round are reported as violations of the slot."""

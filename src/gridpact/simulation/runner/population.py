@@ -12,6 +12,7 @@ import numpy as np
 
 from gridpact.core.model import Forecasting, HomeResult
 from gridpact.core.model.assets import Planning, PlanOutcome
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.simulation.agents import (
     HomePlanner,
     LearnedForecast,
@@ -30,8 +31,6 @@ if TYPE_CHECKING:
     from gridpact.core.model.assets import Home, HomeSlot, Shortfall
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.agents.home_state import Run
-
-SECONDS_PER_DAY = 86_400
 
 
 @dataclass(frozen=True, slots=True)

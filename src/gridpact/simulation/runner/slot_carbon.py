@@ -16,6 +16,7 @@ import numpy as np
 from gridpact.core.codec import Wire, encode, tagged_hash
 from gridpact.core.errors import invariant
 from gridpact.core.model import MemberCarbon, SlotCarbon
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.carbon import Tracer
 from gridpact.energy.carbon.allocation import allot
 from gridpact.energy.carbon.io.solved_flow_homes import HomeNetwork, HomePower
@@ -30,7 +31,6 @@ if TYPE_CHECKING:
 
 ENERGIES = ("load_wh", "generated_wh", "charged_wh", "discharged_wh")
 T_PER_MWH_PER_MG_PER_KWH = 1e-6
-SECONDS_PER_HOUR = 3600
 MW_PER_W = 1e-6
 
 

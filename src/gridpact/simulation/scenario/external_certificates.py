@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock, month_first
@@ -19,7 +20,6 @@ if TYPE_CHECKING:
 
     from gridpact.energy.tables.table import Table
 
-HOUR_S = 3600
 _NO_ZONE = NOT_A_TIME - 1
 """Sentinel for a time without a zone when no default zone was given."""
 _VOID = {"withdrawn"}
@@ -149,7 +149,7 @@ def _parse_times(
     """Return Unix times in seconds, with `NOT_A_TIME` or `_NO_ZONE` for invalid entries."""
 
     def read(texts: pl.Series, zone: tzinfo) -> list[int]:
-        clock = Clock(zone, label, HOUR_S, month_first=month_first)
+        clock = Clock(zone, label, SECONDS_PER_HOUR, month_first=month_first)
         return [
             time_s
             if time_s >= 0 or time_s == NOT_A_TIME
@@ -176,7 +176,7 @@ def _parse_times(
 
 def _resolve_ambiguous_time(clock: Clock, mark: int, label: IntervalLabel) -> int:
     """Resolve a time that occurs twice at a clock change, choosing the longer period."""
-    instants, _ = clock.candidates(mark, HOUR_S)
+    instants, _ = clock.candidates(mark, SECONDS_PER_HOUR)
     if not instants:
         return NOT_A_TIME
     return instants[-1] if label is IntervalLabel.END else instants[0]

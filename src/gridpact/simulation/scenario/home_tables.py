@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model import DeferrablePattern, HomePattern, VehiclePattern
 from gridpact.core.model.asset_checks import home_problems
-from gridpact.core.model.assets import PERMILLE, PPM, Battery, FlexibleLoad, Home, Planning
-from gridpact.core.units import QUANTITY_MAX
+from gridpact.core.model.assets import Battery, FlexibleLoad, Home, Planning
+from gridpact.core.units import PERMILLE, PPM, QUANTITY_MAX
 from gridpact.energy.tables.toml_table import refuse_shared
 from gridpact.simulation.scenario.daily_windows import read_daily_window
 from gridpact.simulation.scenario.homes import deferrable_of, vehicle_of

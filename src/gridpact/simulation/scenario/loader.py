@@ -20,17 +20,10 @@ from gridpact.core.model import (
     Tariff,
     TieRule,
 )
-from gridpact.core.model.assets import PERMILLE
 from gridpact.core.model.scenario import SCORE_TOLERANCE_PERMILLE
 from gridpact.core.registry import MARKETS
-from gridpact.core.units import INT64_MAX
-from gridpact.energy.tables.calendar import (
-    FIRST_DATE,
-    LAST_DATE,
-    SECONDS_PER_DAY,
-    parse_zone,
-    row_of_days,
-)
+from gridpact.core.units import INT64_MAX, PERMILLE, SECONDS_PER_DAY
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, parse_zone, row_of_days
 from gridpact.energy.tables.toml_file import read_toml
 from gridpact.energy.tables.toml_table import Findings, TableReader
 from gridpact.ledger.rules.genesis import PARTICIPATION_MAX

@@ -19,14 +19,8 @@ from hypothesis import strategies as st
 from tests.unit.energy.metering.meter_files import HOUR, Village, instants, stamp, utc, wide
 
 from gridpact.core.model import Profiles, Quality, Slot
-from gridpact.core.units import split_by_largest_remainder
-from gridpact.energy.tables.calendar import (
-    SECONDS_PER_DAY,
-    day_bounds,
-    parse_zone,
-    slots_of_days,
-    wall_clock,
-)
+from gridpact.core.units import SECONDS_PER_DAY, split_by_largest_remainder
+from gridpact.energy.tables.calendar import day_bounds, parse_zone, slots_of_days, wall_clock
 from gridpact.simulation.scenario import builtin_scenario, check_scenario, load_profiles
 
 ZONES = [

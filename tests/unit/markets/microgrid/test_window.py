@@ -21,7 +21,7 @@ from gridpact.core.model.microgrids import (
     Storage,
     Turbine,
 )
-from gridpact.core.units import QUANTITY_MAX
+from gridpact.core.units import QUANTITY_MAX, UWH_PER_WH
 from gridpact.markets.microgrid.exact import (
     ClearingVerdict,
     Solution,
@@ -33,7 +33,7 @@ from gridpact.markets.microgrid.exact import (
 from gridpact.markets.microgrid.exact.bound import dual_limit
 from gridpact.markets.microgrid.exact.plan import check_feasibility
 from gridpact.markets.microgrid.exact.reference import bound_plain, cost_parts_plain
-from gridpact.markets.microgrid.exact.window import TERM_MAX, UWH_PER_WH, check
+from gridpact.markets.microgrid.exact.window import TERM_MAX, check
 
 KWH = 10**9
 TERMS = MicrogridTerms([100_000, 120_000], [45_000, -5_000], 5_000, 400_000)

@@ -18,7 +18,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from gridpact.core.errors import InputError
-from gridpact.core.model.assets import UWH_PER_WH, Battery, ElectricVehicle
+from gridpact.core.model.assets import Battery, ElectricVehicle
+from gridpact.core.units import UWH_PER_WH
 from gridpact.simulation.agents import LinearSolver
 from gridpact.simulation.agents.horizon import (
     Choice,

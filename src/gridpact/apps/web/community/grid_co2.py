@@ -7,13 +7,12 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.core.units import floor_divide
+from gridpact.core.units import UG_PER_G, floor_divide
 
 if TYPE_CHECKING:
     from gridpact.apps.web.words import Words
     from gridpact.community.settings import Settings
 
-UG_PER_G = 1_000_000
 LARGE_WH = 100_000
 """Threshold from which energy is rounded to whole kWh."""
 

@@ -6,12 +6,11 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.day_chart import DayCurve
+from gridpact.core.units import SECONDS_PER_DAY
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from datetime import tzinfo
-
-DAY_S = 86_400
 
 
 def curve_by_clock(
@@ -31,7 +30,7 @@ def curve_by_clock(
     >>> curve_by_clock(UTC, 21_600, [(43_200, (0, 0, 700, 300))]).given
     (0, 0, 700, 0)
     """
-    rows = [(0, 0, 0, 0)] * -(-DAY_S // slot_length_s)
+    rows = [(0, 0, 0, 0)] * -(-SECONDS_PER_DAY // slot_length_s)
     for start_s, energies_wh in slots:
         clock = datetime.fromtimestamp(start_s, zone)
         rows[(clock.hour * 3600 + clock.minute * 60) // slot_length_s] = energies_wh

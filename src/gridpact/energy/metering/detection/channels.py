@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Literal
 
 import numpy as np
 
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.layout import combine_codes
 from gridpact.energy.metering.numbers import BLOCK_CELLS
@@ -15,7 +16,6 @@ from gridpact.energy.metering.plausibility import register_in
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.rows import concatenate
 from gridpact.energy.tables import fixed_point
-from gridpact.energy.tables.calendar import SECONDS_PER_DAY
 from gridpact.energy.tables.encoded import split_distinct
 
 if TYPE_CHECKING:

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Literal, get_args
 import numpy as np
 
 from gridpact.core.errors import shown
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
 from gridpact.energy.metering.detection.time_axis import sample_cells
 from gridpact.energy.metering.profile import QualityCodes
-from gridpact.energy.tables.calendar import SECONDS_PER_DAY
 from gridpact.energy.tables.fixed_point import decimal_point
 from gridpact.energy.tables.table import missing_columns
 

@@ -12,13 +12,14 @@ import numpy as np
 
 from gridpact.core.errors import shown
 from gridpact.core.model import IntervalLabel
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
 from gridpact.energy.metering.detection.vocabulary import Words
 from gridpact.energy.metering.profile import TimeFormat
 from gridpact.energy.metering.rows import load_rows
 from gridpact.energy.metering.series_names import SUM
 from gridpact.energy.tables import timestamps
-from gridpact.energy.tables.calendar import SECONDS_PER_DAY, parse_zone
+from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.table import missing_columns
 

@@ -7,11 +7,11 @@ from collections.abc import Sequence
 import numpy as np
 
 from gridpact.core.model import Agreement
-from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, UWH_PER_KWH, WH_PER_KWH
 from gridpact.lab.studies.microgrids.bargain import Bargain
 from gridpact.lab.studies.microgrids.payments import DeliveryCost, day_surpluses_nano, pairs_of
 from gridpact.lab.studies.microgrids.penalties import Comparison
-from gridpact.lab.studies.microgrids.rolling_day import UWH_PER_KWH, Day
+from gridpact.lab.studies.microgrids.rolling_day import Day
 from gridpact.lab.studies.plots import Bars, Line, Plot, draw_bars, draw_lines
 from gridpact.markets.microgrid.io.window import MicrogridWindow
 

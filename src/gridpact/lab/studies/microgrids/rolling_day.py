@@ -23,8 +23,7 @@ from gridpact.core.model import (
     MicrogridTerms,
     SlotTariff,
 )
-from gridpact.core.model.assets import UWH_PER_WH
-from gridpact.core.units import money_nano
+from gridpact.core.units import UWH_PER_WH, money_nano
 from gridpact.markets.microgrid.agents.costs import realised_cost_nano
 from gridpact.markets.microgrid.agents.sites import ForecastError, MicrogridSites
 from gridpact.markets.microgrid.bargaining import agreements_of
@@ -40,7 +39,6 @@ if TYPE_CHECKING:
     IntArray = NDArray[np.int64]
 
 MARKET = "microgrids"
-UWH_PER_KWH = 10**9
 
 
 @dataclass(frozen=True, slots=True)

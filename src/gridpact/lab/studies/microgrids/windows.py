@@ -15,7 +15,7 @@ from gridpact.core.model import (
     Storage,
     Turbine,
 )
-from gridpact.core.model.assets import UWH_PER_WH
+from gridpact.core.units import UWH_PER_WH
 from gridpact.markets.microgrid.exact import Solution, Window, window_of
 from gridpact.markets.microgrid.exact.certificate import solutions_of
 from gridpact.markets.microgrid.solver import Programme

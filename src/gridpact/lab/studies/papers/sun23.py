@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from gridpact.core.units import MS_PER_S
 from gridpact.lab.studies.papers.claims import (
     Paper,
     PaperClaim,
@@ -18,7 +19,6 @@ from gridpact.lab.studies.protocols.steady_state import Cost
 
 DIFFERENCE_MAX = 1e-9
 """Largest relative difference between a result from masked data and the true one."""
-SECOND_MS = 1000
 
 
 def _slots(studies: Studies) -> tuple[Any, Any]:
@@ -164,7 +164,7 @@ CLAIMS = (
         from_claim(
             "chains",
             "master chain: DPoS makes blocks within a second",
-            lambda studies: _cost(studies, "ea-dpos").everywhere_ms < SECOND_MS,
+            lambda studies: _cost(studies, "ea-dpos").everywhere_ms < MS_PER_S,
             Verdict.SHAPE,
         ),
     ),

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from gridpact.core.model import Phase, Side
-from gridpact.core.model.assets import SECONDS_PER_HOUR, Window, whole_slots
+from gridpact.core.model.assets import Window, whole_slots
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import Kind, PlaceOrder
 from gridpact.markets.blocks.book import book_from

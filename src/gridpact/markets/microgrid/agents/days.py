@@ -9,6 +9,7 @@ import msgspec
 
 from gridpact.core.model import MicrogridBid, MicrogridTerms
 from gridpact.core.model.microgrids import GreenStep
+from gridpact.core.units import PERMILLE
 from gridpact.markets.microgrid.agents.sites import ForecastError, MicrogridSites
 from gridpact.markets.microgrid.demand_steps import with_steps
 from gridpact.markets.microgrid.settings import (
@@ -26,8 +27,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.model import Profiles, Scenario, SlotPrices
-
-PERMILLE = 1000
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ import numpy as np
 from gridpact.core.errors import invariant
 from gridpact.core.model import Agreement, MicrogridBid
 from gridpact.core.model.microgrids import GreenStep
-from gridpact.core.units import QUANTITY_MAX
+from gridpact.core.units import QUANTITY_MAX, UWH_PER_WH
 from gridpact.markets.microgrid.demand_steps import (
     fit_steps,
     lower_steps,
@@ -22,8 +22,6 @@ from gridpact.markets.microgrid.demand_steps import (
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray
-
-UWH_PER_WH = 10**6
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,14 +7,13 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.core.units import PPB
 from gridpact.markets.microgrid.exact.bound import lower_bounds_pico
 from gridpact.markets.microgrid.exact.plan import cost_terms, exact_sums
 from gridpact.markets.microgrid.exact.window import Window
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
-
-PPB = 10**9
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -9,9 +9,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from gridpact.core.errors import invariant
-from gridpact.core.units import split_by_largest_remainder
+from gridpact.core.units import PICO_PER_NANO, split_by_largest_remainder
 from gridpact.markets.microgrid.exact.account import Account
-from gridpact.markets.microgrid.exact.window import PICO_PER_NANO
 
 
 @dataclass(frozen=True, slots=True)

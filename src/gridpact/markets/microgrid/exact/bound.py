@@ -15,13 +15,9 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model.microgrids import Column, Row
+from gridpact.core.units import UWH_PER_WH
 from gridpact.markets.microgrid.exact.plan import exact_sums
-from gridpact.markets.microgrid.exact.window import (
-    DUAL_MAX,
-    DUAL_TERM_MAX,
-    UWH_PER_WH,
-    Window,
-)
+from gridpact.markets.microgrid.exact.window import DUAL_MAX, DUAL_TERM_MAX, Window
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray

@@ -14,19 +14,14 @@ import numpy as np
 
 from gridpact.core.errors import InputError, InvariantError, invariant
 from gridpact.core.model.microgrids import Certificate, Column, MicrogridBid, MicrogridTerms, Row
-from gridpact.core.units import INT64_MAX, INT64_MIN, QUANTITY_MAX
-from gridpact.markets.microgrid.exact.account import PPB, Account, Solution, account_of
+from gridpact.core.units import INT64_MAX, INT64_MIN, PICO_PER_NANO, PPB, QUANTITY_MAX
+from gridpact.markets.microgrid.exact.account import Account, Solution, account_of
 from gridpact.markets.microgrid.exact.array_codec import pack, unpack
 from gridpact.markets.microgrid.exact.bargain import bargain_of
 from gridpact.markets.microgrid.exact.bound import dual_limit, lower_bounds_pico
 from gridpact.markets.microgrid.exact.plan import check_feasibility
 from gridpact.markets.microgrid.exact.verdicts import ALONE, ClearingVerdict
-from gridpact.markets.microgrid.exact.window import (
-    PICO_PER_NANO,
-    Window,
-    window_of,
-    without_trade,
-)
+from gridpact.markets.microgrid.exact.window import Window, window_of, without_trade
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray

@@ -5,11 +5,9 @@ from __future__ import annotations
 import msgspec
 
 from gridpact.core.model.microgrids import MicrogridBid, MicrogridTerms
-from gridpact.core.units import PICO_PER_NANO, QUANTITY_MAX, ceil_divide, money_nano
+from gridpact.core.units import PICO_PER_NANO, QUANTITY_MAX, UWH_PER_WH, ceil_divide, money_nano
 from gridpact.markets.microgrid.demand_steps import loss_nano, lower_steps
 from gridpact.markets.microgrid.exact.window import check
-
-UWH_PER_WH = 10**6
 
 
 def bid_fits(terms: MicrogridTerms, bid: MicrogridBid, price_max_micro_per_kwh: int) -> bool:

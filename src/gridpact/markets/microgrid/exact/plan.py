@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model.microgrids import Column
+from gridpact.core.units import UWH_PER_WH
 from gridpact.markets.microgrid.exact.verdicts import ClearingVerdict
-from gridpact.markets.microgrid.exact.window import UWH_PER_WH, Window
+from gridpact.markets.microgrid.exact.window import Window
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray

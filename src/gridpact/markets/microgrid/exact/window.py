@@ -25,13 +25,12 @@ from gridpact.core.model.microgrids import (
     MicrogridTerms,
     Storage,
 )
+from gridpact.core.units import PICO_PER_NANO, UWH_PER_WH
 from gridpact.markets.microgrid.demand_steps import lower_steps, step_problems
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
-PICO_PER_NANO = 1000
-UWH_PER_WH = 10**6
 TERM_MAX = 2**59
 """Largest price x energy in pico, hence of one term of a cost: 576,000 currency units."""
 DUAL_TERM_MAX = 2**61

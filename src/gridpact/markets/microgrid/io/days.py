@@ -27,7 +27,7 @@ from gridpact.core.model import (
     Tariff,
     TieRule,
 )
-from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.core.units import SECONDS_PER_HOUR, UWH_PER_WH
 from gridpact.markets.microgrid.demand_steps import lower_steps
 from gridpact.markets.microgrid.io.window import MicrogridWindow, load_microgrids
 from gridpact.markets.microgrid.settings import Bargaining, Site, SiteStep
@@ -41,7 +41,6 @@ START_S = 1_717_200_000
 """2024-06-01 00:00 UTC, the start assumed for window files, which have no date."""
 QUARTERS = 4
 NAMES = ("north", "east", "south", "west")
-UWH_PER_WH = 10**6
 ACCOUNT = AccountPolicy(AccountMode.PREPAID, limit_micro=0, deposit_micro=200_000 * 10**6)
 """Deposit that covers the hourly liabilities of a megawatt-scale microgrid."""
 NO_AGENT = AgentPolicy(season_days=1, quoting=Quoting.TRUTHFUL, shade_max_percent=0)

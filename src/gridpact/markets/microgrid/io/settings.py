@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import Problem
 from gridpact.core.model.microgrids import PERIODS_MAX, STEPS_MAX
-from gridpact.core.units import PICO_PER_NANO, QUANTITY_MAX
+from gridpact.core.units import PERMILLE, PICO_PER_NANO, QUANTITY_MAX
 from gridpact.markets.microgrid.settings import (
     Bargaining,
     Site,
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from gridpact.core.model import Member, Scenario
     from gridpact.energy.tables.toml_table import TableReader
 
-PERMILLE = 1000
 SQUARE_MAX = 2**13
 """Micro-currency per kW^2 and hour, so that slots of half a minute still fit a bid."""
 LONGEST_DAY_S = 25 * 3600

@@ -22,10 +22,9 @@ from gridpact.core.model.microgrids import (
     Turbine,
 )
 from gridpact.core.quantize import whole_from_decimal
-from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX, WH_PER_KWH
+from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX, UWH_PER_KWH, WH_PER_KWH
 from gridpact.markets.microgrid.demand_steps import fit_steps, with_steps
 
-UWH_PER_KWH = 10**9
 PICO_PER_WH2 = 10**6
 """Pico-currency per Wh^2 in one currency per kWh^2."""
 CONTENT_MAX_KWH = 2 * 10**9

@@ -10,13 +10,12 @@ from typing import NamedTuple
 
 from gridpact.core.model import RunResult
 from gridpact.core.text.amounts import counted
-from gridpact.core.units import NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.core.units import NANO_PER_CURRENCY, UWH_PER_KWH, WH_PER_KWH
 from gridpact.markets.microgrid.outcome import MicrogridOutcome, MicrogridSlot
 from gridpact.simulation.reports.export.tables import csv_text
 from gridpact.simulation.reports.page.plots import Figure, Spec, bars_of, one_panel, steps, title
 from gridpact.simulation.reports.timeline import Timeline
 
-UWH_PER_KWH = 10**9
 COLOURS = ("bid", "offer", "trade", "pv", "grid", "load")
 REST_COLOUR = "grid-light"
 DRAWN_MAX = len(COLOURS)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.core.codec import encode, sha256
 from gridpact.core.model import PlacedOrder, Quoting, Verdict
 from gridpact.core.registry import MARKETS
+from gridpact.core.units import MS_PER_S
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import (
     Kind,
@@ -27,9 +28,6 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario, SlotPrices
     from gridpact.simulation.runner.outbox import Outbox
     from gridpact.simulation.runner.standing_limits import Standing
-
-
-MS_PER_S = 1000
 
 
 class _SealedOrder(NamedTuple):

@@ -10,6 +10,7 @@ import msgspec
 from gridpact.core.model import Phase, Verdict
 from gridpact.core.model.assets import Planning
 from gridpact.core.registry import MARKETS
+from gridpact.core.units import MS_PER_S, PERMILLE
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.markets.requests.agents.price_expectation import ExpectedPrices
@@ -30,9 +31,6 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario, SlotPrices, TradeCut
     from gridpact.ledger.rules.genesis import Market
     from gridpact.simulation.runner.outbox import Outbox
-
-PERMILLE = 1000
-MS_PER_S = 1000
 
 
 class RequestPlayers(HomePlayers):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from gridpact.core.units import PERMILLE
 from gridpact.markets.requests.rules import DEFAULT_RULES, GATES_MAX, RequestRules
 from gridpact.markets.requests.settings import SPREAD_PERMILLE, RequestConfig
 from gridpact.simulation.scenario.market_settings import SettingsReader
@@ -13,7 +14,6 @@ if TYPE_CHECKING:
 
 OF_ORDERS = ("orders_per_slot", "sealed_deposit_micro", "settlement")
 OF_QUOTES = ("quoting", "shade_max_percent")
-PERMILLE = 1000
 
 
 class RequestSettings(SettingsReader):

@@ -20,9 +20,9 @@ from gridpact.core.codec import (
 )
 from gridpact.core.model import BillLine
 from gridpact.core.model.certificates import Flag
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.markets.sharing.rules import Participation, Share
 
-DAY_S = 86_400
 INTERVALS_MAX = 1500
 """Maximum number of intervals in a day: 25 hours of one minute each."""
 WINDOWS_MAX = 32
@@ -34,7 +34,7 @@ Energies = Annotated[list[Quantity], Meta(max_length=INTERVALS_MAX)]
 
 def midnight_s(day: str) -> int:
     """Return midnight UTC of a date, the time scale of memberships in every time zone."""
-    return (date.fromisoformat(day) - date(1970, 1, 1)).days * DAY_S
+    return (date.fromisoformat(day) - date(1970, 1, 1)).days * SECONDS_PER_DAY
 
 
 class PointPrice(Wire, frozen=True):

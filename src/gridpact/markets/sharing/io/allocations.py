@@ -13,6 +13,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically
 from gridpact.core.spreadsheets import cell_text
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.io.energies import (
     METER,
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
 
 IMPORT, EXPORT, SHARE = "import", "export", "share"
 ALLOCATED, SURPLUS = "allocated", "surplus"
-HOUR_S = 3600
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -108,7 +108,7 @@ def shares_over_time(metered: Energies) -> list[Share]:
 
 def by_hour(metered: Energies) -> Energies:
     """Return sums of whole hours, named by their first interval."""
-    hours = metered.starts_s // HOUR_S
+    hours = metered.starts_s // SECONDS_PER_HOUR
     _, first = np.unique(hours, return_index=True)
     return replace(
         metered,

@@ -11,6 +11,7 @@ import numpy as np
 from gridpact.core.files import make_folder, write_atomically
 from gridpact.core.model.carbon import LoadKind, SourceKind
 from gridpact.core.text.markup import Html, joined, tag
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.carbon.series import TracedPart
 from gridpact.simulation.reports.carbon.figures import G_PER_T, map_figure, sankey_figure
@@ -39,7 +40,6 @@ KIND_NAMES = {
     SourceKind.IMPORT: "Import",
     SourceKind.STORE: "Stores",
 }
-DAY_S = 86_400
 
 
 class CarbonRecord:
@@ -113,9 +113,9 @@ class CarbonRecord:
             return []
         starts, *tables = (np.concatenate(values) for values in zip(*self._parts, strict=True))
         if self.by_day:
-            days = starts // DAY_S
+            days = starts // SECONDS_PER_DAY
             tables = [_average_by_day(table, days) for table in tables]
-            starts = np.unique(days) * DAY_S
+            starts = np.unique(days) * SECONDS_PER_DAY
         timeline = timeline_at(
             [axis_text(datetime.fromtimestamp(values, UTC)) for values in starts.tolist()]
         )

@@ -13,8 +13,7 @@ from typing import TYPE_CHECKING, Literal
 import numpy as np
 import polars as pl
 
-from gridpact.core.model.wall_clock import SECONDS_PER_DAY
-from gridpact.core.units import WH_PER_KWH
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR, WH_PER_KWH
 from gridpact.simulation.reports.export.tables import csv_text
 from gridpact.simulation.reports.page.plots import Figure, Spec, axis, bars_of, one_panel, title
 from gridpact.simulation.reports.timeline import Timeline
@@ -24,7 +23,6 @@ if TYPE_CHECKING:
 
 COLOURS = ("grid", "pv", "trade", "bid", "offer", "load")
 REST_COLOUR = "grid-light"
-HOUR_S = 3600
 DRAWN_MAX = len(COLOURS)
 """Maximum number of series with their own colour; a plot's CSV has all of them."""
 SCALE = [[0.0, "@trade"], [0.5, "@pv"], [1.0, "@offer"]]
@@ -43,7 +41,7 @@ def timeline_at(times: Sequence[str], axis_title: str = "Time (UTC)") -> Timelin
     >>> timeline_at(["2016-06-09 13:00:00", "2016-06-09 13:15:00"]).bounds[1]
     '2016-06-09 13:30:00'
     """
-    length_s = HOUR_S
+    length_s = SECONDS_PER_HOUR
     if len(times) > 1:
         first, second = map(datetime.fromisoformat, times[:2])
         length_s = round((second - first).total_seconds())

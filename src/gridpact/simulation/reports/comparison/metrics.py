@@ -9,12 +9,12 @@ from datetime import datetime
 from gridpact.core.model import RunResult
 from gridpact.core.text.amounts import energy_text
 from gridpact.core.text.times import zone_of
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.simulation.reports.market import market_report
 from gridpact.simulation.reports.physics import CarbonTotals, carbon_totals, grid_totals
 from gridpact.simulation.reports.timeline import Timeline, timeline_of
 from gridpact.simulation.reports.totals import accounts_of, elapsed_s, totals_of
 
-SECONDS_PER_HOUR = 3600
 TARIFFS = "tariffs"
 """Name of the baseline, which has the feed-in and retail tariffs and no market."""
 

@@ -17,6 +17,7 @@ from gridpact.core.text.amounts import (
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import start_text, zone_of
+from gridpact.core.units import UWH_PER_WH
 from gridpact.simulation.reports.export.columns import (
     CUTS,
     GRID_SLOTS,
@@ -281,7 +282,6 @@ def loading_figure(result: RunResult, timeline: Timeline) -> Figure:
 
 
 BRANCHES_SHOWN = 10
-UWH_PER_WH = 10**6
 
 
 def paths_part(result: RunResult) -> Html:

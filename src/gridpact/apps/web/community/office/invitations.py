@@ -21,6 +21,7 @@ from gridpact.apps.web.request_context import visit_of
 from gridpact.apps.web.words import Words, language_for
 from gridpact.community.periods.mail import address_of, send_text
 from gridpact.core.text.markup import Html, tag
+from gridpact.core.units import SECONDS_PER_DAY
 
 if TYPE_CHECKING:
     from litestar.handlers import HTTPRouteHandler
@@ -31,7 +32,6 @@ if TYPE_CHECKING:
     from gridpact.community.membership.types import Person
 
 PATH = "/office/members"
-DAY_S = 86_400
 NAME_LETTERS_MAX = 200
 """Same limit as in the sign-in form."""
 
@@ -66,7 +66,7 @@ def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
             raise PageError("office.invitation.local")
         words, person = visit.words, _member(copy, number)
         own = Words(language_for(copy.office.settings.language, "en"), words.country)
-        community, days = copy.office.settings.name, INVITED_S // DAY_S
+        community, days = copy.office.settings.name, INVITED_S // SECONDS_PER_DAY
         name, link = _link(visit, copy, person.id, Role.MEMBER)
         text = own("office.invitation.letter", person.member.name, link, days, name, community)
         await sync_to_thread(
@@ -132,7 +132,7 @@ def _page(visit: Visit, person: str, name: str, link: str, *more: Html) -> Respo
         tag("p", words("office.invitation.local"), class_="problem")
         if is_local(visit.address)
         else Html(),
-        tag("p", words("office.invitation.copy", person, INVITED_S // DAY_S)),
+        tag("p", words("office.invitation.copy", person, INVITED_S // SECONDS_PER_DAY)),
         tag("p", tag("code", link), class_="copy"),
         tag("p", words("office.invitation.name", name)),
         *more,
