@@ -46,7 +46,7 @@ def test_citation_has_the_version_and_the_five_papers() -> None:
     citation = yaml.safe_load((ROOT / "CITATION.cff").read_text(encoding="utf-8"))
     assert citation["version"] == gridpact.__version__
     sources = (ROOT / "docs" / "reference/sources.md").read_text(encoding="utf-8")
-    _, _, papers = sources.partition("## The papers that are reproduced\n")
+    _, _, papers = sources.partition("## Reproduced papers\n")
     papers, _, _ = papers.partition("\n## ")
     cited = citation["references"]
     assert len(cited) == len(re.findall(r"^\| \[", papers, re.MULTILINE)) == 5
