@@ -19,6 +19,7 @@ from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.gaps import days_with_readings, in_spans, silent_days
 from gridpact.community.readings.import_log import hash_file, record_imported
+from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.meter_files import read_member_readings
 from gridpact.community.readings.operator_points import (
     OperatorPoints,
@@ -68,7 +69,7 @@ class Import(NamedTuple):
     """Substitute and provisional values on the files' days, as they will be after the import."""
     ignored: dict[date, list[str]]
     """Names of members whose provisional values were ignored in favour of final ones, by day."""
-    about_files: list[str]
+    about_files: list[str | Message]
     """How the files were read, a line each."""
     gaps: dict[date, list[str]]
     """Names of members whose readings of a day are not taken, as the files lack some."""
@@ -156,7 +157,14 @@ def import_of(
         text = f"from {min(late)} to {max(late)}" if len(late) > 1 else f"of {min(late)}"
         left_out.append(f"readings {text} come too late: those days can no longer be corrected")
     energies = {place: energy for place, energy in energies.items() if place[1] not in ended}
+    aligned = align_intervals(office, people, energies)
+    energies = aligned.imported
+    notes: list[str | Message] = [*about_files]
+    if aligned.days:
+        # If other members' stored readings lose detail, the inbox leaves the file to a person.
+        (left_out if aligned.stored else notes).append(aligned.describe())
     comparison = compare_amounts(members, sum_updates(office, energies), sum_ledger(office))
+    energies |= aligned.stored
     silent = silent_days(office, people, {day for _, day in energies})
     if estimates and (span := days_with_readings(office, {day for _, day in energies})):
         filled = with_estimates(office, people, energies, span)
@@ -167,7 +175,9 @@ def import_of(
     # An interrupted import may have left readings that no settlement has followed.
     settlements = settling(office, people, {*changed, *silent, *unsettled_days(office)}, energies)
     tasks = [*plan_reports(energies), *settlements.tasks]
-    taken_wh, fed_in_wh = _sums_wh(office, energies)
+    taken_wh, fed_in_wh = _sums_wh(
+        office, {place: energy for place, energy in energies.items() if place not in aligned.stored}
+    )
     return Import(
         days=days,
         taken_wh=taken_wh,
@@ -178,7 +188,7 @@ def import_of(
         estimated=estimated,
         marks=find_marks(office, people, readings.days, energies),
         ignored=ignored,
-        about_files=about_files,
+        about_files=notes,
         gaps={} if estimates else _gaps(people, readings),
         doubts=left_out,
         differences=differing,

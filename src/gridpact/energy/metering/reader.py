@@ -9,7 +9,7 @@ from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.catalogue import recognise
 from gridpact.energy.metering.channels import UNIT_NAMES
@@ -206,6 +206,7 @@ def _assemble(tables: list[_PlacedTable], options: ReadOptions, policy: DataPoli
     intervals_s = {file.interval_s for file in files}
     slot_s = options.slot_length_s or min(math.lcm(900, *intervals_s), SECONDS_PER_DAY)
     check_span(files, slot_s, zone)
+    notes = [] if options.slot_length_s else _check_mixed_intervals(files, slot_s)
     first = datetime.fromtimestamp(min(file.start_s for file in files), zone).date()
     last = datetime.fromtimestamp(max(file.end_s for file in files) - 1, zone).date()
     del files
@@ -213,7 +214,6 @@ def _assemble(tables: list[_PlacedTable], options: ReadOptions, policy: DataPoli
     slots = slots_of_days(first, len(days), zone, slot_s)
     edges = edges_s(slots)
     parts: list[Part] = []
-    notes: list[str] = []
     problems: list[Problem] = []
     while tables:
         try:
@@ -226,6 +226,22 @@ def _assemble(tables: list[_PlacedTable], options: ReadOptions, policy: DataPoli
     series = merger.merge(parts)
     first_slots = list(accumulate(map(len, slots[:-1]), initial=0))
     return MeterData(days, first_slots, edges[:-1], slot_s, series, formats, notes + merger.notes)
+
+
+def _check_mixed_intervals(files: Sequence[MeterFile], slot_s: int) -> list[str]:
+    """Return a note if one file's long intervals make the readings of others coarser.
+
+    Raises:
+        InputError: they would become longer than an hour.
+    """
+    if len({math.lcm(900, file.interval_s) for file in files}) == 1:
+        return []
+    longest = max(files, key=lambda file: file.interval_s)
+    name, minutes = longest.problems.file, longest.interval_s // 60
+    if slot_s > SECONDS_PER_HOUR:
+        fault = f"has intervals of {minutes} minutes, unlike the other files"
+        raise InputError([Problem(name, f"{fault}; export it in quarter-hours or hours")])
+    return [f"{name} has intervals of {minutes} minutes, so all files are added up to that length"]
 
 
 def _sum_table(table: _PlacedTable, edges: IntArray, notes: list[str]) -> list[Part]:

@@ -1,0 +1,106 @@
+"""A common interval for each day, when meters with different intervals are imported separately.
+
+The ledger allocates a day only if all its readings have the same intervals. Finer readings are
+added up, which is exact; dividing the coarser ones would invent energy that nobody measured.
+"""
+
+from __future__ import annotations
+
+from math import gcd
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.ledger_days import energy_of
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.markets.sharing.days.types import MarkedEnergy, MarkedPoint
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from datetime import date
+
+    from gridpact.community.membership.types import Person
+    from gridpact.community.office import Office
+
+INTERVALS_MIN = 23
+"""Number of hours in the shortest day. Longer intervals would overstate the shared energy."""
+
+
+class AlignedReadings(NamedTuple):
+    """Readings with one interval per day, by member id and day."""
+
+    imported: dict[tuple[str, date], MarkedEnergy]
+    """Those of the import that still differ from the stored ones."""
+    stored: dict[tuple[str, date], MarkedEnergy]
+    """New versions of other members' stored readings, which had to be added up."""
+    days: list[date]
+    """Days on which any of these were added up."""
+
+    def describe(self) -> Message:
+        """Describe the days on which readings were added up."""
+        return Message(
+            "On {first} the meters have different intervals, so all members' energy is added up "
+            "and shared in the longest one.",
+            "On {count} days from {first} on the meters have different intervals, so all members' "
+            "energy is added up and shared in the longest one.",
+            count=len(self.days),
+            first=self.days[0],
+        )
+
+
+def align_intervals(
+    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> AlignedReadings:
+    """Add up new and stored readings to the longest interval of each day.
+
+    Raises:
+        InputError: that interval is longer than an hour.
+    """
+    result = AlignedReadings(dict(energies), {}, [])
+    for day in sorted({day for _, day in energies}):
+        before = {person.id: energy_of(office, person.id, day) for person in people}
+        latest = {
+            member: energy
+            for member in before
+            if (energy := energies.get((member, day)) or before[member])
+        }
+        counts = {_count(point) for energy in latest.values() for point in energy.points} - {0}
+        if len(counts) < 2:
+            continue
+        if (count := gcd(*counts)) < INTERVALS_MIN:
+            message = Message(
+                "The meters have {counts} readings on this day, which have no common interval of "
+                "an hour or less. Export the files in quarter-hours or hours.",
+                counts=", ".join(map(str, sorted(counts))),
+            )
+            raise InputError([Problem(day.isoformat(), message)])
+        is_changed = False
+        for member, energy in latest.items():
+            points, old = [_add_up(point, count) for point in energy.points], before[member]
+            target = result.imported if (member, day) in energies else result.stored
+            if old is not None and points == old.points:
+                target.pop((member, day), None)
+            else:
+                target[member, day] = MarkedEnergy(old.version + 1 if old else 1, points)
+                is_changed = True
+        if is_changed:
+            result.days.append(day)
+    return result
+
+
+def _count(point: MarkedPoint) -> int:
+    return len(point.taken_wh or point.given_wh)
+
+
+def _add_up(point: MarkedPoint, count: int) -> MarkedPoint:
+    """Return a day's readings in `count` intervals, each with the marks of its parts."""
+    size = max(_count(point) // count, 1)
+    taken, given, allocated, sold = (
+        [sum(wh[first : first + size]) for first in range(0, len(wh), size)]
+        for wh in (point.taken_wh, point.given_wh, point.allocated_wh, point.sold_wh)
+    )
+    estimated, substitute, provisional = (
+        {index // size for index in indices}
+        for indices in (point.estimated, point.substitute, point.provisional)
+    )
+    marks = sorted(estimated), sorted(substitute - provisional), sorted(provisional)
+    return MarkedPoint(point.point, taken, given, allocated, sold, *marks)
