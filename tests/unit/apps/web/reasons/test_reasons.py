@@ -284,6 +284,13 @@ def test_a_text_without_a_translation_is_marked() -> None:
             ),
             "A zahlt 9,5; B C zahlt 8 ct/kWh, während andere bis zu 11,5 bekommen: Die Gemeinsch",
         ),
+        (
+            (
+                "this is a register that was reset at 12:00 (meter replaced?): "
+                "add --set values=total, which counts 5 kWh in all"
+            ),
+            "Das ist ein Zählerstand, der bei 12:00 neu beginnt (Zählertausch?): nehmen Sie",
+        ),
         ("2026-31-11 waits for readings of Ada", '<span lang="en">2026-31-11 waits'),
     ],
 )
