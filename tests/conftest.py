@@ -1,7 +1,7 @@
-"""What every test may use: golden files, and the rule that CI skips nothing.
+"""Shared fixtures for golden files, and the rule that CI may skip no test.
 
-With `GRIDPACT_REQUIRE_SERVICES=1` a skipped test or module counts as failed: on a machine where
-everything is meant to be there, a skip would hide that something is not.
+With `GRIDPACT_REQUIRE_SERVICES=1` a skipped test or module fails, because a skip would hide a
+missing dependency on a machine that should have them all.
 """
 
 from __future__ import annotations

@@ -35,7 +35,7 @@ LAYERS = (
     "apps",
     "compat",
 )
-"""From the bottom up. Each package imports only those before it."""
+"""Package layers, lowest first. Each package imports only those before it."""
 
 # In these patterns the last match decides, and "!" excludes.
 DETERMINISTIC = (

@@ -29,7 +29,7 @@ from gridpact.node.signer.keyfile import PASSPHRASE, Effort
 
 ROOT = Path(__file__).resolve().parent.parent
 SEED = 20160609
-"""Of the built-in day."""
+"""Seed of the built-in scenario."""
 
 
 def examples(page: str, section: str) -> list[str]:
@@ -37,8 +37,8 @@ def examples(page: str, section: str) -> list[str]:
     text = (ROOT / "docs" / page).read_text(encoding="utf-8")
     _, _, text = text.partition(f"\n{section}\n")
     text = re.split(r"^## ", text, maxsplit=1, flags=re.MULTILINE)[0]
-    found = re.findall(r"^ *```python\n(.*?)^ *```", text, re.MULTILINE | re.DOTALL)
-    return [dedent(code) for code in found]
+    blocks = re.findall(r"^ *```python\n(.*?)^ *```", text, re.MULTILINE | re.DOTALL)
+    return [dedent(code) for code in blocks]
 
 
 def lines_of(code: str) -> str:
@@ -203,8 +203,8 @@ def test_a_contract_of_ones_own(
     offering, signing = examples("reference/bilateral-contracts.md", "## A contract from Python")
     names: dict[str, object] = {}
     exec(offering, names)  # noqa: S102 - the page's own
-    found = call("offers", "out/deals", "--time-zone", "Europe/Berlin").out
-    assert found in (ROOT / "docs/reference/bilateral-contracts.md").read_text(encoding="utf-8")
+    output = call("offers", "out/deals", "--time-zone", "Europe/Berlin").out
+    assert output in (ROOT / "docs/reference/bilateral-contracts.md").read_text(encoding="utf-8")
     exec(signing, names)  # noqa: S102 - the page's own
     *sent, deal = capsys.readouterr().out.splitlines()
     assert (len(sent), {line.split()[-1] for line in sent}) == (5, {"ACCEPTED"})
@@ -212,8 +212,8 @@ def test_a_contract_of_ones_own(
 
 
 @contextmanager
-def served(home: Path) -> Iterator[None]:
-    """A door in a thread, behind it a ledger on which members elect validators."""
+def serve_ledger(home: Path) -> Iterator[None]:
+    """Serve an RPC socket from a thread, for a ledger on which members elect validators."""
     members = Workload(1, 2, validators=validator_names(5), voting="elected")
     ready, over = threading.Event(), threading.Event()
 
@@ -251,7 +251,7 @@ def test_voting(
     home = Path("out/devnet/validator-1")
     home.mkdir(parents=True)
     (code,) = examples("how-to/elections.md", "## Voting")
-    with served(home):
+    with serve_ledger(home):
         exec(code, {})  # noqa: S102 - the page's own
     assert capsys.readouterr().out == "ACCEPTED\n"
     store = LedgerStore.open(home / "ledger", writable=False)

@@ -1,4 +1,4 @@
-"""What a release says of itself and of the packages that it brings."""
+"""The metadata of a release and of its dependencies."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Each tutorial, command by command; what members do in a browser is in `services/`."""
+"""Run each tutorial command by command; the browser steps are tested in `services/`."""
 
 from __future__ import annotations
 

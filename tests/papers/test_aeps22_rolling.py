@@ -59,7 +59,7 @@ def rolling(error: ForecastError, seed: int) -> Day:
 
 
 @cache
-def unified(error: ForecastError, seed: int) -> Day:
+def run_unified_day(error: ForecastError, seed: int) -> Day:
     return unified_day(day(), error, seed)
 
 
@@ -108,7 +108,7 @@ def test_surplus_falls_as_feed_in_rises() -> None:
 
 
 def test_perfect_forecasts_make_rolling_and_unified_cost_the_same() -> None:
-    again, once = rolling(PERFECT, 0), unified(PERFECT, 0)
+    again, once = rolling(PERFECT, 0), run_unified_day(PERFECT, 0)
     assert sum(dollars(again.costs_nano)) == pytest.approx(27_830.69, abs=0.01)
     assert sum(dollars(again.costs_nano)) == pytest.approx(sum(dollars(once.costs_nano)), abs=0.01)
     assert again.penalties_nano == once.penalties_nano == [0] * 4
@@ -121,7 +121,10 @@ def test_perfect_forecasts_make_rolling_and_unified_cost_the_same() -> None:
 def test_rolling_cuts_penalties_in_nine_of_ten_seeds() -> None:
     """Uses the documented forecast errors: 5 %, plus 0.9 % for each hour of lead time."""
     pairs = [
-        (sum(rolling(STAND_IN, seed).penalties_nano), sum(unified(STAND_IN, seed).penalties_nano))
+        (
+            sum(rolling(STAND_IN, seed).penalties_nano),
+            sum(run_unified_day(STAND_IN, seed).penalties_nano),
+        )
         for seed in range(SEEDS)
     ]
     assert sum(again < once for again, once in pairs) >= 9
@@ -131,7 +134,7 @@ def test_rolling_cuts_penalties_in_nine_of_ten_seeds() -> None:
 
 def test_only_sellers_pay_and_both_save() -> None:
     again = [dollars(rolling(STAND_IN, seed).penalties_nano) for seed in range(SEEDS)]
-    once = [dollars(unified(STAND_IN, seed).penalties_nano) for seed in range(SEEDS)]
+    once = [dollars(run_unified_day(STAND_IN, seed).penalties_nano) for seed in range(SEEDS)]
     for number in (MG2, MG3):
         assert sum(penalties[number] for penalties in again) < sum(
             penalties[number] for penalties in once
@@ -144,7 +147,7 @@ def test_errors_that_grow_faster_leave_more_to_save() -> None:
     fast = ForecastError(0.05, 0.018)
     seeds = range(3)
     again = sum(sum(rolling(fast, seed).penalties_nano) for seed in seeds)
-    once = sum(sum(unified(fast, seed).penalties_nano) for seed in seeds)
+    once = sum(sum(run_unified_day(fast, seed).penalties_nano) for seed in seeds)
     assert 1 - again / once > 0.25
 
 
@@ -152,7 +155,7 @@ def test_errors_that_do_not_grow_leave_nothing_to_save() -> None:
     """Rolling and unified clearing then differ only in their use of storage."""
     constant = ForecastError(0.05, 0.0)
     again = sum(dollars(rolling(constant, 0).penalties_nano))
-    once = sum(dollars(unified(constant, 0).penalties_nano))
+    once = sum(dollars(run_unified_day(constant, 0).penalties_nano))
     assert again == pytest.approx(once, rel=0.02)
 
 
@@ -171,7 +174,7 @@ def test_everything_delivered_or_compensated_balances() -> None:
 
 
 def test_storages_stay_within_their_limits_in_both() -> None:
-    for result in (rolling(STAND_IN, 1), unified(STAND_IN, 1)):
+    for result in (rolling(STAND_IN, 1), run_unified_day(STAND_IN, 1)):
         for slot in result.slots:
             for bid, content in zip(day().bids, slot.content_uwh, strict=True):
                 assert bid.storage.content_min_uwh <= content <= bid.storage.content_max_uwh
@@ -223,7 +226,7 @@ def test_splitting_a_microgrid_increases_its_gain() -> None:
 
 
 def test_first_periods_can_leave_a_loss_to_share() -> None:
-    negative = summarise_days(rolling(PERFECT, 0), unified(PERFECT, 0)).negative_slots
+    negative = summarise_days(rolling(PERFECT, 0), run_unified_day(PERFECT, 0)).negative_slots
     assert negative == [21, 22]
 
 
@@ -336,7 +339,7 @@ def test_penalties_count_missing_energy_at_retail_and_green_loss() -> None:
 @pytest.mark.parametrize("seed", [0, 4])
 def test_unified_plan_is_followed_as_far_as_storages_allow(seed: int) -> None:
     """Uses very large forecast errors; in seed 4 a storage would otherwise overflow."""
-    result = unified(ForecastError(3.0, 0.0), seed)
+    result = run_unified_day(ForecastError(3.0, 0.0), seed)
     planned = result.windows[0]
     assert planned is not None
     discharged = np.array(
@@ -351,7 +354,7 @@ def test_unified_plan_is_followed_as_far_as_storages_allow(seed: int) -> None:
 
 
 def test_stored_energy_that_is_missing_after_the_day_is_paid_for() -> None:
-    result = unified(ForecastError(3.0, 0.0), 0)
+    result = run_unified_day(ForecastError(3.0, 0.0), 0)
     for number, bid in enumerate(day().bids):
         missing_uwh = max(0, bid.storage.content_end_uwh - result.slots[-1].content_uwh[number])
         owed = missing_uwh // 10**6 * day().terms.end_micro_per_kwh

@@ -98,7 +98,7 @@ def change(folder: Path, table: str, where: str, column: str, value: object) -> 
         db.commit()
 
 
-def stored(folder: Path, table: str, where: str, column: str) -> bytes:
+def read_cell(folder: Path, table: str, where: str, column: str) -> bytes:
     with closing(sqlite3.connect(folder / "ledger.sqlite")) as db:
         query = f"SELECT {column} FROM {table} WHERE {where}"  # noqa: S608
         ((value,),) = db.execute(query).fetchall()
@@ -121,7 +121,7 @@ def test_a_microgram_that_was_changed_is_found(
     ledger: Path, table: str, where: str, kind: type[Any], field: str
 ) -> None:
     column = "data" if table == "private_documents" else "value"
-    value = decode(kind, stored(ledger, table, where, column))
+    value = decode(kind, read_cell(ledger, table, where, column))
     more = msgspec.structs.replace(value, **{field: getattr(value, field) + 1})
     change(ledger, table, where, column, encode(more))
     violations = "\n".join(audit_ledger(ledger).violations)
@@ -350,7 +350,7 @@ def test_a_forgotten_member_leaves_no_carbon_behind(ledger: Path) -> None:
 def test_remaining_lines_are_audited_after_another_member_is_erased(ledger: Path) -> None:
     """Their blocks are no longer executed, so they are checked against the statement's tree."""
     forget_participant(ledger, "bob", SEED)
-    line = decode(CarbonLine, stored(ledger, "private_documents", LINE, "data"))
+    line = decode(CarbonLine, read_cell(ledger, "private_documents", LINE, "data"))
     more = msgspec.structs.replace(line, supplied_ug=line.supplied_ug + 1)
     change(ledger, "private_documents", LINE, "data", encode(more))
     violations = audit_ledger(ledger).violations

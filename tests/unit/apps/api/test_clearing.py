@@ -1,4 +1,4 @@
-"""`clear_auction`: any kind of columns gives the same trades, and what is wrong is named."""
+"""`clear_auction` gives the same trades for every column type, and reports invalid input."""
 
 from __future__ import annotations
 
@@ -97,7 +97,7 @@ def test_other_markets_by_name() -> None:
 
 
 def test_everything_wrong_is_said_at_once() -> None:
-    found = problems(
+    messages = problems(
         {"price_micro_per_kwh": [0.3], "side": ["bid"]},
         {"price_micro_per_kwh": [1, 2], "energy_wh": [[1], [2]], "order_id": [1, 1]},
         tie="first",
@@ -109,7 +109,7 @@ def test_everything_wrong_is_said_at_once() -> None:
         "bids.price_micro_per_kwh: has type float64",
         "offers.energy_wh: has type int64 and 2 dimensions",
     ):
-        assert words in found
+        assert words in messages
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,7 @@
-"""Markets side by side: each row is what a run of that market alone comes to.
+"""Market comparison: each row equals the result of running that market alone.
 
-Method: a small day goes through three markets in this process, one of which refuses it; the same
-markets are then run by themselves.
+Method: a small day runs through three markets in this process, one of which rejects it. The same
+markets are then run individually.
 """
 
 from __future__ import annotations
@@ -68,38 +68,40 @@ def compared(day: Path) -> Iterator[Comparison]:
 
 
 def of(compared: Comparison, market: str) -> MarketDay:
-    (found,) = (each for each in compared.days if each.market == market)
-    return found
+    (compared_day,) = (candidate for candidate in compared.days if candidate.market == market)
+    return compared_day
 
 
 @pytest.mark.parametrize("market", ["auction", "sharing"])
 def test_figures_are_those_of_a_run_of_that_market(
     compared: Comparison, day: Path, market: str
 ) -> None:
-    found = comparison_json(compared)["markets"][market]  # type: ignore[index]
+    reported = comparison_json(compared)["markets"][market]  # type: ignore[index]
     with gridpact.run(day, market=market) as run:
         alone: dict[str, Any] = run_json(run.result, None)
         members = run.members
         slots, gains = run.slots, run.result.gains
-        owners = {each.participant_id for each in run.result.scenario.members if each.pv_column}
-    assert found["gains_nano"] == dict(
+        owners = {
+            member.participant_id for member in run.result.scenario.members if member.pv_column
+        }
+    assert reported["gains_nano"] == dict(
         zip(members["participant"], members["difference_nano"], strict=True)
     )
-    assert found["gain_nano"] == members["difference_nano"].sum()
+    assert reported["gain_nano"] == members["difference_nano"].sum()
     assert len(owners) == 3
-    assert found["plant_gain_nano"] == sum(found["gains_nano"][name] for name in owners)
-    contracted_wh = found["traded_wh"] if market == "sharing" else slots["contracted_wh"].sum()
-    assert found["shared_later_wh"] == found["traded_wh"] - contracted_wh
-    assert found["worst_off"]["gain_nano"] == members["difference_nano"].min()
-    assert (found["paid_nano"], found["received_nano"]) == (
+    assert reported["plant_gain_nano"] == sum(reported["gains_nano"][name] for name in owners)
+    contracted_wh = reported["traded_wh"] if market == "sharing" else slots["contracted_wh"].sum()
+    assert reported["shared_later_wh"] == reported["traded_wh"] - contracted_wh
+    assert reported["worst_off"]["gain_nano"] == members["difference_nano"].min()
+    assert (reported["paid_nano"], reported["received_nano"]) == (
         gains.buyer_cost_nano,
         gains.seller_income_nano,
     )
-    assert found["traded_wh"] == alone["traded_wh"] > 0
-    assert found["grid_import_wh"] == slots["grid_import_wh"].sum()
-    assert found["import_peak_w"] == -slots["metered_net_wh"].min()
-    assert found["transactions"] == alone["ledger"]["transactions"]
-    assert found["transaction_bytes"] == alone["bytes"]["envelopes"] + alone["bytes"]["payloads"]
+    assert reported["traded_wh"] == alone["traded_wh"] > 0
+    assert reported["grid_import_wh"] == slots["grid_import_wh"].sum()
+    assert reported["import_peak_w"] == -slots["metered_net_wh"].min()
+    assert reported["transactions"] == alone["ledger"]["transactions"]
+    assert reported["transaction_bytes"] == alone["bytes"]["envelopes"] + alone["bytes"]["payloads"]
 
 
 def test_without_a_market_bills_are_the_tariffs_alone(compared: Comparison, day: Path) -> None:
@@ -117,7 +119,7 @@ def test_without_a_market_bills_are_the_tariffs_alone(compared: Comparison, day:
 def test_a_market_that_the_day_does_not_fit_is_named_with_the_reason(
     compared: Comparison,
 ) -> None:
-    assert [each.market for each in compared.days] == [TARIFFS, "auction", "sharing"]
+    assert [market_day.market for market_day in compared.days] == [TARIFFS, "auction", "sharing"]
     assert list(compared.refused) == ["microgrid"]
     (reason,) = compared.refused["microgrid"]
     assert "microgrids do not plan" in reason

@@ -1,4 +1,4 @@
-"""Sweeps: every combination once, whatever ends them, and nothing before all of it is right."""
+"""Sweeps validate the whole grid first, and run every combination exactly once."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def table(scenario):
     return gridpact.sweep(scenario, GRID, jobs=1)
 
 
-def refused(scenario, grid, **options):
+def sweep_problems(scenario, grid, **options):
     with pytest.raises(InputError) as refusal:
         gridpact.sweep(scenario, grid, jobs=1, **options)
     return [str(problem) for problem in refusal.value.problems]
@@ -52,11 +52,11 @@ def test_an_interrupted_sweep_runs_only_what_is_missing(scenario, table, tmp_pat
         gridpact.sweep(scenario, GRID, out=tmp_path, jobs=1, progress=interrupt)
     assert len(pl.read_parquet(tmp_path / FILE)) == 3
     told = []
-    found = gridpact.sweep(
+    results = gridpact.sweep(
         scenario, GRID, out=tmp_path, jobs=1, progress=lambda *numbers: told.append(numbers)
     )
     assert told == [(3, 4), (4, 4)]
-    assert_frame_equal(found, table)
+    assert_frame_equal(results, table)
     assert_frame_equal(pl.read_parquet(tmp_path / FILE), table)
 
 
@@ -65,53 +65,53 @@ def test_a_folder_takes_more_values_and_nothing_else(scenario, tmp_path, monkeyp
     gridpact.sweep(scenario, {"seed": [1]}, out=out, jobs=1)
     assert gridpact.sweep(scenario, {"seed": [2, 1]}, out=out, jobs=1)["seed"].to_list() == [1, 2]
     kept = (out / FILE).read_bytes()
-    (other,) = refused(scenario, {"days": [1]}, out=out)
+    (other,) = sweep_problems(scenario, {"days": [1]}, out=out)
     assert "its runs vary seed; vary the same, or name another folder" in other
-    (apart,) = refused(scenario, {"seed": [3]}, out=out)
+    (apart,) = sweep_problems(scenario, {"seed": [3]}, out=out)
     assert "has other runs; repeat some of their values" in apart
     changed = write_scenario(tmp_path)
     changed.write_text(changed.read_text().replace("300_000", "310_000"))
-    (stale,) = refused(changed, {"seed": [1, 3]}, out=out)
+    (stale,) = sweep_problems(changed, {"seed": [1, 3]}, out=out)
     assert "the scenario, its data, gridpact or a plug-in have changed" in stale
     data = write_scenario(tmp_path).parent / "homes.csv"
     data.write_text(data.read_text().replace(",300,", ",301,", 1))
-    (stale,) = refused(changed, {"seed": [1, 3]}, out=out)
+    (stale,) = sweep_problems(changed, {"seed": [1, 3]}, out=out)
     assert "have changed" in stale
     with monkeypatch.context() as installed:
         installed.setattr(
             "gridpact.simulation.scenario.variants.versions", lambda: ["market-of-lea 3"]
         )
-        (stale,) = refused(scenario, {"seed": [1, 3]}, out=out)
+        (stale,) = sweep_problems(scenario, {"seed": [1, 3]}, out=out)
         assert "a plug-in have changed" in stale
     with lock_folder(out):
-        (busy,) = refused(scenario, {"seed": [1]}, out=out)
+        (busy,) = sweep_problems(scenario, {"seed": [1]}, out=out)
     assert "another sweep writes here" in busy
     assert (out / FILE).read_bytes() == kept
 
 
 def test_wrong_values_are_refused_with_what_they_come_with(scenario, tmp_path):
     grid = {"market.tie": ["time"], "market.mechanism": ["auction", "sharing"], "seed": [1, -1]}
-    problems = refused(scenario, grid, out=tmp_path / "out")
+    problems = sweep_problems(scenario, grid, out=tmp_path / "out")
     assert (
         "small.toml: seed: -1 is not allowed; allowed: a whole number from 0 to "
         "9223372036854775807; give a number in this range"
     ) in problems
     (tie,) = (problem for problem in problems if "market.tie" in problem)
     assert tie.endswith("remove it (with market.mechanism = 'sharing')")
-    (day,) = refused(scenario, {"first_day": [date(2024, 5, 1)], "seed": [1, 2]})
+    (day,) = sweep_problems(scenario, {"first_day": [date(2024, 5, 1)], "seed": [1, 2]})
     assert "the profiles hold" in day
-    assert "10,001 combinations" in refused(scenario, {"seed": range(10**12)})[0]
+    assert "10,001 combinations" in sweep_problems(scenario, {"seed": range(10**12)})[0]
     assert not (tmp_path / "out").exists()
 
 
 def test_a_market_takes_members_whose_keys_only_another_one_knows(scenario):
     grid = {"market": ["auction", "sharing"], "market.tie": ["time"]}
-    found = gridpact.sweep(scenario, grid, jobs=1)
-    assert found["orders"].to_list() == [94, 0]
+    results = gridpact.sweep(scenario, grid, jobs=1)
+    assert results["orders"].to_list() == [94, 0]
     run = gridpact.run(scenario, engine="memory", market="sharing")
-    assert found["difference_nano"][1] == run.members["difference_nano"].sum()
-    assert found["transactions"][1] == run.result.ledger.transactions > 0
-    (unknown,) = refused(scenario, {"market": ["auktion"]})
+    assert results["difference_nano"][1] == run.members["difference_nano"].sum()
+    assert results["transactions"][1] == run.result.ledger.transactions > 0
+    (unknown,) = sweep_problems(scenario, {"market": ["auktion"]})
     assert unknown.startswith("market: 'auktion' is not one of: auction, uniform")
 
 

@@ -57,10 +57,10 @@ def cluster_of(workers, failures=3):
 
 def test_a_cluster_that_loses_a_worker_comes_to_the_same(scenario, expected):
     with cluster_of(3) as (address, kill):
-        found = gridpact.sweep(
+        results = gridpact.sweep(
             scenario, GRID, dask=address, progress=lambda done, _: done == 3 and kill()
         )
-    assert_frame_equal(found, expected)
+    assert_frame_equal(results, expected)
 
 
 def test_a_run_that_kills_its_workers_is_named_and_the_others_are_kept(scenario, tmp_path):
@@ -100,8 +100,8 @@ def test_finished_runs_outlive_a_killed_process(scenario, expected, tmp_path):
     assert ended.returncode == -signal.SIGKILL
     assert len(pl.read_parquet(tmp_path / FILE)) == kept + 2
     told = []
-    found = gridpact.sweep(
+    results = gridpact.sweep(
         scenario, GRID, out=tmp_path, jobs=2, progress=lambda done, _: told.append(done)
     )
     assert told == list(range(kept + 2, 17))
-    assert_frame_equal(found, expected)
+    assert_frame_equal(results, expected)

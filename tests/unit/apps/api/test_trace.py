@@ -33,42 +33,42 @@ def two_snapshots() -> SolvedFlow:
 
 def test_arrays_and_tables_agree() -> None:
     flow = two_snapshots()
-    found = gridpact.trace(flow, [0.4], at="2024-06-01T12:00:00Z", hours=0.25)
+    result = gridpact.trace(flow, [0.4], at="2024-06-01T12:00:00Z", hours=0.25)
     plain = trace(flow, np.array([0.4]))
-    np.testing.assert_array_equal(found.low.bus_t_per_mwh, plain.bus_t_per_mwh)
-    assert found.high is found.low
-    assert found.buses.columns == ["snapshot", "start_utc", "bus", "t_per_mwh", "t_per_mwh_max"]
-    assert found.buses["t_per_mwh"].to_list() == plain.bus_t_per_mwh.ravel().tolist()
-    assert found.buses["snapshot"].to_list() == [0, 0, 1, 1]
+    np.testing.assert_array_equal(result.low.bus_t_per_mwh, plain.bus_t_per_mwh)
+    assert result.high is result.low
+    assert result.buses.columns == ["snapshot", "start_utc", "bus", "t_per_mwh", "t_per_mwh_max"]
+    assert result.buses["t_per_mwh"].to_list() == plain.bus_t_per_mwh.ravel().tolist()
+    assert result.buses["snapshot"].to_list() == [0, 0, 1, 1]
     starts = [datetime(2024, 6, 1, 12, minute, tzinfo=UTC) for minute in (0, 15)]
-    assert found.snapshots["start_utc"].to_list() == starts
-    assert found.loads["t_per_h"].to_list() == plain.load_t_per_h.ravel().tolist()
-    assert found.sources["kind"].to_list() == ["generation"] * 2
-    assert found.branches["gains_power"].to_list() == [False, True]
-    assert found.gains_power.tolist() == [[False], [True]]
-    assert found.snapshots["gaining_branches"].to_list() == [0, 1]
-    lost = found.snapshots["lost_t_per_h"].to_list()
+    assert result.snapshots["start_utc"].to_list() == starts
+    assert result.loads["t_per_h"].to_list() == plain.load_t_per_h.ravel().tolist()
+    assert result.sources["kind"].to_list() == ["generation"] * 2
+    assert result.branches["gains_power"].to_list() == [False, True]
+    assert result.gains_power.tolist() == [[False], [True]]
+    assert result.snapshots["gaining_branches"].to_list() == [0, 1]
+    lost = result.snapshots["lost_t_per_h"].to_list()
     assert lost == pytest.approx([0.04, -0.2], rel=1e-9)
-    assert found.stores.height == 0
-    assert found.buses is found.buses
-    assert repr(found) == "<CarbonTrace, 2 snapshots, 2 buses, 1 sources>"
+    assert result.stores.height == 0
+    assert result.buses is result.buses
+    assert repr(result) == "<CarbonTrace, 2 snapshots, 2 buses, 1 sources>"
 
 
 def test_null_where_nothing_flows() -> None:
     flow = make_flow([("a", "b", 0.0, 0.0)], [("g", "a", 1.0)], [("l", "a", 1.0)])
-    found = gridpact.trace(flow, [0.4])
-    assert found.buses["t_per_mwh"].to_list() == [0.4, None]
-    assert found.branches["t_per_mwh"].to_list() == [None]
-    assert found.buses["start_utc"].to_list() == [None, None]
-    assert found.start_s is None
+    result = gridpact.trace(flow, [0.4])
+    assert result.buses["t_per_mwh"].to_list() == [0.4, None]
+    assert result.branches["t_per_mwh"].to_list() == [None]
+    assert result.buses["start_utc"].to_list() == [None, None]
+    assert result.start_s is None
 
 
 def test_sources_by_name_kind_and_technology(tmp_path: Path) -> None:
     path = write_flow(tmp_path, FLOW)
-    found = gridpact.trace(path, {"import": (0.3, 0.5), "pv": "wind-onshore"})
-    assert found.sources["t_per_h"].to_list() == pytest.approx([0.63, 0.0, 0.0], rel=1e-14)
-    assert found.sources["t_per_h_max"].to_list() == pytest.approx([1.05, 0.0, 0.0], rel=1e-14)
-    assert found.high is not found.low
+    result = gridpact.trace(path, {"import": (0.3, 0.5), "pv": "wind-onshore"})
+    assert result.sources["t_per_h"].to_list() == pytest.approx([0.63, 0.0, 0.0], rel=1e-14)
+    assert result.sources["t_per_h_max"].to_list() == pytest.approx([1.05, 0.0, 0.0], rel=1e-14)
+    assert result.high is not result.low
     flow = two_snapshots()
     named = gridpact.trace(flow, {"g": 0.4})
     np.testing.assert_array_equal(named.low.bus_t_per_mwh, np.full((2, 2), 0.4))
@@ -82,17 +82,17 @@ def test_a_network_over_time(tmp_path: Path) -> None:
         f"2024-06-01T{hour}:00:00Z,{value}\n" for hour, value in ((12, 1), (13, 2), (14, 3))
     )
     (tmp_path / "imports.csv").write_text(imports, encoding="utf-8")
-    found = gridpact.trace(
+    result = gridpact.trace(
         grid_folder(folder),
         {"generation": 0.0},
         imports=tmp_path / "imports.csv",
         injections=tmp_path / "loads.csv",
     )
-    grid = found.sources.filter(pl.col("source") == "grid")
+    grid = result.sources.filter(pl.col("source") == "grid")
     rho = (grid["t_per_h"] / grid["p_mw"]).to_list()
     assert rho[:2] == pytest.approx([1e-6, 2e-6], rel=1e-12)
-    assert found.hours == 1.0
-    assert np.abs(found.low.residual_t_per_h).max() < 1e-12
+    assert result.hours == 1.0
+    assert np.abs(result.low.residual_t_per_h).max() < 1e-12
 
 
 def test_a_plant_that_rests_is_a_source_all_the_same(
@@ -127,8 +127,8 @@ def test_the_documented_file(tmp_path: Path) -> None:
     (text,) = examples("reference/carbon.md", "gridpact-solved-flows-1")
     path = tmp_path / "flows.jsonl"
     path.write_text(text, encoding="utf-8")
-    found = gridpact.trace(path)
-    assert found.loads.filter(pl.col("load") == "a")["t_per_h"].to_list() == [0.4, 1.2 * 0.35]
+    result = gridpact.trace(path)
+    assert result.loads.filter(pl.col("load") == "a")["t_per_h"].to_list() == [0.4, 1.2 * 0.35]
 
 
 def test_the_documented_call(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -161,15 +161,15 @@ def test_stores_in_memory() -> None:
     flow = schedule((1.0, 0.0), (0.0, 1.0))
     e = np.array([[0.5, 0], [0.4, 0]])
     expected = trace_with_stores(Tracer(flow.network), flow, e, [BATTERY], 1.0)
-    found = gridpact.trace(flow, e, stores=[BATTERY])
-    np.testing.assert_array_equal(found.low.bus_t_per_mwh, expected.trace.bus_t_per_mwh)
-    assert found.store_states is not None
-    np.testing.assert_array_equal(found.store_states.low_carbon_t, expected.carbon_t)
+    result = gridpact.trace(flow, e, stores=[BATTERY])
+    np.testing.assert_array_equal(result.low.bus_t_per_mwh, expected.trace.bus_t_per_mwh)
+    assert result.store_states is not None
+    np.testing.assert_array_equal(result.store_states.low_carbon_t, expected.carbon_t)
 
 
 def test_a_page(tmp_path: Path) -> None:
-    found = gridpact.trace(two_snapshots(), [0.4], at=datetime(2024, 6, 1, tzinfo=UTC))
-    page = found.report(tmp_path / "new" / "folder")
+    result = gridpact.trace(two_snapshots(), [0.4], at=datetime(2024, 6, 1, tzinfo=UTC))
+    page = result.report(tmp_path / "new" / "folder")
     data = page.read_text(encoding="utf-8").split('id="page-data">')[1].split("</script>")[0]
     assert list(json.loads(data)["figures"]) == [
         *("carbon-mix", "carbon-intensity", "carbon-map", "carbon-flows")
@@ -233,6 +233,6 @@ def test_an_interval_of_a_store_that_is_not_followed(tmp_path: Path) -> None:
         "charge_efficiency": 1.0,
         "discharge_efficiency": 1.0,
     }
-    found = gridpact.trace(write_flow(tmp_path, flow))
-    assert found.sources["t_per_h"][2] == pytest.approx(0.03, rel=1e-14)
-    assert found.stores["energy_mwh"].to_list() == pytest.approx([0.9], rel=1e-14)
+    result = gridpact.trace(write_flow(tmp_path, flow))
+    assert result.sources["t_per_h"][2] == pytest.approx(0.03, rel=1e-14)
+    assert result.stores["energy_mwh"].to_list() == pytest.approx([0.9], rel=1e-14)

@@ -17,8 +17,8 @@ from gridpact.apps.manual.sources import manual_pages
 ROOT = Path(__file__).resolve().parents[4]
 
 
-class Found(HTMLParser):
-    """What a page names and loads."""
+class PageReferences(HTMLParser):
+    """Collects a page's element ids, links and loaded resources."""
 
     def __init__(self, text: str) -> None:
         super().__init__()
@@ -43,11 +43,13 @@ def site() -> dict[str, bytes]:
 
 
 @pytest.fixture(scope="module")
-def pages(site: dict[str, bytes]) -> dict[str, Found]:
-    return {name: Found(data.decode()) for name, data in site.items() if name.endswith(".html")}
+def pages(site: dict[str, bytes]) -> dict[str, PageReferences]:
+    return {
+        name: PageReferences(data.decode()) for name, data in site.items() if name.endswith(".html")
+    }
 
 
-def test_every_link_leads_somewhere(pages: dict[str, Found]) -> None:
+def test_every_link_leads_somewhere(pages: dict[str, PageReferences]) -> None:
     """To a heading, or to a file of the repository that the site does not have."""
     dead = []
     for name, page in pages.items():
@@ -60,7 +62,9 @@ def test_every_link_leads_somewhere(pages: dict[str, Found]) -> None:
     assert not dead, "\n".join(dead)
 
 
-def test_nothing_is_loaded_from_elsewhere(site: dict[str, bytes], pages: dict[str, Found]) -> None:
+def test_nothing_is_loaded_from_elsewhere(
+    site: dict[str, bytes], pages: dict[str, PageReferences]
+) -> None:
     loaded = {address for page in pages.values() for address in page.loads}
     assert {"manual.css", "manual.js"} <= loaded
     assert loaded - {"data:,"} <= set(site)

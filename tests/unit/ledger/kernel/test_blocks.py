@@ -95,12 +95,12 @@ def test_the_order_of_transactions_is_part_of_a_proposal() -> None:
 
 
 def test_hashes_are_domain_separated() -> None:
-    def tagged(tag: bytes, data: bytes) -> bytes:
+    def hash_with_tag(tag: bytes, data: bytes) -> bytes:
         return sha256(bytes([len(tag)]) + tag + data).digest()
 
-    assert record_hash(RECORD) == tagged(b"gridpact/record/v1", encode(RECORD))
-    assert proposal_hash(PROPOSAL) == tagged(b"gridpact/proposal/v1", encode(PROPOSAL))
-    assert engine_root(ENGINE) == tagged(b"gridpact/engine/v1", encode(ENGINE))
+    assert record_hash(RECORD) == hash_with_tag(b"gridpact/record/v1", encode(RECORD))
+    assert proposal_hash(PROPOSAL) == hash_with_tag(b"gridpact/proposal/v1", encode(PROPOSAL))
+    assert engine_root(ENGINE) == hash_with_tag(b"gridpact/engine/v1", encode(ENGINE))
 
 
 def test_validators_id_depends_only_on_validators_and_weights() -> None:

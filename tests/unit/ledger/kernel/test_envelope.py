@@ -27,7 +27,7 @@ from gridpact.ledger.kernel.envelope import (
 )
 
 
-class Unsigned(Wire, frozen=True):
+class SignedFields(Wire, frozen=True):
     """The seven fields of an envelope that its signature covers."""
 
     version: int
@@ -65,8 +65,8 @@ def sign_example(chain: bytes = CHAIN, nonce: int = 1, sealed: bytes = SEALED) -
     )
 
 
-def unsigned(envelope: Envelope) -> Unsigned:
-    return Unsigned(*(getattr(envelope, name) for name in Unsigned.__struct_fields__))
+def fields_to_sign(envelope: Envelope) -> SignedFields:
+    return SignedFields(*(getattr(envelope, name) for name in SignedFields.__struct_fields__))
 
 
 def signature_is_good(raw: bytes, chain: bytes) -> bool:
@@ -80,7 +80,7 @@ def signature_is_good(raw: bytes, chain: bytes) -> bool:
 
 def test_envelope_contains_its_fields_and_the_payload_hash() -> None:
     envelope = decode(Envelope, sign_example())
-    assert unsigned(envelope) == Unsigned(
+    assert fields_to_sign(envelope) == SignedFields(
         ENVELOPE_VERSION, 21, "ann", 1, 900, encode(Body(7)), sha256(SEALED).digest()
     )
     assert decode(Envelope, sign_example(sealed=b"")).payload_hash == b""
@@ -89,10 +89,10 @@ def test_envelope_contains_its_fields_and_the_payload_hash() -> None:
 def test_the_signature_is_the_last_field_behind_a_header_of_two_bytes() -> None:
     raw = sign_example()
     envelope = decode(Envelope, raw)
-    assert Envelope.__struct_fields__ == (*Unsigned.__struct_fields__, "signature")
+    assert Envelope.__struct_fields__ == (*SignedFields.__struct_fields__, "signature")
     assert raw[0] == 0x98  # an array of eight
     assert raw[-66:] == b"\xc4\x40" + envelope.signature
-    assert raw[1:-66] == encode(unsigned(envelope))[1:]
+    assert raw[1:-66] == encode(fields_to_sign(envelope))[1:]
 
 
 @given(
@@ -112,7 +112,7 @@ def test_the_signature_is_the_last_field_behind_a_header_of_two_bytes() -> None:
 def test_the_digest_is_over_the_chain_and_the_seven_fields(
     envelope: Envelope, chain: bytes
 ) -> None:
-    message = b"gridpact/tx/v1" + chain + encode(unsigned(envelope))
+    message = b"gridpact/tx/v1" + chain + encode(fields_to_sign(envelope))
     assert signing_digest(chain, encode(envelope)) == sha256(message).digest()
 
 

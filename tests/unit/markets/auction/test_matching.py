@@ -55,7 +55,7 @@ def read_side(table: str, side: str) -> tuple[list[str], Orders]:
     )
 
 
-def cleared(table: str, tie: TieRule) -> tuple[str, int | None, dict[str, int]]:
+def clear_table(table: str, tie: TieRule) -> tuple[str, int | None, dict[str, int]]:
     """Return the trades as a table, Pa in micro per kWh, and the orders with unfilled energy."""
     bid_ids, bids = read_side(table, "bid")
     offer_ids, offers = read_side(table, "offer")
@@ -76,7 +76,7 @@ def cleared(table: str, tie: TieRule) -> tuple[str, int | None, dict[str, int]]:
     )
 
 
-def expected(table: str) -> str:
+def normalize_table(table: str) -> str:
     lines = [line.split("#")[0].split() for line in table.strip().splitlines()]
     return "\n".join(" ".join(line) for line in lines)
 
@@ -86,7 +86,7 @@ def expected(table: str) -> str:
 
 @pytest.mark.parametrize("tie", TieRule)
 def test_one_pair_trades_at_the_midpoint(tie: TieRule) -> None:
-    trades, reference, left = cleared(
+    trades, reference, left = clear_table(
         """
         s1 offer 500 10
         b1 bid   600 10
@@ -100,7 +100,7 @@ def test_one_pair_trades_at_the_midpoint(tie: TieRule) -> None:
 
 @pytest.mark.parametrize("tie", TieRule)
 def test_matching_stops_when_the_best_offer_exceeds_the_best_bid(tie: TieRule) -> None:
-    trades, reference, left = cleared(
+    trades, reference, left = clear_table(
         """
         s2 offer 500 10
         b3 bid   450  3
@@ -110,7 +110,7 @@ def test_matching_stops_when_the_best_offer_exceeds_the_best_bid(tie: TieRule) -
         """,
         tie,
     )
-    assert trades == expected(
+    assert trades == normalize_table(
         """
         1 s1 b1 5 1000  # 400 + 600; b1 has 3 left
         1 s2 b1 3 1100  # 500 + 600; s2 has 7 left
@@ -123,7 +123,7 @@ def test_matching_stops_when_the_best_offer_exceeds_the_best_bid(tie: TieRule) -
 
 @pytest.mark.parametrize("tie", TieRule)
 def test_an_offer_at_the_price_of_the_bid_trades(tie: TieRule) -> None:
-    trades, _, left = cleared(
+    trades, _, left = clear_table(
         """
         s1 offer 500 3
         b1 bid   500 2
@@ -136,7 +136,7 @@ def test_an_offer_at_the_price_of_the_bid_trades(tie: TieRule) -> None:
 
 @pytest.mark.parametrize("tie", TieRule)
 def test_nothing_crosses(tie: TieRule) -> None:
-    trades, reference, left = cleared(
+    trades, reference, left = clear_table(
         """
         s1 offer 501 3 400
         b1 bid   500 2 600
@@ -151,7 +151,7 @@ def test_nothing_crosses(tie: TieRule) -> None:
 @pytest.mark.parametrize("tie", TieRule)
 @pytest.mark.parametrize("table", ["s1 offer 500 3", "b1 bid 500 3"])
 def test_one_side_is_empty(table: str, tie: TieRule) -> None:
-    trades, reference, left = cleared(table, tie)
+    trades, reference, left = clear_table(table, tie)
     assert (trades, reference) == ("", None)
     assert list(left.values()) == [3]
 
@@ -188,9 +188,9 @@ SCARCE = """
 
 
 def test_pro_rata_splits_the_marginal_level_by_largest_remainder() -> None:
-    trades, _, left = cleared(SCARCE, PRO_RATA)
+    trades, _, left = clear_table(SCARCE, PRO_RATA)
     # 20 of 60: s1 10/3 = 3 rest 1/3, s2 20/3 = 6 rest 2/3, s3 10; the last Wh to s2
-    assert trades == expected(
+    assert trades == normalize_table(
         """
         1 s1 b1  3 1100
         1 s2 b1  7 1100
@@ -201,8 +201,8 @@ def test_pro_rata_splits_the_marginal_level_by_largest_remainder() -> None:
 
 
 def test_time_serves_the_earliest_and_then_the_smaller_id() -> None:
-    trades, _, left = cleared(SCARCE.replace("b1 bid   600 20", "b1 bid 600 35"), TIME)
-    assert trades == expected(
+    trades, _, left = clear_table(SCARCE.replace("b1 bid   600 20", "b1 bid 600 35"), TIME)
+    assert trades == normalize_table(
         """
         1 s3 b1 30 1100  # at 1 ms
         1 s1 b1  5 1100  # at 2 ms like s2, but the smaller id
@@ -213,11 +213,11 @@ def test_time_serves_the_earliest_and_then_the_smaller_id() -> None:
 
 def test_pro_rata_does_not_look_at_the_time() -> None:
     late = SCARCE.replace("- 1", "- 99").replace("- 2", "- 0")
-    assert cleared(late, PRO_RATA) == cleared(SCARCE, PRO_RATA)
+    assert clear_table(late, PRO_RATA) == clear_table(SCARCE, PRO_RATA)
 
 
 def test_equal_remainders_go_by_rank_and_may_leave_an_order_with_nothing() -> None:
-    trades, _, left = cleared(
+    trades, _, left = clear_table(
         """
         b1 bid   500 1
         b2 bid   500 1
@@ -227,7 +227,7 @@ def test_equal_remainders_go_by_rank_and_may_leave_an_order_with_nothing() -> No
         PRO_RATA,
     )
     # 2 of 3: each 2/3, floors 0, two Wh left, equal remainders: b1 and b2
-    assert trades == expected(
+    assert trades == normalize_table(
         """
         1 s1 b1 1 900
         1 s1 b2 1 900
@@ -237,7 +237,7 @@ def test_equal_remainders_go_by_rank_and_may_leave_an_order_with_nothing() -> No
 
 
 def test_only_the_marginal_level_is_split() -> None:
-    trades, _, left = cleared(
+    trades, _, left = clear_table(
         """
         b1 bid   600  5
         b2 bid   550 10
@@ -249,7 +249,7 @@ def test_only_the_marginal_level_is_split() -> None:
         PRO_RATA,
     )
     # 18 Wh cross: b1 5 whole, 13 of 20 at 550: 6.5 each, the half to b2
-    assert trades == expected(
+    assert trades == normalize_table(
         """
         1 s1 b1 5 1000
         1 s1 b2 7  950
@@ -267,10 +267,10 @@ def test_queue_of_equal_prices_is_by_id_under_pro_rata_and_by_time_under_time() 
         b1 bid   600 5 - 9
         b2 bid   600 5 - 8
         """
-    by_id, _, _ = cleared(table, PRO_RATA)
-    assert by_id == expected("1 s1 b1 5 1100\n1 s2 b2 5 1100")
-    by_time, _, _ = cleared(table, TIME)
-    assert by_time == expected("1 s2 b2 5 1100\n1 s1 b1 5 1100")
+    by_id, _, _ = clear_table(table, PRO_RATA)
+    assert by_id == normalize_table("1 s1 b1 5 1100\n1 s2 b2 5 1100")
+    by_time, _, _ = clear_table(table, TIME)
+    assert by_time == normalize_table("1 s2 b2 5 1100\n1 s1 b1 5 1100")
 
 
 @pytest.mark.parametrize("tie", TieRule)
@@ -281,15 +281,15 @@ def test_everything_equal(tie: TieRule) -> None:
         b1 bid   500 4
         b2 bid   500 4
         """
-    trades, reference, left = cleared(table, tie)
-    assert trades == expected("1 s1 b1 4 1000\n1 s2 b2 4 1000")
+    trades, reference, left = clear_table(table, tie)
+    assert trades == normalize_table("1 s1 b1 4 1000\n1 s2 b2 4 1000")
     assert reference == 500_000
     assert left == {}
 
 
 @pytest.mark.parametrize("tie", TieRule)
 def test_all_prices_equal_and_one_side_long(tie: TieRule) -> None:
-    trades, _, left = cleared(
+    trades, _, left = clear_table(
         """
         s1 offer 500 3
         s2 offer 500 9
@@ -298,10 +298,10 @@ def test_all_prices_equal_and_one_side_long(tie: TieRule) -> None:
         tie,
     )
     if tie == PRO_RATA:  # 8 of 12: 2 and 6
-        assert trades == expected("1 s1 b1 2 1000\n1 s2 b1 6 1000")
+        assert trades == normalize_table("1 s1 b1 2 1000\n1 s2 b1 6 1000")
         assert left == {"s1": 1, "s2": 3}
     else:
-        assert trades == expected("1 s1 b1 3 1000\n1 s2 b1 5 1000")
+        assert trades == normalize_table("1 s1 b1 3 1000\n1 s2 b1 5 1000")
         assert left == {"s2": 4}
 
 
@@ -318,8 +318,8 @@ SHADED = """
 
 @pytest.mark.parametrize("tie", TieRule)
 def test_stage_2_trades_the_energy_withheld_by_shaded_quotes(tie: TieRule) -> None:
-    trades, reference, left = cleared(SHADED, tie)
-    assert trades == expected(
+    trades, reference, left = clear_table(SHADED, tie)
+    assert trades == normalize_table(
         """
         1 s1 b1 10 1100
         2 s2 b2  4 1100  # Pa = 550: s2 takes 450 or more, b2 pays up to 650
@@ -342,13 +342,13 @@ def test_stage_2_trades_the_energy_withheld_by_shaded_quotes(tie: TieRule) -> No
 def test_stage_2_is_joined_up_to_the_limit(
     order: str, changed: str, joins: bool, tie: TieRule
 ) -> None:
-    trades, _, _ = cleared(SHADED.replace(order, changed), tie)
+    trades, _, _ = clear_table(SHADED.replace(order, changed), tie)
     assert ("2 s2 b2 4 1100" in trades) == joins  # Pa = 550
 
 
 @pytest.mark.parametrize("tie", TieRule)
 def test_the_rest_of_a_partly_filled_order_joins_stage_2(tie: TieRule) -> None:
-    trades, reference, left = cleared(
+    trades, reference, left = clear_table(
         """
         s1 offer 500 10 500
         b1 bid   600  4
@@ -356,7 +356,7 @@ def test_the_rest_of_a_partly_filled_order_joins_stage_2(tie: TieRule) -> None:
         """,
         tie,
     )
-    assert trades == expected(
+    assert trades == normalize_table(
         """
         1 s1 b1 4 1100
         2 s1 b2 5 1100  # s1 has 6 left
@@ -374,9 +374,9 @@ def test_the_long_side_of_stage_2_is_split_like_any_level() -> None:
         s4 offer 570 30 400 5
         b2 bid   500 20 900
         """
-    trades, _, _ = cleared(table, PRO_RATA)
+    trades, _, _ = clear_table(table, PRO_RATA)
     # 20 of 60 at Pa = 550: 3 1/3, 6 2/3, 10; queue by id, not by the old quotes
-    assert trades == expected(
+    assert trades == normalize_table(
         """
         1 s1 b1 10 1100
         2 s2 b2  3 1100
@@ -384,9 +384,9 @@ def test_the_long_side_of_stage_2_is_split_like_any_level() -> None:
         2 s4 b2 10 1100
         """
     )
-    trades, _, _ = cleared(table, TIME)
+    trades, _, _ = clear_table(table, TIME)
     # s3 and s4 came at 5 ms, s3 has the smaller id
-    assert trades == expected(
+    assert trades == normalize_table(
         """
         1 s1 b1 10 1100
         2 s3 b2 20 1100
@@ -407,7 +407,7 @@ def test_reference_price_is_the_floor_of_the_mean_over_trades(tie: TieRule) -> N
 
 @pytest.mark.parametrize("tie", TieRule)
 def test_nothing_left_on_one_side_leaves_stage_2_empty(tie: TieRule) -> None:
-    trades, reference, left = cleared(
+    trades, reference, left = clear_table(
         """
         s1 offer 500 10
         b1 bid   600 10
@@ -428,7 +428,7 @@ BOOK = (
 )
 
 
-def mapped(orders: Orders, change: Change) -> Orders:
+def map_columns(orders: Orders, change: Change) -> Orders:
     return Orders(*(change(getattr(orders, name)) for name in COLUMNS))
 
 
@@ -449,15 +449,15 @@ def frozen(column: np.ndarray) -> np.ndarray:
 def test_arrays_may_be_read_only_strided_or_narrow(clear: Clear, change: Change) -> None:
     bids, offers = BOOK
     for ours, theirs in (
-        ((mapped(bids, change), mapped(offers, change)), BOOK),
-        ((mapped(bids, change), offers), BOOK),
+        ((map_columns(bids, change), map_columns(offers, change)), BOOK),
+        ((map_columns(bids, change), offers), BOOK),
     ):
         assert clear(*ours, PRO_RATA) == clear(*theirs, PRO_RATA)
 
 
 @pytest.mark.parametrize("tie", TieRule)
 def test_matching_does_not_modify_the_book(tie: TieRule) -> None:
-    bids, offers = (mapped(orders, np.copy) for orders in BOOK)
+    bids, offers = (map_columns(orders, np.copy) for orders in BOOK)
     match(bids, offers, tie)
     for before, after in zip(BOOK, (bids, offers), strict=True):
         for name in COLUMNS:

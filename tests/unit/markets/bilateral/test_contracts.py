@@ -91,7 +91,7 @@ def test_a_jointly_terminated_contract_cannot_be_replayed() -> None:
     assert bench.events["claim/bea/2"] == Verdict.CONTRACT_KNOWN
     bench.accept(deal(bench, "bea", msgspec.structs.replace(CONTRACT, number=1)))
     bench.open(first_s=SLOT + 13 * LENGTH_S)
-    assert [one.counterparty for one in bench.deals("sol")] == ["bea"]
+    assert [contract.counterparty for contract in bench.deals("sol")] == ["bea"]
 
 
 def test_insufficient_funds_of_one_party_reject_the_contract_for_both() -> None:

@@ -15,8 +15,8 @@ from gridpact.ledger.rules.transactions import Kind
 PENALTIES = (LineKind.DAMAGES, LineKind.FINE, LineKind.FINE_SHARE)
 
 
-def delivered(last: Phase) -> DealBench:
-    """The slot in this phase, in a market with a zone of certificates."""
+def bench_in_phase(last: Phase) -> DealBench:
+    """Return a bench with a certificate zone, whose slot has reached this phase."""
     bench = DealBench()
     register_device(bench, "sol", p_max_w=90_000)
     bench.accept(deal(bench, "sol", terms_of("sol", "bea", 10_000)))
@@ -25,7 +25,7 @@ def delivered(last: Phase) -> DealBench:
 
 
 def test_until_final_all_money_of_a_contract_follows_the_new_reading() -> None:
-    bench = delivered(Phase.SETTLED)
+    bench = bench_in_phase(Phase.SETTLED)
     assert all(bench.sum_nano(name, *PENALTIES) == 0 for name in bench.members)  # held, not paid
     bench.accept(bench.reading("sol", 0, 10_000, version=2))
     bench.walk(Phase.FINAL)
@@ -35,7 +35,7 @@ def test_until_final_all_money_of_a_contract_follows_the_new_reading() -> None:
 
 
 def test_after_final_the_difference_is_with_the_grid_and_penalties_stay() -> None:
-    bench = delivered(Phase.FINAL)
+    bench = bench_in_phase(Phase.FINAL)
     paid_nano, score = bench.sum_nano("sol", *PENALTIES), bench.score("sol")
     assert paid_nano == -320_000_000 - 32_000_000
     assert bench.sum_nano("sol") == 4_400_000_000 + paid_nano

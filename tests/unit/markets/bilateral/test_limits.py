@@ -108,7 +108,7 @@ def excess_wh(bench: DealBench, seed: int) -> int:
             barrier(bench)
     barrier(bench)
     sold_wh = [
-        sum(one.energy_wh for one in bench.deals(name) if one.side == Side.OFFER)
+        sum(contract.energy_wh for contract in bench.deals(name) if contract.side == Side.OFFER)
         for name in members
     ]
     assert any(sold_wh)

@@ -18,7 +18,7 @@ from gridpact.markets.bilateral.offers import (
 KEY = f"contract-offers/sol/{MARKET}/{SLOT}"
 
 
-def listed(bench: DealBench) -> list[OfferRow]:
+def list_offers(bench: DealBench) -> list[OfferRow]:
     return open_offers((key, entry.value) for key, entry in bench.application.state.entries.items())
 
 
@@ -30,7 +30,7 @@ def test_an_offer_is_public_at_once_and_holds_no_money() -> None:
     bench = DealBench(slots=2)
     bench.accept(contract_offer(bench, "sol", 3_000, slots=2))
     bench.accept(contract_offer(bench, "bea", 2_000, side=Side.BID, price=500_000))
-    assert listed(bench) == [
+    assert list_offers(bench) == [
         OfferRow(MARKET, SLOT, 1, "bea", "buy", 2_000, 500_000, 1),
         OfferRow(MARKET, SLOT, 2, "sol", "sell", 3_000, 550_000, 1),
     ]
@@ -45,10 +45,10 @@ def test_offers_end_with_the_gate_of_their_first_slot() -> None:
         contract_offer(bench, "sol", slots=2), contract_offer(bench, "sol", first_s=later_s)
     )
     bench.walk(Phase.CLOSED)
-    assert [row.first_start_s for row in listed(bench)] == [later_s]
+    assert [row.first_start_s for row in list_offers(bench)] == [later_s]
     bench.refuse(contract_offer(bench, "sol"), Verdict.GATE_CLOSED)
     bench.walk(Phase.CLOSED, first_s=later_s)
-    assert listed(bench) == []
+    assert list_offers(bench) == []
 
 
 def test_only_the_owner_can_withdraw_an_offer() -> None:

@@ -51,7 +51,7 @@ def two_days(second: dict[str, int], rules: BilateralRules = DEFAULT_RULES) -> D
     return bench
 
 
-def paid(bench: DealBench, kind: LineKind) -> dict[str, int]:
+def amounts_by_member(bench: DealBench, kind: LineKind) -> dict[str, int]:
     return {name: nano for name in MEMBERS if (nano := bench.sum_nano(name, kind))}
 
 
@@ -66,30 +66,33 @@ def test_a_fine_grows_with_the_credit_lost_and_goes_to_compliant_members() -> No
     bench = two_days({"sol": 7_000})
     assert credit(bench) == {"ann": 75, "bea": 75, "cem": 75, "sol": 35}
     # 3 kWh at .75 - .55 - .04, and 15 points: 15 % of that.
-    assert paid(bench, LineKind.DAMAGES) == {"sol": -480_000_000, "bea": 480_000_000}
-    assert paid(bench, LineKind.FINE) == {"sol": -72_000_000}
-    assert paid(bench, LineKind.FINE_SHARE) == {"ann": 36_000_000, "cem": 36_000_000}
+    assert amounts_by_member(bench, LineKind.DAMAGES) == {"sol": -480_000_000, "bea": 480_000_000}
+    assert amounts_by_member(bench, LineKind.FINE) == {"sol": -72_000_000}
+    assert amounts_by_member(bench, LineKind.FINE_SHARE) == {"ann": 36_000_000, "cem": 36_000_000}
 
 
 def test_a_defaulting_buyer_pays_the_sellers_loss_against_the_feed_in_tariff() -> None:
     bench = two_days({"bea": -4_000})
-    assert paid(bench, LineKind.DAMAGES) == {"bea": -900_000_000, "sol": 900_000_000}
+    assert amounts_by_member(bench, LineKind.DAMAGES) == {"bea": -900_000_000, "sol": 900_000_000}
     assert bench.sum_nano("sol") == 2 * 5_500_000_000
 
 
 def test_a_joint_default_pays_both_losses_to_other_members() -> None:
     bench = two_days({"sol": 5_000, "bea": -6_000})
-    assert paid(bench, LineKind.DAMAGES) == {}
+    assert amounts_by_member(bench, LineKind.DAMAGES) == {}
     # Sol: 5 kWh at .16, 25 points; Bea: 4 kWh at .15, 20 points.
-    assert paid(bench, LineKind.FINE) == {"sol": -1_000_000_000, "bea": -720_000_000}
-    assert paid(bench, LineKind.FINE_SHARE) == {"ann": 860_000_000, "cem": 860_000_000}
+    assert amounts_by_member(bench, LineKind.FINE) == {"sol": -1_000_000_000, "bea": -720_000_000}
+    assert amounts_by_member(bench, LineKind.FINE_SHARE) == {"ann": 860_000_000, "cem": 860_000_000}
 
 
 def test_the_papers_rules_take_one_unit_a_point_and_no_loss_of_a_joint_default() -> None:
     bench = two_days({"sol": 5_000, "bea": -6_000}, LITERAL)
-    assert paid(bench, LineKind.DAMAGES) == {}
-    assert paid(bench, LineKind.FINE) == {"sol": -25 * UNIT, "bea": -20 * UNIT}
-    assert paid(bench, LineKind.FINE_SHARE) == {"ann": 45 * UNIT // 2, "cem": 45 * UNIT // 2}
+    assert amounts_by_member(bench, LineKind.DAMAGES) == {}
+    assert amounts_by_member(bench, LineKind.FINE) == {"sol": -25 * UNIT, "bea": -20 * UNIT}
+    assert amounts_by_member(bench, LineKind.FINE_SHARE) == {
+        "ann": 45 * UNIT // 2,
+        "cem": 45 * UNIT // 2,
+    }
 
 
 def test_the_pledge_for_point_fines_is_escrowed_once_per_round() -> None:
@@ -125,7 +128,7 @@ def test_a_shortfall_within_the_tolerance_costs_damages_and_no_fine(missing_wh: 
     bench = DealBench(*MEMBERS, scores=scores)
     bench.accept(deal(bench, "sol", terms_of("sol", "bea", 10_000)))
     bench.settle(KEPT | {"sol": 10_000 - missing_wh})
-    assert paid(bench, LineKind.DAMAGES)["bea"] == missing_wh * 160_000
+    assert amounts_by_member(bench, LineKind.DAMAGES)["bea"] == missing_wh * 160_000
     excused = missing_wh <= 500
     assert (LineKind.FINE in {line.kind for line in bench.lines["sol"]}) is not excused
     assert credit(bench)["sol"] == (100 if excused else 0)

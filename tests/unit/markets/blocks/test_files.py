@@ -22,7 +22,7 @@ wash,1,bid,1 0.4,0.25,yes,1,car
 """.lstrip()
 
 
-def written(folder: Path, rows: str, header: str = HEADER) -> Path:
+def write_orders(folder: Path, rows: str, header: str = HEADER) -> Path:
     path = folder / "orders.csv"
     path.write_text(header + rows, encoding="utf-8")
     return path
@@ -30,7 +30,7 @@ def written(folder: Path, rows: str, header: str = HEADER) -> Path:
 
 def test_a_file_clears_whole_orders_beside_others(tmp_path: Path) -> None:
     """Both blocks are worth more than the lamp: in slot 2 it goes without, and sets the price."""
-    path, out = written(tmp_path, DAY), tmp_path / "traded.csv"
+    path, out = write_orders(tmp_path, DAY), tmp_path / "traded.csv"
     result = CliRunner().invoke(app, ["clear", "blocks", str(path), "-o", str(out), "--json"])
     assert result.exit_code == 0, result.output
     file_day = json.loads(result.stdout)
@@ -54,7 +54,7 @@ def test_a_file_clears_whole_orders_beside_others(tmp_path: Path) -> None:
 
 def test_slots_may_be_times(tmp_path: Path) -> None:
     rows = "a,2024-06-01 11:00,bid,1 1 1,0.2,yes,,\nb,2024-06-01 11:15,offer,1,0.1,,,\n"
-    result = read_day(written(tmp_path, rows))
+    result = read_day(write_orders(tmp_path, rows))
     assert result.slots == [f"2024-06-01T11:{minute}:00Z" for minute in ("00", "15", "30")]
 
 
@@ -85,19 +85,21 @@ def test_slots_may_be_times(tmp_path: Path) -> None:
 )
 def test_invalid_rows_are_reported(tmp_path: Path, rows: str, message: str) -> None:
     with pytest.raises(InputError) as error:
-        read_day(written(tmp_path, rows))
+        read_day(write_orders(tmp_path, rows))
     assert message in str(error.value)
 
 
 def test_a_misspelt_column_is_not_passed_over(tmp_path: Path) -> None:
-    path = written(tmp_path, "a,1,bid,1,0.2,yes\n", "order_id,slot,side,energy_kwh,price,wohle\n")
+    path = write_orders(
+        tmp_path, "a,1,bid,1,0.2,yes\n", "order_id,slot,side,energy_kwh,price,wohle\n"
+    )
     with pytest.raises(InputError, match="'wohle' is not known"):
         read_day(path)
 
 
 def test_files_of_other_markets_are_read_too(tmp_path: Path) -> None:
     header = "order_id,participant,slot,side,price_micro_per_kwh,energy_wh,submitted_ms\n"
-    result = read_day(written(tmp_path, "a,ann,1,bid,200000,500,3\n", header))
+    result = read_day(write_orders(tmp_path, "a,ann,1,bid,200000,500,3\n", header))
     assert result.day.slots[0].bids_wh == 500
 
 
@@ -105,5 +107,5 @@ def test_a_cycle_does_not_hide_behind_a_child(tmp_path: Path) -> None:
     """Only the blocks in the cycle are reported, not their descendants."""
     rows = "a,1,bid,1,0.2,yes,,b\nb,1,bid,1,0.2,yes,,a\nc,1,bid,1,0.2,yes,,a\n"
     with pytest.raises(InputError) as error:
-        read_day(written(tmp_path, rows))
+        read_day(write_orders(tmp_path, rows))
     assert len(error.value.problems) == 2

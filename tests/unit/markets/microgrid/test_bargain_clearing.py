@@ -194,8 +194,8 @@ def test_a_clearing_of_another_slot_or_of_other_bids_proves_nothing(sound: Certi
 # Tampering
 
 
-def nudged(name: str, place: int, by: int) -> Callable[[Certificate], Certificate]:
-    """One number of a list changed."""
+def change_entry(name: str, place: int, by: int) -> Callable[[Certificate], Certificate]:
+    """Return a change that adds `by` to one entry of a certificate's list field."""
 
     def change(certificate: Certificate) -> Certificate:
         numbers = list(getattr(certificate, name))
@@ -205,8 +205,10 @@ def nudged(name: str, place: int, by: int) -> Callable[[Certificate], Certificat
     return change
 
 
-def moved(column: Column, by: int, microgrid: int = 0) -> Callable[[Certificate], Certificate]:
-    """One quantity of the joint plan changed."""
+def change_plan(
+    column: Column, by: int, microgrid: int = 0
+) -> Callable[[Certificate], Certificate]:
+    """Return a change that adds `by` to one quantity of the joint plan."""
 
     def change(certificate: Certificate) -> Certificate:
         plan = plan_of(certificate, 3, 1).copy()
@@ -232,19 +234,22 @@ TAMPERED: dict[str, tuple[Verdict, Callable[[Certificate], Certificate]]] = {
         Verdict.CLEARING_SHAPE_WRONG,
         lambda c: msgspec.structs.replace(c, cost_nano=c.cost_nano[:-1]),
     ),
-    "more than the load": (Verdict.CLEARING_LIMIT_BROKEN, moved(Column.BUY, 3_001)),
-    "less than nothing": (Verdict.CLEARING_LIMIT_BROKEN, moved(Column.BUY, -1)),
-    "green power from nowhere": (Verdict.CLEARING_GREEN_UNBALANCED, moved(Column.PURCHASE, -1)),
-    "more power than load": (Verdict.CLEARING_POWER_UNBALANCED, moved(Column.BUY, 1)),
-    "contents that do not follow": (Verdict.CLEARING_LIMIT_BROKEN, moved(Column.CONTENT, 1)),
-    "a plan's cost": (Verdict.CLEARING_COST_WRONG, nudged("cost_nano", 1, 1)),
+    "more than the load": (Verdict.CLEARING_LIMIT_BROKEN, change_plan(Column.BUY, 3_001)),
+    "less than nothing": (Verdict.CLEARING_LIMIT_BROKEN, change_plan(Column.BUY, -1)),
+    "green power from nowhere": (
+        Verdict.CLEARING_GREEN_UNBALANCED,
+        change_plan(Column.PURCHASE, -1),
+    ),
+    "more power than load": (Verdict.CLEARING_POWER_UNBALANCED, change_plan(Column.BUY, 1)),
+    "contents that do not follow": (Verdict.CLEARING_LIMIT_BROKEN, change_plan(Column.CONTENT, 1)),
+    "a plan's cost": (Verdict.CLEARING_COST_WRONG, change_entry("cost_nano", 1, 1)),
     "prices": (Verdict.CLEARING_GAP_TOO_WIDE, without_duals("duals")),
-    "a cost alone": (Verdict.CLEARING_ALONE_COST_WRONG, nudged("alone_cost_nano", 0, 1)),
+    "a cost alone": (Verdict.CLEARING_ALONE_COST_WRONG, change_entry("alone_cost_nano", 0, 1)),
     "prices alone": (Verdict.CLEARING_ALONE_GAP_TOO_WIDE, without_duals("alone_duals")),
-    "a transfer": (Verdict.CLEARING_TRANSFERS_WRONG, nudged("transfer_nano", 2, 1)),
+    "a transfer": (Verdict.CLEARING_TRANSFERS_WRONG, change_entry("transfer_nano", 2, 1)),
     "a first transfer": (
         Verdict.CLEARING_FIRST_TRANSFERS_WRONG,
-        nudged("first_transfer_nano", 0, -1),
+        change_entry("first_transfer_nano", 0, -1),
     ),
 }
 
@@ -261,7 +266,9 @@ def test_each_tampering_is_rejected_with_its_code(
 
 def test_offsetting_errors_are_rejected(bench: Bench, sound: Certificate) -> None:
     """A nano from the sun to Ann: the sum is right, the shares are not."""
-    shifted = nudged("first_transfer_nano", 0, 1)(nudged("first_transfer_nano", 2, -1)(sound))
+    shifted = change_entry("first_transfer_nano", 0, 1)(
+        change_entry("first_transfer_nano", 2, -1)(sound)
+    )
     bench.refuse(bench.clearing(shifted), Verdict.CLEARING_FIRST_TRANSFERS_WRONG)
 
 
@@ -404,14 +411,14 @@ def test_a_deposit_that_a_losing_slot_exceeds_is_named_and_can_be_left_out() -> 
 # Weights
 
 
-def weighted(**weights: int) -> Bench:
+def bench_with_weights(**weights: int) -> Bench:
     named = [BargainWeight(name, weight) for name, weight in weights.items()]
     return closed_bench(rules=msgspec.structs.replace(RULES, weights=named))
 
 
 def test_gains_are_in_proportion_to_weights_and_one_where_none_is_named() -> None:
     """0.90 in parts of 1, 0 and 2; the absent party's weight counts for nothing."""
-    bench = weighted(bob=0, sun=2, eve=7)
+    bench = bench_with_weights(bob=0, sun=2, eve=7)
     bench.refuse(bench.clearing(certified(bids_of())), Verdict.CLEARING_TRANSFERS_WRONG)
     bench.accept(bench.clearing(certified(bids_of(), weights=[1, 0, 2])))
     bench.move(Phase.CLEARED)
@@ -419,7 +426,7 @@ def test_gains_are_in_proportion_to_weights_and_one_where_none_is_named() -> Non
 
 
 def test_without_any_weight_there_is_no_bargain_and_no_harm() -> None:
-    bench = weighted(ann=0, bob=0, sun=0)
+    bench = bench_with_weights(ann=0, bob=0, sun=0)
     bench.refuse(bench.clearing(certified(bids_of())), Verdict.CLEARING_BIDS_WRONG)
     bench.move(Phase.CLEARED)
     assert free(bench)

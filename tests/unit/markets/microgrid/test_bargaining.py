@@ -54,7 +54,7 @@ def bench() -> Bench:
     return bargain_bench()
 
 
-def held(bench: Bench, member: str, start_s: int = SLOT) -> SlotBid:
+def stored_bid(bench: Bench, member: str, start_s: int = SLOT) -> SlotBid:
     return bench.value(position_key("bids", member, MARKET, start_s), SlotBid)
 
 
@@ -63,7 +63,7 @@ def test_a_bid_escrows_its_worst_case_cost(bench: Bench, name: str) -> None:
     bid = bids_of()[name]
     bench.accept(bench.microgrid(name, bid))
     assert bench.account(name) == (DEPOSIT - EXPOSURE[name], EXPOSURE[name])
-    assert held(bench, name) == SlotBid(1, bid, EXPOSURE[name])
+    assert stored_bid(bench, name) == SlotBid(1, bid, EXPOSURE[name])
     assert bench.slot().orders == 0  # how many bid is told when the slot is cleared
 
 
@@ -174,9 +174,9 @@ def test_a_cancelled_bid_releases_its_escrow_and_can_be_replaced(bench: Bench) -
     assert bench.entry(position_key("bids", "ann", MARKET, SLOT)) is None
     other = msgspec.structs.replace(ANN, shortage_micro_per_kwh=1)
     bench.accept(bench.microgrid("ann", other))
-    assert held(bench, "ann").bid == other
+    assert stored_bid(bench, "ann").bid == other
     bench.move(Phase.CLOSED)
-    bench.refuse(bench.cancel("ann", held(bench, "ann").nonce), Verdict.GATE_CLOSED)
+    bench.refuse(bench.cancel("ann", stored_bid(bench, "ann").nonce), Verdict.GATE_CLOSED)
 
 
 def test_an_order_is_not_for_a_market_of_bargains(bench: Bench) -> None:

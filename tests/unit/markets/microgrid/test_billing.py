@@ -31,7 +31,7 @@ PLAN = {"ann": (3_000, 0), "bob": (1_000, 0), "sun": (1_000, 5_000)}
 """(consumed, generated) as everybody had bid."""
 
 
-def cleared(*, proposed: bool = True) -> Bench:
+def delivered_bench(*, proposed: bool = True) -> Bench:
     bench = closed_bench()
     if proposed:
         bench.accept(bench.clearing(certified(bids_of())))
@@ -39,9 +39,9 @@ def cleared(*, proposed: bool = True) -> Bench:
     return bench
 
 
-def settled(metered: dict[str, tuple[int, int]], *, proposed: bool = True) -> Bench:
-    """The day with these readings."""
-    bench = cleared(proposed=proposed)
+def settled_bench(metered: dict[str, tuple[int, int]], *, proposed: bool = True) -> Bench:
+    """Return a bench whose slot is settled with these readings."""
+    bench = delivered_bench(proposed=proposed)
     bench.accept(*(bench.reading(name, *seen) for name, seen in metered.items()))
     bench.walk(Phase.SETTLED)
     return bench
@@ -66,7 +66,7 @@ def total(bench: Bench, name: str) -> int:
 
 
 def test_delivery_as_planned_owes_no_compensation() -> None:
-    bench = settled(PLAN)
+    bench = settled_bench(PLAN)
     assert lines(bench, "ann") == [
         ("transfer", 0, -660_000_000),
         ("purchase", 3_000, 0),
@@ -90,7 +90,7 @@ def test_delivery_as_planned_owes_no_compensation() -> None:
 
 def test_a_shortfall_is_shared_in_proportion_and_compensated() -> None:
     """3,000 Wh are generated, 1,000 of them used: half of the 4,000 sold comes, half to each."""
-    bench = settled({**PLAN, "sun": (1_000, 3_000)})
+    bench = settled_bench({**PLAN, "sun": (1_000, 3_000)})
     assert lines(bench, "ann") == [
         ("transfer", 0, -660_000_000),
         ("purchase", 1_500, 0),
@@ -123,7 +123,7 @@ def test_a_buyers_total_cost_does_not_depend_on_delivery(generated_wh: int) -> N
 
     Ann's loss of 0.06 for green energy that did not come is on no ledger.
     """
-    bench = settled({**PLAN, "sun": (1_000, generated_wh)})
+    bench = settled_bench({**PLAN, "sun": (1_000, generated_wh)})
     missing_wh = {name: dict_of(lines(bench, name)).get("compensation", 0) for name in PLAN}
     sent_wh = max(0, min(4_000, generated_wh - 1_000))
     assert missing_wh["ann"] + missing_wh["bob"] == 4_000 - sent_wh
@@ -145,7 +145,7 @@ def dict_of(found: list[tuple[str, int, int]]) -> dict[str, int]:
 
 
 def test_more_than_planned_goes_to_the_grid_and_more_load_comes_from_it() -> None:
-    bench = settled({"ann": (3_500, 0), "bob": (700, 0), "sun": (1_200, 6_000)})
+    bench = settled_bench({"ann": (3_500, 0), "bob": (700, 0), "sun": (1_200, 6_000)})
     assert lines(bench, "ann")[-1] == ("grid_import", 500, -150_000_000)
     assert lines(bench, "bob")[-1] == ("grid_export", 300, 24_000_000)
     assert lines(bench, "sun")[-1] == ("grid_export", 800, 64_000_000)
@@ -155,20 +155,20 @@ def test_more_than_planned_goes_to_the_grid_and_more_load_comes_from_it() -> Non
 
 def test_own_use_is_the_planned_amount_capped_at_the_load() -> None:
     """More load than planned does not take from buyers; less load leaves more for them."""
-    more = settled({**PLAN, "sun": (2_000, 5_000)})
+    more = settled_bench({**PLAN, "sun": (2_000, 5_000)})
     assert lines(more, "sun")[1:] == [
         ("sale", 4_000, 0),
         ("network_fee", 4_000, -80_000_000),
         ("grid_import", 1_000, -300_000_000),
     ]
-    less = settled({**PLAN, "sun": (400, 4_000)})
+    less = settled_bench({**PLAN, "sun": (400, 4_000)})
     assert dict_of(lines(less, "sun")) == {
         "transfer": 0, "sale": 3_600, "compensation": 400, "network_fee": 3_600,
     }  # fmt: skip
 
 
 def test_without_a_clearing_everybody_settles_with_the_grid_alone() -> None:
-    bench = settled(PLAN, proposed=False)
+    bench = settled_bench(PLAN, proposed=False)
     assert lines(bench, "ann") == [("grid_import", 3_000, -900_000_000)]
     assert lines(bench, "bob") == [("grid_import", 1_000, -300_000_000)]
     assert lines(bench, "sun") == [("grid_export", 4_000, 320_000_000)]
@@ -189,7 +189,7 @@ def test_a_metered_member_without_a_bid_settles_with_the_grid() -> None:
 
 
 def test_a_missing_reading_stops_settlement_until_somebody_reports() -> None:
-    bench = cleared()
+    bench = delivered_bench()
     bench.accept(*(bench.reading(name, *seen) for name, seen in PLAN.items() if name != "bob"))
     bench.refuse(bench.phase(Phase.METERED), Verdict.READINGS_MISSING)
     bench.accept(bench.reading("bob", *PLAN["bob"], quality=Quality.SUBSTITUTED))
@@ -199,7 +199,7 @@ def test_a_missing_reading_stops_settlement_until_somebody_reports() -> None:
 
 def test_sums_of_a_bill_have_the_sides_of_the_bargain() -> None:
     """Compensation reduces the seller's sales total and the buyer's purchases total."""
-    bench = settled({**PLAN, "sun": (1_000, 3_000)})
+    bench = settled_bench({**PLAN, "sun": (1_000, 3_000)})
     ann, sun = bench.bill("ann"), bench.bill("sun")
     assert (ann.purchases_nano, ann.sales_nano) == (-120_000_000, 0)  # 540 - 660
     assert (sun.purchases_nano, sun.sales_nano) == (0, -20_000_000)  # 700 - 540 - 180
@@ -210,16 +210,16 @@ def test_sums_of_a_bill_have_the_sides_of_the_bargain() -> None:
 # Corrections
 
 
-def corrected(*readings: tuple[str, int, int]) -> Bench:
-    """Settled as planned; then later versions of readings, and the end."""
-    bench = settled(PLAN)
+def corrected_bench(*readings: tuple[str, int, int]) -> Bench:
+    """Settle as planned, submit corrected readings, and finalize the slot."""
+    bench = settled_bench(PLAN)
     bench.accept(*(bench.reading(*reading, version=2) for reading in readings))
     bench.move(Phase.FINAL)
     return bench
 
 
 def test_a_sellers_late_reading_changes_its_buyers_compensation() -> None:
-    bench = corrected(("sun", 1_000, 3_000))
+    bench = corrected_bench(("sun", 1_000, 3_000))
     assert lines(bench, "ann") == [
         ("purchase", 3_000, 0),
         ("network_fee", 3_000, 60_000_000),  # taken back
@@ -228,7 +228,7 @@ def test_a_sellers_late_reading_changes_its_buyers_compensation() -> None:
         ("network_fee", 1_500, -30_000_000),
         ("grid_import", 1_500, -450_000_000),
     ]
-    straight = settled({**PLAN, "sun": (1_000, 3_000)})
+    straight = settled_bench({**PLAN, "sun": (1_000, 3_000)})
     for name in PLAN:
         assert bench.account(name) == straight.account(name)
         issued, change = bench.bill(name), bench.credit(name).change
@@ -239,19 +239,19 @@ def test_a_sellers_late_reading_changes_its_buyers_compensation() -> None:
 
 
 def test_a_buyers_later_reading_changes_its_own_lines_only() -> None:
-    bench = corrected(("ann", 3_200, 0))
+    bench = corrected_bench(("ann", 3_200, 0))
     assert lines(bench, "ann") == [("grid_import", 200, -60_000_000)]
     assert lines(bench, "bob") == lines(bench, "sun") == []
 
 
 def test_a_later_version_that_says_the_same_changes_no_amount() -> None:
-    bench = corrected(("sun", 1_000, 5_000))
+    bench = corrected_bench(("sun", 1_000, 5_000))
     assert [lines(bench, name) for name in PLAN] == [[], [], []]
     assert bench.slot().phase == Phase.FINAL
 
 
 def test_nothing_of_a_final_slot_is_left_but_its_root() -> None:
-    bench = corrected()
+    bench = corrected_bench()
     assert len(bench.slot().archive) == 32
     left = {key.partition("/")[0] for key in bench.application.state.entries}
     assert not left & {"bids", "agreements", "clearing", "readings"}
@@ -261,7 +261,7 @@ def test_nothing_of_a_final_slot_is_left_but_its_root() -> None:
 # What an auditor sees
 
 
-def tampered(bench: Bench, **changes: object) -> Bench:
+def tamper_with_agreement(bench: Bench, **changes: object) -> Bench:
     key = position_key("agreements", "sun", MARKET, SLOT)
     entry = bench.application.state.entries[key]
     value = msgspec.structs.replace(entry.value, **changes)
@@ -276,26 +276,28 @@ def residual_wh(bench: Bench) -> int:
 
 
 def test_an_agreement_that_was_tampered_with_does_not_balance() -> None:
-    honest = cleared()
+    honest = delivered_bench()
     state = honest.application.state
     assert residual_wh(honest) == escrow_residual_nano(state) == money_residual_nano(state) == 0
     agreement = honest.agreement("sun")
     assert agreement is not None
     flow = msgspec.structs.replace(agreement.sales[0], energy_wh=3_001)
-    assert residual_wh(tampered(cleared(), transfer_nano=700_000_001)) == 1
-    assert residual_wh(tampered(cleared(), sales=[flow, agreement.sales[1]])) == 2
-    more = tampered(cleared(), escrow_nano=agreement.escrow_nano - 7)
+    assert residual_wh(tamper_with_agreement(delivered_bench(), transfer_nano=700_000_001)) == 1
+    assert (
+        residual_wh(tamper_with_agreement(delivered_bench(), sales=[flow, agreement.sales[1]])) == 2
+    )
+    more = tamper_with_agreement(delivered_bench(), escrow_nano=agreement.escrow_nano - 7)
     assert escrow_residual_nano(more.application.state) == 7
 
 
 def test_storage_that_was_tampered_with_after_settlement_does_not_balance() -> None:
-    bench = settled(PLAN)
+    bench = settled_bench(PLAN)
     assert residual_wh(bench) == 0
-    assert residual_wh(tampered(bench, discharge_wh=3)) == 3
-    assert residual_wh(tampered(bench, discharge_wh=0, turbine_wh=5)) == 5
+    assert residual_wh(tamper_with_agreement(bench, discharge_wh=3)) == 3
+    assert residual_wh(tamper_with_agreement(bench, discharge_wh=0, turbine_wh=5)) == 5
 
 
 def test_the_agreement_stays_until_the_slot_is_final() -> None:
-    bench = settled(PLAN)
+    bench = settled_bench(PLAN)
     assert isinstance(bench.agreement("sun"), Agreement)
     assert bench.entry(bill_key("sun", "2023-11-14")) is not None

@@ -85,7 +85,7 @@ def test_plans_by_hand_survive_repair() -> None:
 
 
 def test_a_first_period_may_lose_and_is_shared_like_any_other() -> None:
-    """B pays for what A stores in the first hour, and only the second hour brings it back."""
+    """B pays for the energy that A stores in the first hour; it pays off only in the second."""
     alone = Account([0, 300_000], [0, 0], [0, 0], [0, 0])
     together = Account([100_000, 50_000], [100_000, -40_000], [0, 0], [0, 0])
     bargain = bargain_of(alone, together, [1, 1])

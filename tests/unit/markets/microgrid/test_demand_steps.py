@@ -31,7 +31,7 @@ HIGH, LOW = 100_000, 20_000
 """Shortage cost of each half of a green demand, in micro per kWh."""
 
 
-def halved(bid: MicrogridBid, *losses: int) -> MicrogridBid:
+def split_demand(bid: MicrogridBid, *losses: int) -> MicrogridBid:
     """The bid with half of its green demand in lower steps of equal size."""
     parts = [wh // (2 * len(losses)) for wh in bid.green_demand_wh]
     steps = [GreenStep(parts, loss) for loss in losses]
@@ -41,7 +41,7 @@ def halved(bid: MicrogridBid, *losses: int) -> MicrogridBid:
 def in_halves() -> tuple[MicrogridTerms, list[MicrogridBid]]:
     """The stand-in day, where one half of each demand is worth 0.10 and the other 0.02."""
     terms, bids = standin()
-    return terms, [halved(bid, LOW) for bid in bids]
+    return terms, [split_demand(bid, LOW) for bid in bids]
 
 
 def test_cvxpy_finds_the_same_cost() -> None:
@@ -74,7 +74,7 @@ def test_cvxpy_finds_the_same_cost() -> None:
 
 def test_a_lower_step_is_served_when_all_above_it_are() -> None:
     terms, bids = standin()
-    programme = programme_of(terms, [halved(bid, 40_000, LOW, 5_000) for bid in bids])
+    programme = programme_of(terms, [split_demand(bid, 40_000, LOW, 5_000) for bid in bids])
     for result in (solve_together(programme), solve_alone(programme)):
         served = result.plan_kwh[..., programme.serving]
         room = programme.upper[..., programme.serving] - served

@@ -12,7 +12,15 @@ from dataclasses import replace
 import msgspec
 import pytest
 from tests.unit.simulation.reports.conftest import member, run_result, scenario, slot
-from tests.unit.simulation.reports.pages import Page, figures_of, parsed, plain, saved, trace, words
+from tests.unit.simulation.reports.pages import (
+    Page,
+    embedded_files,
+    figures_of,
+    parse_report,
+    plain,
+    trace,
+    words,
+)
 
 from gridpact.core.model import Agreement, Flow, RunResult
 from gridpact.markets.microgrid.outcome import MicrogridOutcome, MicrogridSlot
@@ -94,7 +102,7 @@ def drawing_of(result: RunResult) -> Drawing:
 
 
 def page_of(*slots: MicrogridSlot) -> Page:
-    return parsed(run_of(*(slots or SLOTS)))
+    return parse_report(run_of(*(slots or SLOTS)))
 
 
 def rows(text: str) -> list[dict[str, str]]:
@@ -177,7 +185,7 @@ def test_plots_of_many_show_the_largest_and_stack_the_rest() -> None:
     assert len(rows(paid.csv)) == count
     held = storage_figure(drawing)
     assert [trace["name"] for trace in held.data] == ["m1", "m2", "m3"], "others have no storage"
-    page = parsed(result)
+    page = parse_report(result)
     assert "Drawn are the 6 that trade most; the CSV has all." in words(page, "trade")
     assert "Drawn are" not in words(page_of(), "trade")
 
@@ -206,7 +214,7 @@ def test_texts_use_the_terms_of_microgrids() -> None:
     assert facts["Tariffs"] == "feed-in 0.10, retail 0.30"
     assert "Mean price" not in facts
     assert "; renewables 0.6 kWh; " in facts["Consumption"]
-    page = parsed(result)
+    page = parse_report(result)
     assert "their renewables gave 0.6 kWh" in words(page, "energy")
     assert trace(figures_of(page)["energy"], "Renewables")["y"][1] == 0.6
     assert "Every bid, reading and payment" in words(page, "ledger")
@@ -231,7 +239,7 @@ def test_page_has_the_sums_of_the_day() -> None:
     assert "east+0.200.600.803.00.01.00.30+0.70" in text
     assert f"west+0.202.903.100.03.00.00.00{MINUS}0.70" in text
     assert "All together+0.403.503.903.03.01.00.300.00" in text
-    file = saved(page_of(), "two <farms>")["-microgrids.csv"]
+    file = embedded_files(page_of(), "two <farms>")["-microgrids.csv"]
     assert rows(file)[0]["alone_cost_nano"] == "800000000"
 
 
@@ -270,7 +278,7 @@ def test_page_has_the_general_sections_and_a_plot_for_each_placeholder() -> None
     for name in figures:
         assert page.all("div", id=f"plot-{name}")
     assert trace(figures["costs"], "With trade")["y"][1] == 0.5
-    files = saved(page, "two <farms>")
+    files = embedded_files(page, "two <farms>")
     assert rows(files["-penalties.csv"])[0]["penalty_nano"] == "300000000"
     names = [section.attributes["id"] for section in page.all("section")]
     assert names == [

@@ -182,7 +182,7 @@ def test_homes_of_another_market_bargain_with_their_batteries(tmp_path: Path) ->
 
 
 @dataclass(frozen=True)
-class Traded:
+class FeederRun:
     """Two days on a feeder, with carbon."""
 
     scenario: Scenario
@@ -192,7 +192,7 @@ class Traded:
 
 
 @pytest.fixture(scope="module")
-def traded(tmp_path_factory: pytest.TempPathFactory) -> Traded:
+def traded(tmp_path_factory: pytest.TempPathFactory) -> FeederRun:
     folder = tmp_path_factory.mktemp("microgrids")
     (folder / "feeder").mkdir()
     for name, text in FEEDER.items():
@@ -201,10 +201,10 @@ def traded(tmp_path_factory: pytest.TempPathFactory) -> Traded:
     scenario = replace(scenario, metering=replace(scenario.metering, late_permille=100))
     result = run_scenario(scenario, folder / "ledger")
     assert isinstance(result.own, MicrogridOutcome)
-    return Traded(scenario, folder / "ledger", result, result.own)
+    return FeederRun(scenario, folder / "ledger", result, result.own)
 
 
-def test_two_days_on_a_network_add_up(traded: Traded) -> None:
+def test_two_days_on_a_network_add_up(traded: FeederRun) -> None:
     result = traded.result
     assert (result.energy_residual_wh, result.money_residual_nano) == (0, 0)
     assert len(result.slots) == 48
@@ -221,7 +221,7 @@ def test_two_days_on_a_network_add_up(traded: Traded) -> None:
     assert audit_ledger(traded.ledger).ok
 
 
-def test_power_flows_follow_readings_and_agreements(traded: Traded) -> None:
+def test_power_flows_follow_readings_and_agreements(traded: FeederRun) -> None:
     for slot, own in zip(traded.result.slots, traded.own.slots, strict=True):
         turbines = sum(agreement.turbine_wh for agreement in own.agreements)
         assert slot.metered_net_wh == slot.pv_wh + turbines - slot.load_wh - slot.stored_wh
@@ -229,7 +229,7 @@ def test_power_flows_follow_readings_and_agreements(traded: Traded) -> None:
     assert any(slot.stored_wh < 0 for slot in traded.result.slots)
 
 
-def test_carbon_is_traced_through_storages_and_turbines(traded: Traded) -> None:
+def test_carbon_is_traced_through_storages_and_turbines(traded: FeederRun) -> None:
     carbon = traded.result.carbon
     assert carbon is not None
     assert (carbon.residual_ug, carbon.untraced) == (0, ())
@@ -241,7 +241,7 @@ def test_carbon_is_traced_through_storages_and_turbines(traded: Traded) -> None:
     assert max(carbon.held_ug.values()) > 0
 
 
-def test_every_page_has_both_markets_parts(traded: Traded, tmp_path: Path) -> None:
+def test_every_page_has_both_markets_parts(traded: FeederRun, tmp_path: Path) -> None:
     write_report(traded.result, tmp_path / "report.html")
     write_markdown(traded.result, tmp_path / "report.md")
     page = (tmp_path / "report.html").read_text(encoding="utf-8")

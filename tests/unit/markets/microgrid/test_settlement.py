@@ -215,15 +215,15 @@ def test_more_generation_never_increases_compensation(
     metered[name] = Metered(seen.generated_wh + more_wh, seen.consumed_wh, seen.reference)
     after = lines_of(agreements, metered)
 
-    def owed(lines: dict[str, list[BillLine]]) -> int:
+    def compensation_nano(lines: dict[str, list[BillLine]]) -> int:
         own = [line for line in lines[name] if line.kind == LineKind.COMPENSATION]
         return -sum(min(0, line.amount_nano) for line in own)
 
     sold = sum(flow.energy_wh for flow in agreements[name].sales)
     dearest = max((flow.compensation_micro_per_kwh for flow in agreements[name].sales), default=0)
     rounding = dearest * (len(agreements[name].sales) - 1)  # a Wh may change buyers
-    assert owed(after) <= owed(before) + max(0, rounding)
-    assert owed(after) <= dearest * sold
+    assert compensation_nano(after) <= compensation_nano(before) + max(0, rounding)
+    assert compensation_nano(after) <= dearest * sold
 
 
 @given(bargains())

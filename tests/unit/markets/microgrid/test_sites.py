@@ -32,12 +32,12 @@ def flat(load_wh: int = FLAT_WH, demand_wh: int = FLAT_WH // 2) -> MicrogridBid:
     )
 
 
-def agreed(charge_wh: int = 0, discharge_wh: int = 0) -> Agreement:
+def make_agreement(charge_wh: int = 0, discharge_wh: int = 0) -> Agreement:
     return Agreement(0, 0, charge_wh, discharge_wh, 0, [], [], 0)
 
 
 def paths(error: ForecastError, seed: int, field: str = "renewable_wh") -> np.ndarray:
-    """Relative errors (issue, period), NaN for what is past."""
+    """Return relative forecast errors by (issue, period), with NaN for past periods."""
     sites = MicrogridSites([flat()], error, seed)
     result = np.full((PERIODS, PERIODS), np.nan)
     for issue in range(PERIODS):
@@ -102,18 +102,18 @@ def test_no_forecast_is_below_zero() -> None:
 
 
 def test_forecasts_depend_only_on_seed_and_index() -> None:
-    one = MicrogridSites([flat(), flat()], STAND_IN, 7)
+    first_sites = MicrogridSites([flat(), flat()], STAND_IN, 7)
     other = MicrogridSites([flat(), flat(), flat()], STAND_IN, 7)
-    other.follow(0, agreed(discharge_wh=1000), 0)
+    other.follow(0, make_agreement(discharge_wh=1000), 0)
     later = [other.bids(4)[0].renewable_wh, other.bids(4)[1].renewable_wh]
-    assert later == [one.bids(4)[0].renewable_wh, one.bids(4)[1].renewable_wh]
+    assert later == [first_sites.bids(4)[0].renewable_wh, first_sites.bids(4)[1].renewable_wh]
     assert later[0] != later[1]
     assert MicrogridSites([flat()], STAND_IN, 8).bids(4)[0].renewable_wh != later[0]
 
 
 def test_a_storage_gains_the_charge_minus_losses() -> None:
     sites = MicrogridSites([flat(), flat()], PERFECT, 0)
-    sites.follow(1, agreed(charge_wh=2000, discharge_wh=100), 1500)
+    sites.follow(1, make_agreement(charge_wh=2000, discharge_wh=100), 1500)
     gained = 1500 * 950 * 950 - 100 * UWH_PER_WH
     assert sites.content_uwh == [STORE.content_start_uwh, STORE.content_start_uwh + gained]
     assert [bid.storage.content_start_uwh for bid in sites.bids(1)] == sites.content_uwh
@@ -124,9 +124,12 @@ def test_a_storage_gains_the_charge_minus_losses() -> None:
 
 def test_a_storage_that_would_run_dry_or_over_is_a_defect_and_does_not_move() -> None:
     sites = MicrogridSites([flat()], PERFECT, 0)
-    for agreement, charged_wh in ((agreed(discharge_wh=400_001), 0), (agreed(), 554_017)):
+    for agreement, charged_wh in (
+        (make_agreement(discharge_wh=400_001), 0),
+        (make_agreement(), 554_017),
+    ):
         with pytest.raises(InvariantError, match="storage 0 would hold"):
             sites.follow(0, agreement, charged_wh)
         assert sites.content_uwh == [STORE.content_start_uwh]
-    sites.follow(0, agreed(discharge_wh=400_000), 0)
+    sites.follow(0, make_agreement(discharge_wh=400_000), 0)
     assert sites.content_uwh == [STORE.content_min_uwh]

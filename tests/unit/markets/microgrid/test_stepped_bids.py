@@ -35,13 +35,13 @@ METERED = {"ann": (3_000, 0), "bob": (1_500, 0), "sun": (0, 2_000)}
 """(consumed, generated) as everybody had bid."""
 
 
-def served(bids: dict[str, MicrogridBid]) -> list[int]:
-    """Green demand that is met, in the order of names."""
+def met_demand_wh(bids: dict[str, MicrogridBid]) -> list[int]:
+    """Return each microgrid's met green demand, in name order."""
     plan = plan_of(certified(bids), len(bids), 1)
     return [int(wh) for wh in plan[Column.GREEN_DEMANDED, :, 0]]
 
 
-def cleared(bids: dict[str, MicrogridBid]) -> Bench:
+def cleared_bench(bids: dict[str, MicrogridBid]) -> Bench:
     bench = closed_bench(bids)
     bench.accept(bench.clearing(certified(bids)))
     bench.walk(Phase.CLEARED)
@@ -49,8 +49,8 @@ def cleared(bids: dict[str, MicrogridBid]) -> Bench:
 
 
 def test_the_highest_steps_are_served_first_across_microgrids() -> None:
-    assert served(BIDS) == [1_000, 1_000, 0]
-    assert served(BIDS | {"ann": ANN}) == [2_000, 0, 0], "with one loss Ann takes all"
+    assert met_demand_wh(BIDS) == [1_000, 1_000, 0]
+    assert met_demand_wh(BIDS | {"ann": ANN}) == [2_000, 0, 0], "with one loss Ann takes all"
 
 
 def test_a_bid_escrows_the_cost_of_its_steps_and_releases_it_at_the_end() -> None:
@@ -102,7 +102,7 @@ def test_compensation_is_the_mean_of_the_steps_that_purchases_serve() -> None:
     """With 3,500 Wh to sell Ann has 2,000: half are worth 0.20 to her and half 0.01; with import at
     0.30 a kWh that does not come is worth 0.405. Bob has one loss, so 0.36."""
     bids = BIDS | {"sun": bid_of([0], [0], [3_500])}
-    bench = cleared(bids)
+    bench = cleared_bench(bids)
     agreed = bench.agreement("sun")
     assert agreed is not None
     result = [(flow.energy_wh, flow.compensation_micro_per_kwh) for flow in agreed.sales]
@@ -115,7 +115,7 @@ def test_a_buyer_loses_nothing_by_a_shortfall(missing_wh: int) -> None:
     bids = BIDS | {"sun": bid_of([0], [0], [3_500])}
     totals = []
     for short_wh in (0, missing_wh):
-        bench = cleared(bids)
+        bench = cleared_bench(bids)
         bench.walk(Phase.DELIVERED)
         for name, (consumed, generated) in (METERED | {"sun": (0, 3_500 - short_wh)}).items():
             bench.accept(bench.reading(name, consumed, generated))
@@ -152,7 +152,7 @@ def test_the_archive_of_a_slot_has_the_steps() -> None:
     roots = []
     for bid in (STEPPED, with_steps(ANN, [GreenStep([1_000], 9_999)])):
         bids = BIDS | {"ann": bid}
-        bench = cleared(bids)
+        bench = cleared_bench(bids)
         bench.walk(Phase.DELIVERED)
         bench.accept(*(bench.reading(name, *seen) for name, seen in METERED.items()))
         bench.walk(Phase.FINAL)

@@ -43,7 +43,7 @@ Cells = dict[tuple[Column, int, int], int]
 C = Column
 
 
-def stated(case: Case, together: Solution, alone: Solution) -> Certificate:
+def consistent_certificate(case: Case, together: Solution, alone: Solution) -> Certificate:
     """Build a certificate whose claims are consistent with the given plans."""
     account = account_of(case.window, together)
     apart = account_of(without_trade(case.window), alone)
@@ -62,35 +62,35 @@ def stated(case: Case, together: Solution, alone: Solution) -> Certificate:
     )
 
 
-def moved(changes: Cells, *, alone: bool = False) -> Certificate:
-    """The good certificate with cells of a plan changed by so much, honestly restated."""
+def with_plan_changes(changes: Cells, *, alone: bool = False) -> Certificate:
+    """Change cells of a plan by these amounts, and return a consistent certificate."""
     case = two_hours()
     plan = (case.alone if alone else case.together).plan
     for place, change in changes.items():
         plan[place] += change
-    return stated(case, case.together, case.alone)
+    return consistent_certificate(case, case.together, case.alone)
 
 
 def good() -> Certificate:
     case = two_hours()
-    return stated(case, case.together, case.alone)
+    return consistent_certificate(case, case.together, case.alone)
 
 
 def large_dual() -> Certificate:
     """B has nothing in the second hour, so a dual of any size is harmless there."""
     case = two_hours()
     case.together.duals[Row.GREEN, 1, 1] = dual_limit(case.window) + 1
-    return stated(case, case.together, case.alone)
+    return consistent_certificate(case, case.together, case.alone)
 
 
-def spoiled(*, alone: bool = False) -> Certificate:
-    """Duals that prove little: B's load in the first hour at 1 per Wh."""
+def with_weak_duals(*, alone: bool = False) -> Certificate:
+    """Return a certificate with weak duals: B's load in the first hour is priced at 1 per Wh."""
     case = two_hours()
     (case.alone if alone else case.together).duals[Row.POWER, 1, 0] = 10**12
-    return stated(case, case.together, case.alone)
+    return consistent_certificate(case, case.together, case.alone)
 
 
-def claimed(name: str, *changes: int) -> Certificate:
+def with_claim_changes(name: str, *changes: int) -> Certificate:
     numbers = [a + b for a, b in zip(getattr(good(), name), changes, strict=True)]
     return msgspec.structs.replace(good(), **{name: numbers})
 
@@ -100,13 +100,15 @@ def worse_together() -> Certificate:
     case = two_hours()
     plan = case.alone.plan.copy()
     plan[C.TURBINE, 1, 0], plan[C.BUY, 1, 0] = 0, 10
-    return stated(case, Solution(plan, case.together.duals, case.together.balance), case.alone)
+    return consistent_certificate(
+        case, Solution(plan, case.together.duals, case.together.balance), case.alone
+    )
 
 
 def idle_trade() -> Certificate:
     """A sells to itself until fees have eaten the 190,000 nano that trade saves."""
     itself = {(C.SELL, 0, 0): 10, (C.PURCHASE, 0, 0): 10, (C.SELL, 0, 1): 9, (C.PURCHASE, 0, 1): 9}
-    return moved(itself)
+    return with_plan_changes(itself)
 
 
 CHECKS: list[tuple[ClearingVerdict, str, Callable[[], Certificate], int]] = [
@@ -119,19 +121,19 @@ CHECKS: list[tuple[ClearingVerdict, str, Callable[[], Certificate], int]] = [
     (
         ClearingVerdict.LIMIT_BROKEN,
         "if ((plan < window.lower) | (plan > window.upper)).any():",
-        lambda: moved({(C.EXPORT, 0, 0): 1, (C.CURTAIL, 0, 0): -1}),
+        lambda: with_plan_changes({(C.EXPORT, 0, 0): 1, (C.CURTAIL, 0, 0): -1}),
         GAP_PPB,
     ),
     (
         ClearingVerdict.GREEN_UNBALANCED,
         "if (used + given != taken).any():",
-        lambda: moved({(C.EXPORT, 0, 0): 1}),
+        lambda: with_plan_changes({(C.EXPORT, 0, 0): 1}),
         GAP_PPB,
     ),
     (
         ClearingVerdict.POWER_UNBALANCED,
         "if (used + plan[Column.TURBINE] + plan[Column.BUY] != window.load_wh).any():",
-        lambda: moved({(C.TURBINE, 1, 0): -1}),
+        lambda: with_plan_changes({(C.TURBINE, 1, 0): -1}),
         GAP_PPB,
     ),
     (
@@ -140,43 +142,43 @@ CHECKS: list[tuple[ClearingVerdict, str, Callable[[], Certificate], int]] = [
             "if (plan[Column.CONTENT] != _content_before(window, plan) "
             "+ _content_gain(window, plan)).any():"
         ),
-        lambda: moved({(C.CHARGE, 0, 0): -1, (C.EXPORT, 0, 0): 1}),
+        lambda: with_plan_changes({(C.CHARGE, 0, 0): -1, (C.EXPORT, 0, 0): 1}),
         GAP_PPB,
     ),
     (
         ClearingVerdict.TRADE_UNBALANCED,
         "if (plan[Column.SELL].sum(axis=0) != plan[Column.PURCHASE].sum(axis=0)).any():",
-        lambda: moved({(C.SELL, 0, 0): -1, (C.EXPORT, 0, 0): 1}),
+        lambda: with_plan_changes({(C.SELL, 0, 0): -1, (C.EXPORT, 0, 0): 1}),
         GAP_PPB,
     ),
     (
         ClearingVerdict.COST_WRONG,
         "if certificate.cost_nano != _nano(account.costs):",
-        lambda: claimed("cost_nano", 1, -1),
+        lambda: with_claim_changes("cost_nano", 1, -1),
         GAP_PPB,
     ),
     (
         ClearingVerdict.GAP_TOO_WIDE,
         "if not _within(gap_ppb, *joint, window.microgrids * rounding):",
-        spoiled,
+        with_weak_duals,
         GAP_PPB,
     ),
     (
         ClearingVerdict.ALONE_STORAGE_WRONG,
         "if violation := check_feasibility(separate, alone.plan):",
-        lambda: moved({(C.CONTENT, 0, 0): 1}, alone=True),
+        lambda: with_plan_changes({(C.CONTENT, 0, 0): 1}, alone=True),
         GAP_PPB,
     ),
     (
         ClearingVerdict.ALONE_COST_WRONG,
         "if certificate.alone_cost_nano != _nano(alone_account.costs):",
-        lambda: claimed("alone_cost_nano", 1, 0),
+        lambda: with_claim_changes("alone_cost_nano", 1, 0),
         GAP_PPB,
     ),
     (
         ClearingVerdict.ALONE_GAP_TOO_WIDE,
         "if not all(_within(gap_ppb, *part, rounding) for part in parts):",
-        lambda: spoiled(alone=True),
+        lambda: with_weak_duals(alone=True),
         GAP_PPB,
     ),
     (ClearingVerdict.SURPLUS_NEGATIVE, "if bargain.surplus_pico < 0:", worse_together, WIDE_PPB),
@@ -189,13 +191,13 @@ CHECKS: list[tuple[ClearingVerdict, str, Callable[[], Certificate], int]] = [
     (
         ClearingVerdict.TRANSFERS_WRONG,
         "if certificate.transfer_nano != bargain.transfer_nano:",
-        lambda: claimed("transfer_nano", 1, -1),
+        lambda: with_claim_changes("transfer_nano", 1, -1),
         GAP_PPB,
     ),
     (
         ClearingVerdict.FIRST_TRANSFERS_WRONG,
         "if certificate.first_transfer_nano != bargain.first_transfer_nano:",
-        lambda: claimed("first_transfer_nano", -1, 1),
+        lambda: with_claim_changes("first_transfer_nano", -1, 1),
         GAP_PPB,
     ),
 ]
@@ -209,7 +211,7 @@ def without(module: ModuleType, check: str) -> tuple[str, bool]:
     ), check in source
 
 
-def loaded(name: str, source: str, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
+def load_source(name: str, source: str, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     module = ModuleType(name)
     monkeypatch.setitem(sys.modules, name, module)
     exec(compile(source, name, "exec"), module.__dict__)  # noqa: S102
@@ -220,8 +222,8 @@ def twin_without(check: str, monkeypatch: pytest.MonkeyPatch) -> Callable[..., C
     """`verify` without one of its checks, wherever that is."""
     sources = [without(module, check) for module in (plan_module, certificate_module)]
     assert [present for _, present in sources].count(True) == 1, f"no longer there: {check}"
-    plan = loaded("plan_twin", sources[0][0], monkeypatch)
-    certificate = loaded("certificate_twin", sources[1][0], monkeypatch)
+    plan = load_source("plan_twin", sources[0][0], monkeypatch)
+    certificate = load_source("certificate_twin", sources[1][0], monkeypatch)
     certificate["check_feasibility"] = plan["check_feasibility"]
     twin: Callable[..., ClearingVerdict] = certificate["verify"]
     return twin
@@ -262,7 +264,7 @@ def test_the_good_certificate_is_accepted_by_all() -> None:
 )
 def test_faults_of_plans_without_trade(changes: Cells, verdict: ClearingVerdict) -> None:
     case = two_hours()
-    bad = moved(changes, alone=True)
+    bad = with_plan_changes(changes, alone=True)
     assert verify(case.terms, case.bids, WEIGHTS, bad, GAP_PPB) is verdict
 
 

@@ -47,7 +47,7 @@ def complaints(terms: MicrogridTerms = TERMS, **changes: Any) -> list[str]:
     ]
 
 
-def stored(**changes: int) -> list[str]:
+def storage_problems(**changes: int) -> list[str]:
     return complaints(storage=msgspec.structs.replace(STORE, **changes))
 
 
@@ -104,16 +104,16 @@ def test_bids_that_do_not_fit(changes: dict[str, Any], words: str) -> None:
     ],
 )
 def test_storages_that_do_not_fit(changes: dict[str, int], words: str) -> None:
-    problems = stored(**changes)
+    problems = storage_problems(**changes)
     assert len(problems) == 1
     assert words in problems[0]
 
 
 def test_storages_that_just_fit() -> None:
-    assert stored(content_start_uwh=9 * KWH) == []
-    assert stored(content_end_uwh=9 * KWH - UWH_PER_WH + 1) == []
+    assert storage_problems(content_start_uwh=9 * KWH) == []
+    assert storage_problems(content_end_uwh=9 * KWH - UWH_PER_WH + 1) == []
     # What the least content covers anyway can never be missing.
-    assert stored(content_end_uwh=0) == []
+    assert storage_problems(content_end_uwh=0) == []
     full = Storage(0, 1, 1, 7, 7, 7, 7)
     assert complaints(storage=full) == []
 

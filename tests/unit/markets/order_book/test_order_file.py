@@ -353,7 +353,7 @@ b2,cem,{{0}},bid,510000,400
 """
 
 
-def cleared(tmp_path: Path, content: str) -> list[tuple[SlotBook, Matching]]:
+def clear_file(tmp_path: Path, content: str) -> list[tuple[SlotBook, Matching]]:
     return [
         (book, match(book.bids, book.offers, TieRule.PRO_RATA))
         for book in read(tmp_path, content).books
@@ -362,7 +362,7 @@ def cleared(tmp_path: Path, content: str) -> list[tuple[SlotBook, Matching]]:
 
 def test_trades_of_one_slot(tmp_path: Path) -> None:
     path = tmp_path / "trades.csv"
-    write_trades(path, cleared(tmp_path, BOOKS.format(NOON)))
+    write_trades(path, clear_file(tmp_path, BOOKS.format(NOON)))
     # 1100001 x 700 / 2 = 385000350; 1010001 x 301 / 2 = 152005150.5, the buyer pays the ceiling
     assert path.read_bytes().decode() == (
         "trade_id,stage,seller_order,buyer_order,energy_wh,price_sum_micro_per_kwh,payment_nano\n"
@@ -380,7 +380,7 @@ s2,bob,10,offer,5,10
 "b,2",ann,10,bid,5,10
 s3,bob,11,offer,5,10
 """
-    write_trades(path, cleared(tmp_path, content))
+    write_trades(path, clear_file(tmp_path, content))
     assert path.read_bytes().decode() == (
         "slot,trade_id,stage,seller_order,buyer_order,energy_wh,price_sum_micro_per_kwh,"
         "payment_nano\n"
@@ -392,7 +392,7 @@ s3,bob,11,offer,5,10
 def test_the_new_file_replaces_the_old_one_and_leaves_nothing_beside_it(tmp_path: Path) -> None:
     path = tmp_path / "trades.csv"
     path.write_text("old")
-    write_trades(path, cleared(tmp_path, BOOKS.format(1)))
+    write_trades(path, clear_file(tmp_path, BOOKS.format(1)))
     assert path.read_text().startswith("trade_id,")
     assert sorted(entry.name for entry in tmp_path.iterdir()) == ["orders.csv", "trades.csv"]
     umask = os.umask(0)
@@ -403,7 +403,7 @@ def test_the_new_file_replaces_the_old_one_and_leaves_nothing_beside_it(tmp_path
 def test_a_failed_write_leaves_the_old_file(tmp_path: Path) -> None:
     path = tmp_path / "trades.csv"
     path.write_text("old")
-    ((book, result),) = cleared(tmp_path, BOOKS.format(1))
+    ((book, result),) = clear_file(tmp_path, BOOKS.format(1))
     with pytest.raises(IndexError):  # a result of another book
         write_trades(path, [(SlotBook("1", (), (), book.bids, (), (), book.offers), result)])
     assert path.read_text() == "old"
@@ -420,5 +420,5 @@ def test_order_ids_stay_text_in_a_spreadsheet(tmp_path: Path) -> None:
         "order_id,participant,slot,side,price_micro_per_kwh,energy_wh\n"
         "=1+1,a,1,bid,300000,100\n-7,b,1,offer,100000,100\n"
     )
-    write_trades(tmp_path / "trades.csv", cleared(tmp_path, content))
+    write_trades(tmp_path / "trades.csv", clear_file(tmp_path, content))
     assert "1.0,1,-7,'=1+1,100,400000,20000000" in (tmp_path / "trades.csv").read_text()

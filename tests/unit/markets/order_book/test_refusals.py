@@ -29,12 +29,12 @@ BOOK = (
 """18 Wh are offered, and all cross."""
 
 
-def mapped(orders: Orders, change: Callable[[np.ndarray], np.ndarray]) -> Orders:
+def map_columns(orders: Orders, change: Callable[[np.ndarray], np.ndarray]) -> Orders:
     return Orders(*(change(getattr(orders, name)) for name in COLUMNS))
 
 
 def refusal(match: Match, bids: Orders, offers: Orders) -> list[str]:
-    before = [mapped(orders, np.copy) for orders in (bids, offers)]
+    before = [map_columns(orders, np.copy) for orders in (bids, offers)]
     with pytest.raises(InputError) as caught:
         match(bids, offers, TieRule.PRO_RATA)
     for old, new in zip(before, (bids, offers), strict=True):
@@ -95,7 +95,7 @@ def test_all_problems_are_listed_at_once(match: Match) -> None:
     ],
 )
 def test_each_bound_of_each_side(match: Match, side: int, field: str, value: int) -> None:
-    book = [mapped(orders, np.copy) for orders in BOOK]
+    book = [map_columns(orders, np.copy) for orders in BOOK]
     getattr(book[side], field)[1] = value
     told = refusal(match, *book)
     assert any(f"{('bids', 'offers')[side]}.{field}[1]: {value} is not in" in line for line in told)
@@ -160,7 +160,7 @@ def test_too_much_energy_on_one_side() -> None:
     largest = Orders(full, full, full, rank, rank)
     result = match_quotes(largest, BOOK[1], TieRule.PRO_RATA)
     assert result.trades.energy_wh.sum() == 18
-    one_more = mapped(largest, lambda column: np.append(column, column[-1] - 1))
+    one_more = map_columns(largest, lambda column: np.append(column, column[-1] - 1))
     one_more.rank[-1] = count
     assert one_more.energy_wh.sum() > ENERGY_TOTAL_MAX
     one_more.limit_micro_per_kwh[-1] = QUANTITY_MAX
@@ -176,10 +176,14 @@ def test_too_much_energy_on_one_side() -> None:
 
 @both
 def test_too_many_orders(match: Match) -> None:
-    one = np.zeros(1, np.int64)
-    column = np.lib.stride_tricks.as_strided(one, (ORDERS_MAX + 1,), (0,))
+    single = np.zeros(1, np.int64)
+    column = np.lib.stride_tricks.as_strided(single, (ORDERS_MAX + 1,), (0,))
     with pytest.raises(InputError, match="16777217 orders; at most 16777216 fit one clearing"):
-        match(Orders(column[:1], one, one, one, one), Orders(*[column] * 5), TieRule.PRO_RATA)
+        match(
+            Orders(column[:1], single, single, single, single),
+            Orders(*[column] * 5),
+            TieRule.PRO_RATA,
+        )
 
 
 def test_orders_of_python_numbers_are_checked() -> None:

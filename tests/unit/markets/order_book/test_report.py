@@ -12,7 +12,7 @@ import msgspec
 import pytest
 from tests.support.order_books import TIES
 from tests.unit.simulation.reports.conftest import run_result, slot
-from tests.unit.simulation.reports.pages import figures_of, parsed, plain, trace, words
+from tests.unit.simulation.reports.pages import figures_of, parse_report, plain, trace, words
 
 from gridpact.core.model import Book, PlacedOrder, RunResult, Side, TieRule
 from gridpact.core.registry import MARKETS, order_books
@@ -48,7 +48,7 @@ def run_of(mechanism: str) -> RunResult:
 
 @pytest.mark.parametrize("mechanism", PRICES)
 def test_the_book_shows_the_trade_prices(mechanism: str) -> None:
-    book = figures_of(parsed(run_of(mechanism)))["order-book"]
+    book = figures_of(parse_report(run_of(mechanism)))["order-book"]
     paid = trace(book, "Price of the trades")
     assert paid["y"] == PRICES[mechanism]
     assert (paid["x"][0], paid["x"][-1]) == (0, 2)
@@ -69,12 +69,12 @@ def test_page_and_terminal_say_the_rule(mechanism: str) -> None:
         "where energy is short, lots decide" if mechanism == "muda" else f"at equal prices {tie}"
     )
     rule = f"{MARKETS[mechanism].summary}; {served}"
-    assert f"Rules{rule}" in words(parsed(run), "method")
+    assert f"Rules{rule}" in words(parse_report(run), "method")
     assert facts_of(run)["Rules"] == rule
 
 
 def test_only_the_auction_speaks_of_midpoints_and_stages() -> None:
-    told = {name: words(parsed(run_of(name)), "order-book") for name in PRICES}
+    told = {name: words(parse_report(run_of(name)), "order-book") for name in PRICES}
     assert "All trade at one price, 0.16 EUR/kWh" in told["uniform"]
     assert "Each buyer pays its own bid" in told["pay-as-bid"]
     for name, text in told.items():

@@ -76,7 +76,7 @@ def test_members_take_part_from_their_first_to_their_last_day() -> None:
     chain.barrier()
     for day in (DAY, NEXT):
         seen = ("ann", [600], []), ("ben", [600], []), ("sun", [], [300])
-        chain.accept(*(chain.saw(*one, day=day) for one in seen))
+        chain.accept(*(chain.saw(*reading, day=day) for reading in seen))
         chain.settle(day)
     assert [chain.value(bill_key(name, PERIOD), Bill).bought_wh for name in ("ann", "ben")] == [
         300,
@@ -85,7 +85,7 @@ def test_members_take_part_from_their_first_to_their_last_day() -> None:
 
 
 def test_a_metering_point_can_have_a_price_of_its_own() -> None:
-    """Ann pays 0.18 up to the day, Ben what everybody pays."""
+    """Ann pays 0.18 until the end of the day, and Ben pays the community price."""
     chain = Community()
     spans = "ann.point", 0, midnight_s(NEXT)
     own = Membership(

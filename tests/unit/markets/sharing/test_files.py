@@ -40,14 +40,14 @@ start,meter,import_kwh,export_kwh
 """
 
 
-def written(folder: Path, text: str, name: str = "meters.csv") -> Path:
+def write_meters(folder: Path, text: str, name: str = "meters.csv") -> Path:
     path = folder / name
     path.write_text(text)
     return path
 
 
-def shared(folder: Path, text: str = QUARTERS) -> Allocations:
-    return allocate(DYNAMIC, read_metered(written(folder, text), UTC))
+def allocate_file(folder: Path, text: str = QUARTERS) -> Allocations:
+    return allocate(DYNAMIC, read_metered(write_meters(folder, text), UTC))
 
 
 def complaints(error: pytest.ExceptionInfo[InputError]) -> list[str]:
@@ -55,14 +55,14 @@ def complaints(error: pytest.ExceptionInfo[InputError]) -> list[str]:
 
 
 def test_quarters_are_split_one_by_one(tmp_path: Path) -> None:
-    result = shared(tmp_path)
+    result = allocate_file(tmp_path)
     assert result.metered.meters == ["ada", "sun"]
     assert result.allocated_wh.tolist() == [[300, 0], [600, 0]]
     assert result.surplus_wh.tolist() == [[0, 900], [0, 0]]
 
 
 def test_hourly_netting_shares_more_than_quarter_hours(tmp_path: Path) -> None:
-    result = allocate(DYNAMIC, by_hour(read_metered(written(tmp_path, QUARTERS), UTC)))
+    result = allocate(DYNAMIC, by_hour(read_metered(write_meters(tmp_path, QUARTERS), UTC)))
     assert result.metered.labels == ["2024-06-01 12:00"]
     assert result.allocated_wh.tolist() == [[1200, 0]]
     assert result.surplus_wh.tolist() == [[0, 600]]
@@ -70,7 +70,7 @@ def test_hourly_netting_shares_more_than_quarter_hours(tmp_path: Path) -> None:
 
 def test_semicolons_bring_decimal_commas(tmp_path: Path) -> None:
     text = "meter;start;export_kwh;import_wh\na;2024-06-01T00:00Z;0,5;7\nb;2024-06-01T00:00Z;0;9\n"
-    assert shared(tmp_path, text).surplus_wh.tolist() == [[484, 0]]
+    assert allocate_file(tmp_path, text).surplus_wh.tolist() == [[484, 0]]
 
 
 def test_the_repeated_hour_is_resolved_per_meter(tmp_path: Path) -> None:
@@ -80,11 +80,11 @@ def test_the_repeated_hour_is_resolved_per_meter(tmp_path: Path) -> None:
         for hour, wh in (("01:00", 0), ("02:00", 1), ("02:00", 2), ("03:00", 0))
     )
     text = "start,meter,import_wh,export_wh\n" + rows
-    result = read_metered(written(tmp_path, text), VIENNA)
+    result = read_metered(write_meters(tmp_path, text), VIENNA)
     assert [later - result.starts_s[0] for later in result.starts_s] == [0, 3600, 7200, 10_800]
     assert result.amounts["export"][:, 0].tolist() == [0, 1, 2, 0]
     with pytest.raises(InputError, match="a has 2024-10-27 02:00 twice"):
-        read_metered(written(tmp_path, text), UTC)
+        read_metered(write_meters(tmp_path, text), UTC)
 
 
 def test_all_problems_are_reported_with_their_lines(tmp_path: Path) -> None:
@@ -97,7 +97,7 @@ yesterday,a,1,0
 2024-06-01 00:00,d,99999999999,0
 """
     with pytest.raises(InputError) as error:
-        read_metered(written(tmp_path, text), UTC)
+        read_metered(write_meters(tmp_path, text), UTC)
     result = complaints(error)
     assert [message.partition(": ")[0] for message in result] == [
         f"meters.csv:{n}" for n in range(2, 7)
@@ -127,7 +127,7 @@ yesterday,a,1,0
 )
 def test_tables_with_holes_are_refused(tmp_path: Path, text: str, words: str) -> None:
     with pytest.raises(InputError) as error:
-        read_metered(written(tmp_path, text), UTC)
+        read_metered(write_meters(tmp_path, text), UTC)
     assert words in complaints(error)[0]
 
 
@@ -141,7 +141,7 @@ start,meter,import_wh,export_wh,share_percent
 2024-06-01 00:15Z,p,0,100,0
 2024-06-01 00:30Z,p,0,100,0
 """
-    metered = read_metered(written(tmp_path, text), UTC)
+    metered = read_metered(write_meters(tmp_path, text), UTC)
     rules = SharingRules(SharingKey.STATIC, MIDDLE, [], shares_over_time(metered))
     # 12.5 Wh: the unshared part has the same remainder and comes later
     assert allocate(rules, metered).allocated_wh[:, 0].tolist() == [13, 50, 0]
@@ -154,7 +154,7 @@ a,2024-06-01,2024-06-30,50,2,12.5,
 b,,,,,,
 b,,,,,40,sun
 """
-    terms = read_terms(written(tmp_path, text, "terms.csv"), VIENNA)
+    terms = read_terms(write_meters(tmp_path, text, "terms.csv"), VIENNA)
     june, july = 1_717_192_800, 1_719_784_800
     assert terms.participations == [
         Participation("a", june, july, 50, 2),
@@ -178,7 +178,7 @@ a,,,50,,10,sun
 a,,,,,,sun
 """
     with pytest.raises(InputError) as error:
-        read_terms(written(tmp_path, text, "terms.csv"), UTC)
+        read_terms(write_meters(tmp_path, text, "terms.csv"), UTC)
     result = complaints(error)
     expected = (
         (2, "has no meter"),
@@ -196,7 +196,7 @@ a,,,,,,sun
 
 
 def test_a_split_agrees_with_itself(tmp_path: Path) -> None:
-    result = shared(tmp_path)
+    result = allocate_file(tmp_path)
     write_allocations(tmp_path / "out.csv", result)
     assert (tmp_path / "out.csv").read_text().splitlines()[:3] == [
         "start,meter,import_wh,allocated_wh,export_wh,surplus_wh",
@@ -207,7 +207,9 @@ def test_a_split_agrees_with_itself(tmp_path: Path) -> None:
 
 
 def test_names_of_meters_stay_text_in_a_spreadsheet(tmp_path: Path) -> None:
-    write_allocations(tmp_path / "out.csv", shared(tmp_path, QUARTERS.replace("ada", "=1+1")))
+    write_allocations(
+        tmp_path / "out.csv", allocate_file(tmp_path, QUARTERS.replace("ada", "=1+1"))
+    )
     assert "2024-06-01 12:00,'=1+1,300,300,0,0" in (tmp_path / "out.csv").read_text()
 
 
@@ -218,8 +220,8 @@ start,meter,allocated_kwh,surplus_kwh
 2024-06-01 12:00,sun,0,0.9
 2024-06-01 12:30,eve,0.005,0
 """
-    path = written(tmp_path, theirs, "operator.csv")
-    result = shared(tmp_path)
+    path = write_meters(tmp_path, theirs, "operator.csv")
+    result = allocate_file(tmp_path)
     late = Difference("2024-06-01 12:15", "ada", "allocated", 600, None)
     new = Difference("2024-06-01 12:30", "eve", "allocated", None, 5)
     assert list(differences(result, path, UTC)) == [

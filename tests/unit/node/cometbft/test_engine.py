@@ -82,7 +82,7 @@ async def submit(engine: CometbftEngine, *transactions: Signed) -> None:
 def run(tmp_path: Path) -> Callable[[Callable[[CometbftEngine, Node], Awaitable[None]]], None]:
     """Run a test on an engine with a scripted node."""
 
-    def started(work: Callable[[CometbftEngine, Node], Awaitable[None]]) -> None:
+    def run_test(work: Callable[[CometbftEngine, Node], Awaitable[None]]) -> None:
         async def whole() -> None:
             dialogue = Dialogue(tmp_path, Bench())
             node = Node(dialogue)
@@ -96,7 +96,7 @@ def run(tmp_path: Path) -> Callable[[Callable[[CometbftEngine, Node], Awaitable[
 
         run_on_idle_clock(whole())
 
-    return started
+    return run_test
 
 
 Run = Callable[[Callable[[CometbftEngine, Node], Awaitable[None]]], None]

@@ -19,7 +19,7 @@ def plain(body: str) -> bytes:
     return f"{OK}Content-Length: {len(body)}\r\n\r\n{body}".encode()
 
 
-def chunked(body: str) -> bytes:
+def chunked_response(body: str) -> bytes:
     half = len(body) // 2
     parts = "".join(f"{len(part):x}\r\n{part}\r\n" for part in (body[:half], body[half:], ""))
     return f"{OK}Transfer-Encoding: chunked\r\n\r\n{parts}".encode()
@@ -50,7 +50,7 @@ async def broadcast_with_response(
         server.close()
 
 
-@pytest.mark.parametrize("form", [plain, chunked])
+@pytest.mark.parametrize("form", [plain, chunked_response])
 def test_both_forms_of_answers_are_read(form: type) -> None:
     both = f"[{TAKEN},{KNOWN}]"
     told, bodies = asyncio.run(broadcast_with_response(form(both), 2))

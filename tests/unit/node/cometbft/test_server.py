@@ -171,7 +171,7 @@ def test_a_stream_of_single_bytes_has_the_same_answers(tmp_path: Path) -> None:
 def test_malformed_frame_closes_the_connection_after_earlier_responses(
     tmp_path: Path, data: bytes, words: str
 ) -> None:
-    async def malformed(client: Client) -> None:
+    async def send_malformed(client: Client) -> None:
         said = await client.last_words(
             encode_request(abci.ECHO, abci.Echo("first")) + data + STREAM
         )
@@ -185,7 +185,7 @@ def test_malformed_frame_closes_the_connection_after_earlier_responses(
         assert await reader.readexactly(len(EXPECTED)) == EXPECTED
         writer.close()
 
-    run(tmp_path, malformed, frame_bytes_max=2**20)
+    run(tmp_path, send_malformed, frame_bytes_max=2**20)
 
 
 @pytest.mark.parametrize("error", [StoreError("the disk is full"), RuntimeError("a bug")])

@@ -36,7 +36,7 @@ def bench() -> Bench:
     return Bench(msgspec.structs.replace(genesis_with(keys), voting="turns"), keys)
 
 
-def decided(dialogue: Dialogue, bench: Bench, signed: Signed) -> abci.ResponseFinalizeBlock:
+def commit_block(dialogue: Dialogue, bench: Bench, signed: Signed) -> abci.ResponseFinalizeBlock:
     bench.accept(signed)
     return dialogue.block(signed)
 
@@ -46,9 +46,9 @@ def dialogue(tmp_path: Path, bench: Bench) -> Dialogue:
     """One slot of a day, up to the phase before the last."""
     dialogue = Dialogue(tmp_path, bench)
     dialogue.begin()
-    assert decided(dialogue, bench, bench.tariff()).validator_updates == ()
+    assert commit_block(dialogue, bench, bench.tariff()).validator_updates == ()
     for phase in (Phase.OPEN, *WAY[:-1]):
-        assert decided(dialogue, bench, bench.phase(phase)).validator_updates == ()
+        assert commit_block(dialogue, bench, bench.phase(phase)).validator_updates == ()
     return dialogue
 
 
@@ -56,7 +56,7 @@ def dialogue(tmp_path: Path, bench: Bench) -> Dialogue:
 def test_the_height_after_a_change_has_no_transactions(
     dialogue: Dialogue, bench: Bench, crashes: bool
 ) -> None:
-    assert decided(dialogue, bench, bench.phase(Phase.FINAL)).validator_updates == CHANGED
+    assert commit_block(dialogue, bench, bench.phase(Phase.FINAL)).validator_updates == CHANGED
     ann = bench.register("ann")
     if crashes:
         dialogue = dialogue.crash()
@@ -70,7 +70,7 @@ def test_the_height_after_a_change_has_no_transactions(
     assert dialogue.prepare(ann[0]) == (ann[0],)
     weights = dialogue.adapter.application.engine_state
     assert dialogue.block().validator_updates == (), "more idle heights may follow"
-    decided(dialogue, bench, ann)
+    commit_block(dialogue, bench, ann)
     record = dialogue.adapter.store.record(dialogue.adapter.application.height)
     assert record.validators == validators_id(weights)
     dialogue.adapter.close()
@@ -94,16 +94,16 @@ def test_unelected_validator_leaves_the_set_and_may_return(tmp_path: Path) -> No
     bench = Bench(msgspec.structs.replace(decided_by(names, keys), voting="elected"), keys)
     dialogue = Dialogue(tmp_path, bench)
     dialogue.begin()
-    decided(dialogue, bench, bench.register("ann"))
+    commit_block(dialogue, bench, bench.register("ann"))
     history = []
     for day, elected in enumerate((names[1:], names[1:], names[:4])):
         start_s = SLOT + day * LENGTH_S
-        decided(dialogue, bench, bench.tariff(first_s=start_s))
-        decided(dialogue, bench, bench.phase(Phase.OPEN, first_s=start_s))
+        commit_block(dialogue, bench, bench.tariff(first_s=start_s))
+        commit_block(dialogue, bench, bench.phase(Phase.OPEN, first_s=start_s))
         ballot = bench.write("ann", Kind.BALLOT, CastBallot(), Ballot(elected))
-        decided(dialogue, bench, ballot)
+        commit_block(dialogue, bench, ballot)
         for phase in WAY:
-            updates = decided(dialogue, bench, bench.phase(phase, first_s=start_s))
+            updates = commit_block(dialogue, bench, bench.phase(phase, first_s=start_s))
         history.append(
             {update.pub_key.ed25519: update.power for update in updates.validator_updates}
         )

@@ -20,7 +20,7 @@ def bench() -> Bench:
 
 @pytest.fixture
 def run(tmp_path: Path, bench: Bench) -> Run:
-    def started(work: Callable[[Rig], Awaitable[None]]) -> None:
+    def run_test(work: Callable[[Rig], Awaitable[None]]) -> None:
         async def whole() -> None:
             rig = Rig(new_ledger(tmp_path / "ledger", bench), bench)
             try:
@@ -32,4 +32,4 @@ def run(tmp_path: Path, bench: Bench) -> Run:
 
         run_on_idle_clock(whole())
 
-    return started
+    return run_test

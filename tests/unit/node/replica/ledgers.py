@@ -44,10 +44,10 @@ def propose_block(ledger: ReplicatedLedger, *transactions: Signed, time_s: int =
 
 def a_slot_of_blocks(ledger: ReplicatedLedger, bench: Bench) -> list[Block]:
     """Execute a slot of two members on a ledger, block by block."""
-    return [executed(ledger, transactions) for transactions in blocks_of_a_slot(bench)]
+    return [execute_block(ledger, transactions) for transactions in blocks_of_a_slot(bench)]
 
 
-def executed(ledger: ReplicatedLedger, transactions: Iterable[Signed]) -> Block:
+def execute_block(ledger: ReplicatedLedger, transactions: Iterable[Signed]) -> Block:
     block = block_of(ledger, *transactions, time_s=ledger.application.height + 1)
     assert ledger.execute(block) is not None
     return block

@@ -9,7 +9,7 @@ import pytest
 from structlog.testing import capture_logs
 from tests.support.ledger_harness import SLOT, Bench, Signed
 from tests.unit.node.replica.engine_rig import ME, OTHER, THIRD, Rig, Run, turn
-from tests.unit.node.replica.ledgers import block_of, executed, new_ledger
+from tests.unit.node.replica.ledgers import block_of, execute_block, new_ledger
 
 from gridpact.consensus.protocol import Leadership
 from gridpact.consensus.state_machine import (
@@ -408,7 +408,7 @@ def test_invalid_transaction_is_rejected_and_not_forwarded(run: Run) -> None:
         rig.lead()
         bench, engine = rig.bench, rig.engine
 
-        async def judged(signed: Signed) -> Verdict:
+        async def validate(signed: Signed) -> Verdict:
             """Validate at the committed height, which this ledger has already reached."""
             told = asyncio.create_task(engine.submit(*signed))
             await rig.until(lambda: bool(rig.fed))
@@ -421,8 +421,8 @@ def test_invalid_transaction_is_rejected_and_not_forwarded(run: Run) -> None:
         forged = bench.sign("prices", Kind.TARIFF, bench_body(bench), nonce=1, key_of="ann")
         assert await engine.submit(envelope[:-1], payload) == Verdict.MALFORMED_ENVELOPE
         assert await engine.submit(envelope, payload + b"x") == Verdict.PAYLOAD_MISMATCH
-        assert await judged(bench.bid("ann", 200_000, 10)) == Verdict.UNKNOWN_SENDER
-        assert await judged(forged) == Verdict.BAD_SIGNATURE
+        assert await validate(bench.bid("ann", 200_000, 10)) == Verdict.UNKNOWN_SENDER
+        assert await validate(forged) == Verdict.BAD_SIGNATURE
         await turn()
         assert (rig.fed, rig.sent, engine.waiting) == ([], [], 0)
         assert rig.ledger.checked._known == {}
@@ -609,7 +609,7 @@ def test_proposal_is_validated_once_its_parent_is_executed(run: Run) -> None:
         rig.follow()
         ann, bob = rig.bench.register("ann"), rig.bench.register("bob")
         other = new_ledger(rig.ledger.store.folder.with_name("other"), rig.bench)
-        first = executed(other, [ann])
+        first = execute_block(other, [ann])
         second = block_of(other, bob)
         other.close()
         rig.engine.on_output(Judge(7, encode(second)))

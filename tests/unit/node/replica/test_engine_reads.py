@@ -10,7 +10,7 @@ import pytest
 from tests.support.ledger_harness import Bench
 from tests.support.waiting import HANG_S
 from tests.unit.node.replica.engine_rig import ME, OTHER, THIRD, Rig, Run, turn
-from tests.unit.node.replica.ledgers import block_of, executed, new_ledger
+from tests.unit.node.replica.ledgers import block_of, execute_block, new_ledger
 
 from gridpact.consensus.state_machine import (
     Compact,
@@ -218,9 +218,9 @@ def test_commits_wait_until_compacted_blocks_are_fetched(
 ) -> None:
     ahead = new_ledger(tmp_path / "ahead", bench)
     ann, tariff = bench.register("ann"), bench.tariff()
-    first = executed(ahead, [ann])
+    first = execute_block(ahead, [ann])
     point = ahead.point
-    second = executed(ahead, [tariff])
+    second = execute_block(ahead, [tariff])
     ahead.close()
 
     async def work(rig: Rig) -> None:
@@ -285,7 +285,7 @@ def test_catch_ups_run_in_sequence(run: Run) -> None:
 def test_snapshot_wakes_pending_reads(run: Run, tmp_path: Path, bench: Bench) -> None:
     """A snapshot brings no blocks, and the next block may be a long time away."""
     ahead = new_ledger(tmp_path / "ahead", bench)
-    executed(ahead, [bench.tariff()])
+    execute_block(ahead, [bench.tariff()])
     point = ahead.point
     ahead.close()
 
@@ -369,7 +369,7 @@ def test_transaction_skipped_by_a_snapshot_is_not_reported_as_rejected(
 ) -> None:
     ahead = new_ledger(tmp_path / "ahead", bench)
     ann = bench.register("ann")
-    executed(ahead, [ann])
+    execute_block(ahead, [ann])
     point = ahead.point
     ahead.close()
 

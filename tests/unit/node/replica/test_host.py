@@ -68,7 +68,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 def station(tmp_path: Path, clock: Clock) -> Run:
     """Run a test on one started host; the test supplies its peers and its clock."""
 
-    def started(work: Callable[[Station], None]) -> None:
+    def run_test(work: Callable[[Station], None]) -> None:
         async def whole() -> None:
             node = Station(tmp_path / "a")
             node.host.start()
@@ -79,7 +79,7 @@ def station(tmp_path: Path, clock: Clock) -> Run:
 
         asyncio.run(whole())
 
-    return started
+    return run_test
 
 
 def stand(node: Station, clock: Clock) -> None:

@@ -14,7 +14,7 @@ from tests.support.ledger_harness import Bench
 from tests.unit.node.replica.ledgers import (
     a_slot_of_blocks,
     block_of,
-    executed,
+    execute_block,
     new_ledger,
     on_disk,
     propose_block,
@@ -76,7 +76,7 @@ def test_block_that_does_not_extend_the_tip_is_skipped(
     ledger: ReplicatedLedger, bench: Bench, change: str
 ) -> None:
     """A deposed leader may leave a block whose parent is another record or a future one."""
-    executed(ledger, [bench.register("ann")])
+    execute_block(ledger, [bench.register("ann")])
     block = block_of(ledger, bench.register("bob"))
     other = {
         "parent": msgspec.structs.replace(block, parent=bytes(32)),
@@ -104,7 +104,7 @@ def test_block_with_a_missing_payload_is_skipped(
 ) -> None:
     tariff, ann = bench.tariff(), bench.register("ann")
     passed_over(ledger, block_of(ledger, tariff, (ann[0], payload)))
-    executed(ledger, [tariff, ann])
+    execute_block(ledger, [tariff, ann])
     ledger.close()
 
 
@@ -150,7 +150,7 @@ def test_restart_resumes_at_the_stored_height(ledger: ReplicatedLedger, bench: B
         assert again.execute(block) is None
     assert again.passed_over == 0, "they were executed"
     passed_over(again, msgspec.structs.replace(blocks[-1], height=point.height + 1))
-    executed(again, [bench.register("cyd")])
+    execute_block(again, [bench.register("cyd")])
     assert again.point.height == point.height + 1
     again.close()
 
@@ -158,7 +158,7 @@ def test_restart_resumes_at_the_stored_height(ledger: ReplicatedLedger, bench: B
 @pytest.mark.parametrize("engine", [EMBEDDED, "weighted-raft"])
 def test_the_ledger_of_another_engine_is_refused(tmp_path: Path, bench: Bench, engine: str) -> None:
     other = new_ledger(tmp_path / "ledger", bench, engine)
-    executed(other, [bench.register("ann")])
+    execute_block(other, [bench.register("ann")])
     before = on_disk(other)
     other.close()
     store = LedgerStore.open(tmp_path / "ledger")
@@ -171,7 +171,7 @@ def test_the_ledger_of_another_engine_is_refused(tmp_path: Path, bench: Bench, e
 def test_failed_write_keeps_the_previous_block(
     ledger: ReplicatedLedger, bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    executed(ledger, [bench.register("ann")])
+    execute_block(ledger, [bench.register("ann")])
     before, point = on_disk(ledger), ledger.point
     ledger.store._db.execute("PRAGMA max_page_count = 1")
     big = [bench.register(f"p{number}") for number in range(3_000)]
@@ -357,7 +357,7 @@ def test_failed_rename_is_a_store_error(behind: Behind, monkeypatch: pytest.Monk
 def test_state_that_does_not_match_its_root_is_rejected(
     ledger: ReplicatedLedger, bench: Bench
 ) -> None:
-    executed(ledger, [bench.register("ann")])
+    execute_block(ledger, [bench.register("ann")])
     ledger.close()
     with sqlite3.connect(ledger.store.folder / "ledger.sqlite") as database:
         database.execute("DELETE FROM state WHERE key = 'party/auditor'")

@@ -128,7 +128,7 @@ def run(tmp_path: Path, bench: Bench, monkeypatch: pytest.MonkeyPatch) -> Run:
     monkeypatch.setattr(sync_module, "ANSWER_WAITS_S", 0.02)
     monkeypatch.setattr(sync_module, "SNAPSHOT_WAITS_S", 0.2)
 
-    def started(work: Callable[[World], Awaitable[None]]) -> None:
+    def run_test(work: Callable[[World], Awaitable[None]]) -> None:
         async def whole() -> None:
             world = World(tmp_path, bench)
             try:
@@ -139,7 +139,7 @@ def run(tmp_path: Path, bench: Bench, monkeypatch: pytest.MonkeyPatch) -> Run:
 
         run_on_idle_clock(whole())
 
-    return started
+    return run_test
 
 
 def test_missing_blocks_are_executed_here(run: Run, blocks: list[Block]) -> None:
@@ -285,13 +285,13 @@ def test_a_lost_answer_is_asked_for_again(run: Run, blocks: list[Block]) -> None
         world.decide(blocks, FAR)
         losses = [NEAR, FAR]
 
-        def lost(sender: str, _receiver: str, message: Wire) -> bool:
+        def should_drop(sender: str, _receiver: str, message: Wire) -> bool:
             if isinstance(message, BlocksSent) and sender in losses:
                 losses.remove(sender)
                 return True
             return False
 
-        world.lost = lost
+        world.lost = should_drop
         await world.catch_up(point)
         assert world.here.point == point
         assert world.asked() == [NEAR, FAR, NEAR]
@@ -401,7 +401,7 @@ def test_lost_chunk_is_fetched_eventually(
         point = world.decide(blocks, NEAR)
         losses = 1
 
-        def lost(_sender: str, _receiver: str, message: Wire) -> bool:
+        def should_drop(_sender: str, _receiver: str, message: Wire) -> bool:
             nonlocal losses
             if not isinstance(message, SnapshotSent) or not losses:
                 return False
@@ -409,7 +409,7 @@ def test_lost_chunk_is_fetched_eventually(
             losses -= message.part == wanted
             return message.part == wanted
 
-        world.lost = lost
+        world.lost = should_drop
         await world.catch_up(point)
         assert world.here.point == point
         assert losses == 0
@@ -478,11 +478,11 @@ def test_a_damaged_snapshot_is_refused_and_the_ledger_stays(
         before = on_disk(world.here)
         real = sync_module.snapshot_ledger
 
-        def damaged(folder: Path) -> object:
+        def damaged_snapshot(folder: Path) -> object:
             data, record = real(folder)
             return data[:-50] + bytes(50), record
 
-        monkeypatch.setattr(sync_module, "snapshot_ledger", damaged)
+        monkeypatch.setattr(sync_module, "snapshot_ledger", damaged_snapshot)
         with pytest.raises(Exception, match="snapshot 6 of val-2"):
             await world.catch_up(point)
         assert on_disk(world.here) == before

@@ -79,7 +79,7 @@ Run = Callable[[Callable[[Rig], Awaitable[None]]], None]
 def run(tmp_path: Path) -> Run:
     """Run a test on a thread, which must have ended after `close`."""
 
-    def started(work: Callable[[Rig], Awaitable[None]]) -> None:
+    def run_test(work: Callable[[Rig], Awaitable[None]]) -> None:
         async def whole() -> None:
             rig = Rig(tmp_path / "a")
             try:
@@ -91,7 +91,7 @@ def run(tmp_path: Path) -> Run:
 
         asyncio.run(whole())
 
-    return started
+    return run_test
 
 
 def test_calls_cross_between_both_loops(run: Run) -> None:

@@ -40,12 +40,12 @@ async def _make_host(thread: NetworkThread) -> tuple[Host, Callable[..., None], 
 async def _flood_thread(told: list[ReplicaOutput]) -> NetworkThread:
     """Return a thread that has queued many outputs while this loop was busy."""
 
-    async def made(thread: NetworkThread) -> Any:
+    async def make_and_record(thread: NetworkThread) -> Any:
         threads.append(thread)
         return await _make_host(thread)
 
     threads: list[NetworkThread] = []
-    thread = NetworkThread(made, told.append, lambda *_: None, lambda _: None)
+    thread = NetworkThread(make_and_record, told.append, lambda *_: None, lambda _: None)
     await thread.start()
 
     def flood() -> None:
@@ -59,11 +59,11 @@ async def _flood_thread(told: list[ReplicaOutput]) -> NetworkThread:
 
 
 def _run(main: Coroutine[Any, Any, None]) -> None:
-    async def bounded() -> None:
+    async def run_with_timeout() -> None:
         async with asyncio.timeout(HANG_S):
             await main
 
-    asyncio.run(bounded())
+    asyncio.run(run_with_timeout())
 
 
 def test_outputs_are_delivered_in_order() -> None:
@@ -142,11 +142,11 @@ def test_failing_callback_does_not_block_the_next() -> None:
 
 @pytest.mark.parametrize("error", [ValueError("no"), OSError("taken")])
 def test_startup_error_is_raised(error: Exception) -> None:
-    async def refused(_: NetworkThread) -> Any:
+    async def fail_to_start(_: NetworkThread) -> Any:
         raise error
 
     async def run() -> None:
-        thread = NetworkThread(refused, lambda _: None, lambda *_: None, lambda _: None)
+        thread = NetworkThread(fail_to_start, lambda _: None, lambda *_: None, lambda _: None)
         with pytest.raises(type(error)):
             await thread.start()
         await thread.close()

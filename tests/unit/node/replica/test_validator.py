@@ -76,7 +76,7 @@ Run = Callable[[Callable[[Network], Awaitable[None]]], None]
 
 @pytest.fixture
 def run(tmp_path: Path) -> Run:
-    def started(work: Callable[[Network], Awaitable[None]]) -> None:
+    def run_test(work: Callable[[Network], Awaitable[None]]) -> None:
         async def whole() -> None:
             network = Network(tmp_path)
             try:
@@ -87,7 +87,7 @@ def run(tmp_path: Path) -> Run:
 
         asyncio.run(whole())
 
-    return started
+    return run_test
 
 
 def test_three_validators_agree_and_tolerate_one_failure(run: Run) -> None:
@@ -161,7 +161,7 @@ def test_lost_ledger_is_recovered_and_a_stale_log_needs_the_operator(
     run(work)
 
 
-def said(validator: ReplicaValidator) -> tuple[bool, str]:
+def health_of(validator: ReplicaValidator) -> tuple[bool, str]:
     health = validator.health()
     return health.is_well, health.reason
 
@@ -175,13 +175,13 @@ def test_isolated_validator_reports_its_unreachable_peers(run: Run) -> None:
         missing = "; ".join(
             f"{name} at {where}: Connection refused" for name, where in others.items()
         )
-        assert said(validator) == (False, f"no leader is known; {missing}")
+        assert health_of(validator) == (False, f"no leader is known; {missing}")
         await network.start("val-2")
         await until(lambda: validator.health().is_well)
         third = f"val-3 at {others['val-3']}: Connection refused"
-        assert said(validator) == (True, third), "it could serve, and says who is away"
+        assert health_of(validator) == (True, third), "it could serve, and says who is away"
         await network.start("val-3")
-        await until(lambda: said(validator) == (True, ""))
+        await until(lambda: health_of(validator) == (True, ""))
         assert validator.health().voters == ["val-1", "val-2", "val-3"]
 
     run(work)

@@ -55,7 +55,7 @@ assert wal.size == size
 """Script of a process that may write only a hundred more bytes."""
 
 
-def shortened(records: Sequence[bytes]) -> list[bytes]:
+def compact_records(records: Sequence[bytes]) -> list[bytes]:
     return RAFT.shortened(FIRST, records)
 
 
@@ -253,7 +253,7 @@ def test_compacted_log_recovers_the_same_state(records: list[bytes], data: st.Da
             for at, record in enumerate(records, 1):
                 wal.append((record,))
                 if data.draw(st.booleans()):
-                    wal.shorten(shortened)
+                    wal.shorten(compact_records)
                     held = read(path)
                     assert recover(FIRST, held) == recover(FIRST, records[:at])
                     assert len(held) == 3
@@ -273,7 +273,7 @@ def test_compacted_log_implies_no_higher_sign_state(records: list[bytes]) -> Non
     may still remove them.
     """
     promised = RAFT.promises.passed(RAFT.promises.none, records)
-    shorter = RAFT.promises.passed(RAFT.promises.none, shortened(records))
+    shorter = RAFT.promises.passed(RAFT.promises.none, compact_records(records))
     assert (shorter.term, shorter.voted_for) == (promised.term, promised.voted_for)
     assert shorter.index <= promised.index
     stored = recover(FIRST, records)
@@ -313,7 +313,7 @@ def test_crash_during_compaction_leaves_the_old_log_or_the_new(
         else:
             patch.setattr(wal_module, fails, no_disk)
         with pytest.raises(StoreError, match="cannot be written: no disk"):
-            wal.shorten(shortened)
+            wal.shorten(compact_records)
     wal.close()
     assert stored_in(path) == before
     assert (path.stat().st_size == size) == (fails != "sync_folder")
@@ -329,7 +329,7 @@ def test_partial_compaction_file_is_ignored(long: Long) -> None:
     before = stored_in(path)
     path.with_suffix(".new").write_bytes(b"half")
     assert stored_in(path) == before
-    wal.shorten(shortened)
+    wal.shorten(compact_records)
     wal.close()
     assert stored_in(path) == before
     assert list(path.parent.iterdir()) == [path]
@@ -337,14 +337,14 @@ def test_partial_compaction_file_is_ignored(long: Long) -> None:
 
 def test_log_is_compacted_only_after_it_has_grown(long: Long) -> None:
     wal, path = long
-    wal.shorten(shortened)
+    wal.shorten(compact_records)
     short = path.read_bytes()
     wal.append((record_bytes(Entries(9, [number_records(9, 1)])),))
-    wal.shorten(shortened)
+    wal.shorten(compact_records)
     assert len(path.read_bytes()) > len(short)
     while wal.size < len(short) + 100:
         wal.append((record_bytes(Entries(9, [number_records(9, 1)])),))
-    wal.shorten(shortened)
+    wal.shorten(compact_records)
     assert len(path.read_bytes()) < len(short) + 100
     wal.append((record_bytes(Entries(10, [number_records(10, 1)])),))
     wal.close()

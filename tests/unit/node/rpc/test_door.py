@@ -164,7 +164,7 @@ Run = Callable[[Callable[[Rig], Awaitable[None]]], None]
 def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Run:
     monkeypatch.setattr(remote_module, "RETRY_S", 0.005)
 
-    def started(work: Callable[[Rig], Awaitable[None]]) -> None:
+    def run_test(work: Callable[[Rig], Awaitable[None]]) -> None:
         async def whole() -> None:
             rig = Rig(tmp_path)
             try:
@@ -175,7 +175,7 @@ def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Run:
 
         run_on_idle_clock(whole())
 
-    return started
+    return run_test
 
 
 # All requests

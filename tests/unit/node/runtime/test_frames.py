@@ -70,14 +70,14 @@ def test_a_message_that_is_too_long_is_refused_at_both_ends_by_its_length() -> N
     with pytest.raises(FrameError, match="a frame of 11 bytes"):
         reader.next()
 
-    async def streamed() -> None:
+    async def read_from_stream() -> None:
         stream = asyncio.StreamReader()
         stream.feed_data(frame(b"before", 10) + head)
         assert await read_frame(stream, 10) == b"before"
         with pytest.raises(FrameError, match="a frame of 11 bytes"):
             await read_frame(stream, 10)
 
-    asyncio.run(streamed())
+    asyncio.run(read_from_stream())
 
 
 def test_waiting_ends_with_a_message_or_with_the_stream() -> None:

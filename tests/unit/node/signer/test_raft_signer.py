@@ -61,7 +61,7 @@ def folder(tmp_path: Path) -> Path:
     return make(tmp_path / "signer")
 
 
-def stored(folder: Path) -> RaftPosition:
+def stored_position(folder: Path) -> RaftPosition:
     return read_position(folder / POSITION, RaftPosition)
 
 
@@ -193,9 +193,9 @@ def test_signing_does_not_write_to_disk(folder: Path) -> None:
         begin(signer, 4, "", 0)
         signer.sign(signed(vote(5), "b"))
         signer.sign(signed(confirmation(5, 7)))
-        assert stored(folder) == RaftPosition(4, "", 0, 0)
+        assert stored_position(folder) == RaftPosition(4, "", 0, 0)
         advance(signer, 5, "b", 7)
-        assert stored(folder) == RaftPosition(5, "b", 7, 7)
+        assert stored_position(folder) == RaftPosition(5, "b", 7, 7)
 
 
 def test_crash_before_the_records_were_durable_is_no_regression(folder: Path) -> None:
@@ -224,7 +224,7 @@ def test_log_that_is_ahead_advances_the_signer(folder: Path) -> None:
     """The log was durable, but the host crashed before advancing the signer."""
     with LocalSigner(folder) as signer:
         begin(signer, 6, "c", 9, 8)
-        assert stored(folder) == RaftPosition(6, "c", 8, 8)
+        assert stored_position(folder) == RaftPosition(6, "c", 8, 8)
         refuses(signer, lambda: signer.sign(signed(vote(6), "b")), "already voted for c")
 
 
@@ -235,7 +235,7 @@ def test_index_resets_with_the_term_and_the_highest_is_kept(folder: Path) -> Non
         advance(signer, 5, "", 0)
         advance(signer, 5, "c", 6)
         advance(signer, 5, "c", 4)
-        assert stored(folder) == RaftPosition(5, "c", 6, 9)
+        assert stored_position(folder) == RaftPosition(5, "c", 6, 9)
 
 
 def test_durable_sign_state_never_regresses(folder: Path) -> None:
@@ -282,7 +282,7 @@ def held(folder: Path) -> Path:
 )
 def test_older_log_is_behind(folder: Path, term: int, voted_for: str, last_index: int) -> None:
     with LocalSigner(held(folder)) as signer:
-        before = stored(folder)
+        before = stored_position(folder)
         begun = begin(signer, term, voted_for, last_index)
         assert (begun.status, begun.position.term, begun.position.voted_for) == (
             Status.BEHIND,
@@ -293,7 +293,7 @@ def test_older_log_is_behind(folder: Path, term: int, voted_for: str, last_index
             data = signed(message)
             refuses(signer, lambda data=data: signer.sign(data), "lies behind")
         refuses(signer, lambda: advance(signer, 9, "", 0), "lies behind")
-        assert stored(folder) == before == RaftPosition(5, "b", 7, 9)
+        assert stored_position(folder) == before == RaftPosition(5, "b", 7, 9)
         behind = show(folder).behind
         assert behind is not None
         assert (behind.noted_ms, behind.stated) == (NOW_MS, (term, last_index))
@@ -309,14 +309,14 @@ def test_the_same_log_or_a_later_one_is_ready(
         assert begin(signer, term, voted_for, last_index).status is Status.READY
 
 
-def allowed(folder: Path) -> Path:
+def allow_older_log(folder: Path) -> Path:
     """The same signer, after an operator has allowed a log of term 3 with 4 entries."""
     with LocalSigner(held(folder)) as signer:
         begin(signer, 3, "", 4)
-    before = stored(folder)
+    before = stored_position(folder)
     word = allow(folder)
     assert (word.forgiven, word.reach) == ((3, 4), (5, 9))
-    assert stored(folder) == before
+    assert stored_position(folder) == before
     assert show(folder).behind is None
     return folder
 
@@ -328,7 +328,7 @@ def test_allow_without_a_rejected_start_is_an_error(folder: Path) -> None:
 
 
 def test_allowed_host_catches_up_without_voting(folder: Path) -> None:
-    with LocalSigner(allowed(folder)) as signer:
+    with LocalSigner(allow_older_log(folder)) as signer:
         begun = begin(signer, 3, "", 4)
         assert (begun.status, begun.reach) == (Status.CATCHING_UP, 9)
         assert (begun.position.term, begun.position.voted_for) == (5, "b")
@@ -344,7 +344,7 @@ def test_allowed_host_catches_up_without_voting(folder: Path) -> None:
 
 
 def test_caught_up_host_votes_again(folder: Path) -> None:
-    with LocalSigner(allowed(folder)) as signer:
+    with LocalSigner(allow_older_log(folder)) as signer:
         begin(signer, 3, "", 4)
         signer.sign(signed(confirmation(6, 9)))
         assert len(signer.sign(signed(vote(7), "c"))) == 64
@@ -358,7 +358,7 @@ def test_caught_up_host_votes_again(folder: Path) -> None:
 
 def test_catch_up_continues_after_a_crash(folder: Path) -> None:
     """This holds even with a long log, because only a leader can confirm its entries."""
-    with LocalSigner(allowed(folder)) as signer:
+    with LocalSigner(allow_older_log(folder)) as signer:
         begin(signer, 3, "", 4)
         signer.sign(signed(confirmation(6, 9)))
         advance(signer, 6, "", 5)
@@ -370,7 +370,7 @@ def test_catch_up_continues_after_a_crash(folder: Path) -> None:
 
 
 def test_permission_does_not_cover_an_older_log(folder: Path) -> None:
-    with LocalSigner(allowed(folder)) as signer:
+    with LocalSigner(allow_older_log(folder)) as signer:
         assert begin(signer, 3, "", 3).status is Status.BEHIND
         refuses(signer, lambda: signer.sign(signed(confirmation(9, 99))), "lies behind")
     assert allow(folder).reach == (5, 9)

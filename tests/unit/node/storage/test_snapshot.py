@@ -46,14 +46,14 @@ def day(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-def restored(day: Path, folder: Path) -> Path:
+def restore_copy(day: Path, folder: Path) -> Path:
     data, _ = snapshot_ledger(day)
     restore_ledger(data, folder, where="test.snapshot")
     return folder
 
 
 def test_a_restored_ledger_has_the_same_root_proves_and_audits(day: Path, tmp_path: Path) -> None:
-    folder = restored(day, tmp_path / "again")
+    folder = restore_copy(day, tmp_path / "again")
     old, new = audit_ledger(day), audit_ledger(folder)
     assert new.violations == []
     assert (new.height, new.record_hash, new.market_state_root, new.transactions) == (
@@ -73,7 +73,7 @@ def test_a_restored_ledger_has_the_same_root_proves_and_audits(day: Path, tmp_pa
 def test_original_and_restored_ledger_continue_identically(day: Path, tmp_path: Path) -> None:
     """Deferred transactions resolve as on the original ledger: a key rotates, a member joins."""
     roots = []
-    for folder in (shutil.copytree(day, tmp_path / "old"), restored(day, tmp_path / "new")):
+    for folder in (shutil.copytree(day, tmp_path / "old"), restore_copy(day, tmp_path / "new")):
         bench = WrittenBench.going_on(folder)
         bench.barrier()
         bench.use_key("bob", "bob-2")
@@ -88,7 +88,7 @@ def test_original_and_restored_ledger_continue_identically(day: Path, tmp_path: 
 
 def test_restored_ledger_supports_erasure(day: Path, tmp_path: Path) -> None:
     """Later blocks are then checked from the snapshot's keys, meters and deferred transactions."""
-    folder = restored(day, tmp_path / "again")
+    folder = restore_copy(day, tmp_path / "again")
     bench = WrittenBench.going_on(folder)
     bench.barrier()
     bench.use_key("bob", "bob-2")
@@ -104,7 +104,7 @@ def test_restored_ledger_supports_erasure(day: Path, tmp_path: Path) -> None:
 
 
 def test_the_engine_starts_on_it(day: Path, tmp_path: Path) -> None:
-    folder = restored(day, tmp_path / "again")
+    folder = restore_copy(day, tmp_path / "again")
 
     async def height() -> int:
         engine = await EmbeddedEngine.start(LedgerStore.open(folder))
@@ -116,7 +116,7 @@ def test_the_engine_starts_on_it(day: Path, tmp_path: Path) -> None:
 
 def test_the_public_part_is_the_same_on_every_replica(day: Path, tmp_path: Path) -> None:
     parts = []
-    for folder in (day, restored(day, tmp_path / "again")):
+    for folder in (day, restore_copy(day, tmp_path / "again")):
         data, _ = snapshot_ledger(folder)
         parts.append(encode(read_snapshot(data).public))
     assert parts[0] == parts[1]

@@ -39,7 +39,7 @@ DELEGATES = ("a", "b", "c")
 KEYS = {name: SigningKey(name.encode() * 32) for name in (*DELEGATES, "x")}
 
 
-def certified(chain: bytes, block: Block, view: int, signers: str) -> bytes:
+def commit_proof(chain: bytes, block: Block, view: int, signers: str) -> bytes:
     """Return these delegates' commit proof for a block, as collected by `b`."""
     digest, subject = sha256(encode(block)).digest(), header_hash(header_of(proposal_of(block)))
     body = msgspec.msgpack.encode(Commit(view, block.height, digest, subject))
@@ -66,7 +66,7 @@ def folder(tmp_path: Path, bench: Bench, chain: bytes) -> Path:
     ledger = ReplicatedLedger(LedgerStore.create(tmp_path / "ledger", bench.genesis), "sdbft")
     for turn, name in enumerate(("ann", "bob", "eve")):
         block = block_of(ledger, bench.register(name))
-        assert ledger.execute(block, certified(chain, block, turn, "ab")) is not None
+        assert ledger.execute(block, commit_proof(chain, block, turn, "ab")) is not None
     ledger.close()
     return tmp_path / "ledger"
 
@@ -100,7 +100,7 @@ def test_proofs_and_audits_use_the_last_block_with_transactions(
     ledger = ReplicatedLedger(LedgerStore.open(folder), "sdbft")
     closing = ledger.closing_block(0)
     assert closing is not None
-    ledger.execute(closing, certified(chain, closing, 3, "ab"))
+    ledger.execute(closing, commit_proof(chain, closing, 3, "ab"))
     assert ledger.closing_block(0) is None
     ledger.close()
 
@@ -149,14 +149,14 @@ def _no_proof(file: DecisionFile, _later: DecisionFile) -> DecisionFile:
 def _signed_by(signers: list[int]) -> Callable[[DecisionFile, DecisionFile], DecisionFile]:
     """Return the signatures at these indices, under the names a, b and c."""
 
-    def forged(file: DecisionFile, _later: DecisionFile) -> DecisionFile:
+    def forge(file: DecisionFile, _later: DecisionFile) -> DecisionFile:
         held = read_proof(file.proof).certificate
         chosen = [held.signatures[place][1] for place in signers]
         signatures = list(zip(DELEGATES, chosen, strict=False))
         changed = msgspec.structs.replace(held, signatures=signatures)
         return msgspec.structs.replace(file, proof=msgspec.msgpack.encode(Proof(changed, [])))
 
-    return forged
+    return forge
 
 
 @pytest.mark.parametrize(

@@ -20,7 +20,7 @@ from gridpact.simulation.agents import forecast_errors, seasonal_path
 BERLIN = ZoneInfo("Europe/Berlin")
 
 
-def counted(history: int, slots: int) -> Profiles:
+def counting_profiles(history: int, slots: int) -> Profiles:
     """Two members; column c has load c and 2c, and no generation."""
     columns = np.arange(history + slots, dtype=np.int64)
     return Profiles(
@@ -35,7 +35,7 @@ def counted(history: int, slots: int) -> Profiles:
 
 def test_path_repeats_values_from_before_its_first_slot() -> None:
     """From slot 5 on (column 53) with 24 slots a day: the 25th looks back two days, not one."""
-    path = seasonal_path(counted(48, 24), 24, [1, 2], 5, 30)
+    path = seasonal_path(counting_profiles(48, 24), 24, [1, 2], 5, 30)
     assert (-path[0, :24]).tolist() == list(range(29, 53))
     assert (-path[0, 24:]).tolist() == list(range(29, 35))
     assert (-path[1]).tolist() == [2 * column for column in range(5, 35)]
@@ -45,7 +45,7 @@ def test_path_repeats_values_from_before_its_first_slot() -> None:
 def test_path_does_not_use_data_from_its_first_slot_on(
     first: int, slots: int, season_days: list[int]
 ) -> None:
-    past = counted(72, 24)
+    past = counting_profiles(72, 24)
     hidden = replace(past, load_wh=past.load_wh.copy(), pv_wh=past.pv_wh.copy())
     hidden.load_wh[:, 72 + first :] = 10**9
     hidden.pv_wh[:, 72 + first :] = 10**9
@@ -56,9 +56,9 @@ def test_path_does_not_use_data_from_its_first_slot_on(
 
 def test_path_beyond_the_history_raises_invariant_error() -> None:
     with pytest.raises(InvariantError):
-        seasonal_path(counted(24, 24), 24, [2, 1], 0, 1)
+        seasonal_path(counting_profiles(24, 24), 24, [2, 1], 0, 1)
     with pytest.raises(InvariantError):
-        seasonal_path(counted(24, 24), 24, [0, 1], 0, 1)
+        seasonal_path(counting_profiles(24, 24), 24, [0, 1], 0, 1)
 
 
 def by_the_clock(first_day: date, length_s: int, season_days: int) -> Profiles:

@@ -47,7 +47,7 @@ def habits(members: int = 6, history_days: int = 28, days: int = 10, seed: int =
     )
 
 
-def learned(past: Profiles, seed: int = 1) -> LearnedForecast:
+def small_model(past: Profiles, seed: int = 1) -> LearnedForecast:
     """Return a small, fast model for tests that only compare forecasts for equality."""
     return LearnedForecast(past, BERLIN, seed, rows_max=2_000, rounds=8)
 
@@ -86,55 +86,55 @@ def test_forecast_does_not_use_data_from_the_first_slot_on() -> None:
         hidden = replace(past, load_wh=past.load_wh.copy(), pv_wh=past.pv_wh.copy())
         hidden.load_wh[:, past.history + first :] = 10**9
         hidden.pv_wh[:, past.history + first :] = 0
-        assert same(learned(past), learned(hidden), first, 30)
+        assert same(small_model(past), small_model(hidden), first, 30)
 
 
 def test_forecast_depends_on_past_data() -> None:
     past = habits()
     other = replace(past, load_wh=past.load_wh.copy())
     other.load_wh[:, past.history - PER_DAY : past.history] += 500
-    assert not same(learned(past), learned(other), 0, PER_DAY)
+    assert not same(small_model(past), small_model(other), 0, PER_DAY)
 
 
 def test_forecast_does_not_depend_on_earlier_calls() -> None:
     """In particular, a model trained on later days must not be used for an earlier day."""
     past = habits()
-    asked = learned(past)
+    asked = small_model(past)
     for first in (8 * PER_DAY, 0, 5 * PER_DAY):
         asked.path(first, PER_DAY)
     for first in (PER_DAY, 3 * PER_DAY, 6 * PER_DAY):
-        assert same(asked, learned(past), first, PER_DAY)
+        assert same(asked, small_model(past), first, PER_DAY)
 
 
 def test_forecast_depends_on_the_seed() -> None:
     past = habits()
-    assert same(learned(past, seed=2**63 - 1), learned(past, seed=2**63 - 1), 0, PER_DAY)
-    assert not same(learned(past, seed=1), learned(past, seed=2), 0, PER_DAY)
+    assert same(small_model(past, seed=2**63 - 1), small_model(past, seed=2**63 - 1), 0, PER_DAY)
+    assert not same(small_model(past, seed=1), small_model(past, seed=2), 0, PER_DAY)
 
 
 def test_a_day_is_forecast_once() -> None:
-    forecast = learned(habits())
+    forecast = small_model(habits())
     assert forecast.path(0, PER_DAY) is forecast.path(0, PER_DAY)
 
 
 @pytest.mark.parametrize("slots", [23, 24, 25, 72])
 def test_days_of_23_and_25_hours_and_beyond_the_end(slots: int) -> None:
     past = habits()
-    band = learned(past).path(9 * PER_DAY, slots)
+    band = small_model(past).path(9 * PER_DAY, slots)
     assert band.middle_wh.shape == (6, slots)
 
 
 def test_short_history_falls_back_to_the_naive_forecast() -> None:
     for history_days, back in ((1, 1), (7, 7), (13, 7)):
         past = habits(history_days=history_days, days=3)
-        band = learned(past).path(0, 25)
+        band = small_model(past).path(0, 25)
         assert not band.learned
         assert (band.middle_wh == seasonal_path(past, PER_DAY, [back] * 6, 0, 25)).all()
         assert band.low_wh is band.high_wh
 
 
 def test_training_starts_once_the_history_is_long_enough() -> None:
-    forecast = learned(habits(history_days=7, days=16))
+    forecast = small_model(habits(history_days=7, days=16))
     assert [forecast.path(day * PER_DAY, PER_DAY).learned for day in (0, 6, 7, 13, 14)] == [
         False,
         False,
@@ -145,7 +145,7 @@ def test_training_starts_once_the_history_is_long_enough() -> None:
 
 
 def test_invalid_horizon_raises_invariant_error() -> None:
-    forecast = learned(habits())
+    forecast = small_model(habits())
     for first, slots in ((-1, 24), (240, 24), (0, 0), (0, 73)):
         with pytest.raises(InvariantError):
             forecast.path(first, slots)
@@ -181,4 +181,4 @@ def test_days_on_which_clocks_change_are_no_worse(length_s: int, off: float) -> 
 def test_missing_scikit_learn_gives_an_install_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "sklearn.ensemble", None)
     with pytest.raises(InputError, match=r"\.\[agents\]"):
-        learned(habits())
+        small_model(habits())

@@ -56,7 +56,7 @@ def flat(slots: int, leftover: int = 0) -> PlanPrices:
     return PlanPrices((320_000,) * slots, (80_000,) * slots, leftover)
 
 
-def planned(
+def make_plan(
     home: Home, net: list[int], prices: PlanPrices | None = None, day_ends: tuple[int, ...] = ()
 ) -> tuple[HomePlanner, HomePlan]:
     planner = HomePlanner(home, FIRST)
@@ -69,7 +69,7 @@ def planned(
 
 def test_self_consumption_by_hand() -> None:
     """Charging power limits storage to 1,000 of 1,200 Wh; then the battery empties."""
-    _, plan = planned(HOME, [1_200, 500, -900, -900])
+    _, plan = make_plan(HOME, [1_200, 500, -900, -900])
     assert plan.battery_wh == (1_000, 500, -900, -600)
     assert plan.net_wh == (200, 0, 0, -300)
     assert plan.cost_pico == plan.rule_cost_pico == 1000 * (300 * 320_000 - 200 * 80_000)
@@ -77,7 +77,7 @@ def test_self_consumption_by_hand() -> None:
 
 
 def test_a_home_without_assets_passes_its_forecast_on() -> None:
-    planner, plan = planned(Home(participant_id="ben"), [300, -200])
+    planner, plan = make_plan(Home(participant_id="ben"), [300, -200])
     assert plan.net_wh == (300, -200)
     slot = planner.deliver(at(0), 50, 250)
     assert (slot.net_wh, slot.self_used_wh, slot.exported_pv_wh) == (200, 50, 200)
@@ -87,14 +87,14 @@ def test_a_home_without_assets_passes_its_forecast_on() -> None:
 def test_the_final_level_is_kept_from_the_start() -> None:
     """The target is 500 Wh and the last surplus adds 300 Wh, so 200 Wh must be retained."""
     home = replace(HOME, battery=replace(BATTERY, stored_initial_wh=900, stored_final_wh=500))
-    _, plan = planned(home, [-600, -600, 300], day_ends=(3,))
+    _, plan = make_plan(home, [-600, -600, 300], day_ends=(3,))
     assert plan.floor_uwh == (200 * 10**6, 200 * 10**6, 500 * 10**6)
     assert plan.battery_wh == (-600, -100, 300)
 
 
 def test_unreachable_final_level_is_reported() -> None:
     home = replace(HOME, battery=replace(BATTERY, stored_initial_wh=100, stored_final_wh=500))
-    planner, plan = planned(home, [-600, 300], day_ends=(2,))
+    planner, plan = make_plan(home, [-600, 300], day_ends=(2,))
     assert plan.battery_wh == (0, 300)
     assert planner.deliver(at(0), 600, 0).shortfalls == ()
     (short,) = planner.deliver(at(1), 0, 300).shortfalls
@@ -103,7 +103,7 @@ def test_unreachable_final_level_is_reported() -> None:
 
 def test_grid_charging_is_used_to_reach_the_final_level() -> None:
     home = replace(HOME, battery=replace(BATTERY, stored_final_wh=500, allow_grid_charging=True))
-    planner, plan = planned(home, [-600, -100], day_ends=(2,))
+    planner, plan = make_plan(home, [-600, -100], day_ends=(2,))
     assert plan.battery_wh == (0, 500)
     assert plan.net_wh == (-600, -600)
     planner.deliver(at(0), 600, 0)
@@ -113,7 +113,7 @@ def test_grid_charging_is_used_to_reach_the_final_level() -> None:
 
 def test_surplus_above_the_export_limit_is_spilled_when_nobody_takes_it() -> None:
     home = replace(HOME, export_max_w=300)
-    planner, plan = planned(home, [1_500, 1_500, 1_500])
+    planner, plan = make_plan(home, [1_500, 1_500, 1_500])
     assert plan.battery_wh == (1_000, 1_000, 0)
     assert plan.net_wh == (300, 300, 300)
     slot = planner.deliver(at(0), 0, 1_400)
@@ -127,7 +127,7 @@ def test_surplus_above_the_export_limit_is_spilled_when_nobody_takes_it() -> Non
 def test_optimised_and_arbitrage_wait_for_the_expensive_hour() -> None:
     prices = PlanPrices((320_000, 320_000, 380_000), (80_000,) * 3, 0)
     for planning in (Planning.OPTIMISED, Planning.ARBITRAGE):
-        _, plan = planned(replace(HOME, planning=planning), [900, -900, -900], prices)
+        _, plan = make_plan(replace(HOME, planning=planning), [900, -900, -900], prices)
         assert plan.battery_wh == (900, 0, -900)
         assert plan.rule_cost_pico - plan.cost_pico == 1000 * 900 * 60_000
 
@@ -135,7 +135,7 @@ def test_optimised_and_arbitrage_wait_for_the_expensive_hour() -> None:
 def test_optimised_and_arbitrage_sell_at_the_highest_price() -> None:
     prices = PlanPrices((300_000,) * 3, (80_000, 200_000, 100_000), 0)
     for planning in (Planning.OPTIMISED, Planning.ARBITRAGE):
-        _, plan = planned(replace(HOME, planning=planning), [1_000, 0, 0], prices)
+        _, plan = make_plan(replace(HOME, planning=planning), [1_000, 0, 0], prices)
         assert plan.net_wh == (0, 1_000, 0)
 
 
@@ -145,7 +145,7 @@ def test_arbitrage_charges_from_the_grid_only_where_losses_leave_a_gain() -> Non
     home = replace(HOME, planning=Planning.ARBITRAGE, battery=lossy)
     for dear, charged in ((130_000, 1_000), (120_000, 0)):
         prices = PlanPrices((100_000, dear), (0, 0), 0)
-        _, plan = planned(home, [0, -800], prices)
+        _, plan = make_plan(home, [0, -800], prices)
         assert plan.battery_wh == (charged, -charged * 8 // 10)
 
 
@@ -184,29 +184,29 @@ def test_failed_or_worse_lp_falls_back_to_self_consumption(
 # Forecast errors and unmatched orders
 
 
-def delivered(
+def deliver_slot(
     *, unmatched: int = 0, load: int = 0, pv: int = 0, net: int, stored: int = 0
 ) -> HomeSlot:
     """Deliver one self-consumption slot forecast as `net`, with `stored` Wh in a 2 kWh battery."""
     home = replace(HOME, battery=replace(BATTERY, stored_initial_wh=stored))
-    planner, _ = planned(home, [net])
+    planner, _ = make_plan(home, [net])
     return planner.deliver(at(0), load, pv, unmatched_wh=unmatched)
 
 
 def test_full_battery_compensates_a_pv_shortfall() -> None:
     """The home offered 500 Wh and PV yields 300 Wh, so the battery discharges 200 Wh."""
-    slot = delivered(net=500, stored=2_000, pv=300)
+    slot = deliver_slot(net=500, stored=2_000, pv=300)
     assert (slot.net_wh, slot.discharged_wh, slot.exported_battery_wh) == (500, 200, 200)
 
 
 def test_excess_pv_is_stored_first() -> None:
-    slot = delivered(net=-300, pv=200)
+    slot = deliver_slot(net=-300, pv=200)
     assert (slot.net_wh, slot.stored_wh) == (0, 200)
 
 
 def test_purchased_energy_is_not_stored() -> None:
     """The home bought 300 Wh but needs none; grid charging is not allowed, so nothing flows."""
-    slot = delivered(net=-300, load=0, pv=0)
+    slot = deliver_slot(net=-300, load=0, pv=0)
     assert (slot.net_wh, slot.charged_wh) == (0, 0)
 
 
@@ -245,7 +245,7 @@ def test_planned_grid_charging_is_reduced_by_the_unmatched_bid() -> None:
 
 def test_self_consumption_uses_the_actual_state_of_charge() -> None:
     """The plan expected an empty battery, but after a sunny hour the battery covers the load."""
-    planner, plan = planned(HOME, [0, -400])
+    planner, plan = make_plan(HOME, [0, -400])
     assert plan.net_wh == (0, -400)
     planner.deliver(at(0), 0, 900)
     assert planner.expected_net_wh(at(1)) == 0
@@ -263,7 +263,7 @@ def test_boiler_follows_pv_and_washer_runs_without_interruption() -> None:
             DeferrableLoad("washer", 900, 500, False, (window(0, 6),)),
         ),
     )
-    planner, plan = planned(home, [-100, 200, 900, 800, 400, -100])
+    planner, plan = make_plan(home, [-100, 200, 900, 800, 400, -100])
     assert plan.deferrable_wh["washer", at(0)] == (0, 0, 500, 400, 0, 0)
     assert plan.deferrable_wh["boiler", at(0)] == (100, 200, 400, 400, 400, 0)
     total = sum(planner.deliver(at(n), 0, 0).deferrable_wh for n in range(6))
@@ -275,7 +275,7 @@ def test_started_run_continues_after_replanning() -> None:
         participant_id="anna",
         deferrable=(DeferrableLoad("washer", 900, 500, False, (window(0, 6),)),),
     )
-    planner, plan = planned(home, [500, 500, 0, 0, 0, 0])
+    planner, plan = make_plan(home, [500, 500, 0, 0, 0, 0])
     assert plan.deferrable_wh["washer", at(0)] == (500, 400, 0, 0, 0, 0)
     planner.deliver(at(0), 0, 500)
     # The new forecast has PV later, but the started load must continue.
@@ -290,9 +290,9 @@ def test_a_window_beyond_the_horizon_waits_for_a_better_price() -> None:
         DeferrableLoad("washer", 600, 300, False, (window(0, 9),)),
     )
     home = Home(participant_id="anna", deferrable=loads)
-    _, plan = planned(home, [0, 0, 0], flat(3, leftover=200_000))
+    _, plan = make_plan(home, [0, 0, 0], flat(3, leftover=200_000))
     assert set(plan.deferrable_wh.values()) == {(0, 0, 0)}
-    _, plan = planned(home, [0, 500, 500], flat(3, leftover=200_000))
+    _, plan = make_plan(home, [0, 500, 500], flat(3, leftover=200_000))
     assert plan.deferrable_wh["washer", at(0)] == (0, 300, 300)
     assert plan.deferrable_wh["boiler", at(0)] == (0, 200, 200)
 
@@ -304,7 +304,7 @@ def test_windows_and_stays_ending_before_the_run_are_ignored() -> None:
     )
     for vehicle in (car(-9, -3, 0, 4_000), car(-9, 0, 0, 4_000)):
         home = Home(participant_id="anna", deferrable=loads, vehicles=(vehicle,))
-        planner, plan = planned(home, [0, 0])
+        planner, plan = make_plan(home, [0, 0])
         assert (plan.deferrable_wh, plan.vehicle_wh) == ({}, {})
         assert planner.deliver(at(0), 0, 0).shortfalls == ()
 
@@ -313,7 +313,7 @@ def test_load_that_no_longer_fits_is_reported() -> None:
     """The run begins in the middle of its window."""
     load = DeferrableLoad("boiler", 3_000, 1_000, True, (window(-2, 2),))
     home = Home(participant_id="anna", deferrable=(load,))
-    planner, _ = planned(home, [0, 0])
+    planner, _ = make_plan(home, [0, 0])
     planner.deliver(at(0), 0, 0)
     (short,) = planner.deliver(at(1), 0, 0).shortfalls
     assert (short.asset, short.missing_wh, short.due_s) == ("boiler", 1_000, at(2))
@@ -322,7 +322,7 @@ def test_load_that_no_longer_fits_is_reported() -> None:
 def test_flexible_load_is_reduced_when_energy_is_expensive() -> None:
     """With a = 0.2 per kW^2 h, the load drops by 0.8 kW at 0.32 and by 0.2 kW at 0.08 (own PV)."""
     load = FlexibleLoad("heat", 500, 2_000, 2_500, 200_000)
-    planner, plan = planned(Home(participant_id="anna", flexible=(load,)), [0, 3_000])
+    planner, plan = make_plan(Home(participant_id="anna", flexible=(load,)), [0, 3_000])
     assert plan.flexible_wh == (1_200, 1_800)
     assert planner.deliver(at(0), 10, 0).imported_wh == 1_210
 
@@ -345,7 +345,7 @@ def car(first: int, end: int, arrival: int, needed: int, **more: int) -> Electri
 def test_vehicle_reaches_its_departure_target(planning: Planning) -> None:
     """1,600 Wh in the cells need 2,000 Wh at the terminals; 1,500 Wh of PV are used first."""
     home = Home(participant_id="anna", planning=planning, vehicles=(car(1, 5, 400, 2_000),))
-    planner, plan = planned(home, [900, 900, 600, 0, 0, 0])
+    planner, plan = make_plan(home, [900, 900, 600, 0, 0, 0])
     assert sum(plan.vehicle_wh["car", at(1)]) == 2_000
     assert plan.vehicle_wh["car", at(1)][0] == plan.vehicle_wh["car", at(1)][5] == 0
     assert plan.vehicle_wh["car", at(1)][1:3] >= (900, 600)
@@ -356,7 +356,7 @@ def test_vehicle_reaches_its_departure_target(planning: Planning) -> None:
 
 def test_vehicle_that_arrived_before_the_run_reports_its_shortfall() -> None:
     home = Home(participant_id="anna", vehicles=(car(-9, 2, 0, 4_000),))
-    planner, _ = planned(home, [0, 0, 0])
+    planner, _ = make_plan(home, [0, 0, 0])
     planner.deliver(at(0), 0, 0)
     (short,) = planner.deliver(at(1), 0, 0).shortfalls
     assert (short.asset, short.missing_wh, short.due_s) == ("car", 2_400, at(2))
@@ -366,7 +366,7 @@ def test_vehicle_that_arrived_before_the_run_reports_its_shortfall() -> None:
 def test_stay_beyond_the_horizon_defers_charging() -> None:
     """The vehicle needs 4,000 Wh and has five hours after the horizon, so nothing is due yet."""
     home = Home(participant_id="anna", vehicles=(car(0, 8, 0, 3_200),))
-    planner, plan = planned(home, [0, 0, 0])
+    planner, plan = make_plan(home, [0, 0, 0])
     assert plan.vehicle_wh["car", at(0)] == (0, 0, 0)
     for number in range(3):
         planner.deliver(at(number), 0, 0)
@@ -378,7 +378,7 @@ def test_vehicle_to_home_covers_the_expensive_hour_and_never_exports() -> None:
     vehicle = car(0, 4, 5_000, 4_000, discharge_w=1_000, discharge_permille=800)
     home = Home(participant_id="anna", planning=Planning.OPTIMISED, vehicles=(vehicle,))
     prices = PlanPrices((100_000, 500_000, 100_000, 100_000), (90_000, 400_000, 90_000, 0), 0)
-    planner, plan = planned(home, [-100, -600, -100, -100], prices)
+    planner, plan = make_plan(home, [-100, -600, -100, -100], prices)
     flows = plan.vehicle_wh["car", at(0)]
     assert flows[1] == -600
     slots = [planner.deliver(at(n), load, 0) for n, load in enumerate([100, 400, 100, 100])]
@@ -386,14 +386,14 @@ def test_vehicle_to_home_covers_the_expensive_hour_and_never_exports() -> None:
     assert all(slot.net_wh <= 0 for slot in slots)
     assert slots[3].shortfalls == ()
     off = replace(home, vehicles=(replace(vehicle, discharge_w=0),))
-    assert min(planned(off, [-100, -600, -100, -100], prices)[1].vehicle_wh["car", at(0)]) >= 0
+    assert min(make_plan(off, [-100, -600, -100, -100], prices)[1].vehicle_wh["car", at(0)]) >= 0
 
 
 # Invalid input
 
 
 def test_forecast_of_the_wrong_length_is_rejected_and_the_last_plan_holds() -> None:
-    planner, plan = planned(HOME, [500, -500])
+    planner, plan = make_plan(HOME, [500, -500])
     with pytest.raises(InputError) as caught:
         planner.plan(at(0), 3, [1, 2], flat(2), (4,))
     assert [problem.where for problem in caught.value.problems] == [
@@ -407,7 +407,7 @@ def test_forecast_of_the_wrong_length_is_rejected_and_the_last_plan_holds() -> N
 
 
 def test_time_does_not_go_back() -> None:
-    planner, _ = planned(HOME, [500, -500])
+    planner, _ = make_plan(HOME, [500, -500])
     planner.deliver(at(0), 0, 500)
     with pytest.raises(InputError, match="plan forward only"):
         planner.plan(at(0), 1, [0], flat(1))
@@ -421,7 +421,7 @@ def test_time_does_not_go_back() -> None:
 def test_prices_and_forecasts_out_of_range_are_named_together() -> None:
     prices = PlanPrices((100, 100), (200, 0), -1)
     with pytest.raises(InputError) as caught:
-        planned(HOME, [0, 2**31], prices)
+        make_plan(HOME, [0, 2**31], prices)
     assert [problem.where for problem in caught.value.problems] == [
         "anna: net_wh[1]",
         "anna: prices[0]",

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from tests.support.ledger_harness import Bench
 from tests.unit.node.replica.ledgers import block_of
-from tests.unit.node.verification.test_commit_proofs import DELEGATES, KEYS, certified
+from tests.unit.node.verification.test_commit_proofs import DELEGATES, KEYS, commit_proof
 
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
@@ -34,7 +34,7 @@ def write(folder: Path, *members: str) -> Path:
     ledger = ReplicatedLedger(LedgerStore.create(folder, bench.genesis), "sdbft")
     for turn, name in enumerate(members):
         block = block_of(ledger, bench.register(name))
-        proof = certified(bench.application.genesis_hash, block, turn, "ab")
+        proof = commit_proof(bench.application.genesis_hash, block, turn, "ab")
         assert ledger.execute(block, proof) is not None
     ledger.close()
     return folder

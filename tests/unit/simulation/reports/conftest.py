@@ -204,7 +204,7 @@ def run_result(slots: tuple[SlotResult, ...], bills: tuple[BillResult, ...]) -> 
     )
 
 
-def solved(
+def slot_grid(
     *, lowest: float, loading: float, cuts: tuple[TradeCut, ...], violations: tuple[Violation, ...]
 ) -> SlotGrid:
     return SlotGrid(
@@ -316,7 +316,7 @@ def full_run(trading_run: RunResult) -> RunResult:
             state=msgspec.structs.replace(first.state, curtailed_wh=120),
             stored_wh=300,
             spilled_wh=40,
-            grid=solved(lowest=0.9876, loading=104.25, cuts=(cut,), violations=(over,)),
+            grid=slot_grid(lowest=0.9876, loading=104.25, cuts=(cut,), violations=(over,)),
         ),
         dataclasses.replace(second, stored_wh=-100, grid=UNSOLVED),
     )

@@ -54,7 +54,7 @@ class Page(HTMLParser):
         ]
 
 
-def parsed(result: RunResult) -> Page:
+def parse_report(result: RunResult) -> Page:
     page = Page()
     page.feed(report_page(result))
     page.close()
@@ -79,7 +79,7 @@ def plain(text: str) -> str:
     return text.replace("\N{NO-BREAK SPACE}", " ")
 
 
-def saved(page: Page, name: str) -> dict[str, str]:
+def embedded_files(page: Page, name: str) -> dict[str, str]:
     """Return the files embedded in the page, keyed by their name without the scenario prefix."""
     return {
         link.attributes["download"].removeprefix(name): unquote(

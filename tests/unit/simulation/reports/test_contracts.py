@@ -10,7 +10,7 @@ import re
 
 import msgspec
 import pytest
-from tests.unit.simulation.reports.pages import Page, parsed, plain
+from tests.unit.simulation.reports.pages import Page, parse_report, plain
 
 from gridpact.core.model import (
     Bill,
@@ -155,12 +155,12 @@ def test_the_proof_command_covers_the_corrected_amount(deals_run: RunResult) -> 
 
 
 def test_the_table_of_conduct_has_credit_and_score(deals_run: RunResult) -> None:
-    text = plain(parsed(deals_run).all("section", id="penalties")[0].text)
+    text = plain(parse_report(deals_run).all("section", id="penalties")[0].text)
     assert "CreditpointsScorepoints" in text
     assert "0.012.2" in text
     assert "100.045.6" in text
 
 
 def test_weights_follow_the_whole_score(deals_run: RunResult) -> None:
-    text = plain(parsed(deals_run).all("section", id="weights")[0].text)
+    text = plain(parse_report(deals_run).all("section", id="weights")[0].text)
     assert "Who has a higher score gets more weight" in text

@@ -19,7 +19,7 @@ def test_same_facts_as_at_the_terminal(full_run: RunResult) -> None:
 
 
 def test_tables_are_even(full_run: RunResult) -> None:
-    """Every row of a table has as many cells as its heading, whatever the names hold."""
+    """Every table row has as many cells as its heading, even if names contain pipes."""
     width = 0
     for line in report_markdown(full_run).splitlines():
         if not line.startswith("|"):

@@ -11,7 +11,14 @@ import dataclasses
 import msgspec
 import pytest
 from tests.unit.simulation.reports.conftest import LINE, NAN, START_S, UNSOLVED
-from tests.unit.simulation.reports.pages import figures_of, parsed, plain, saved, trace, words
+from tests.unit.simulation.reports.pages import (
+    embedded_files,
+    figures_of,
+    parse_report,
+    plain,
+    trace,
+    words,
+)
 
 from gridpact.core.model import ForecastErrors, Forecasting, RunResult
 from gridpact.core.model.grid import CurtailmentRule
@@ -21,7 +28,7 @@ from gridpact.simulation.reports.physics import forecast_sentence, grid_sentence
 PHYSICAL = ("grid", "homes", "forecasts", "corrections")
 
 
-def untroubled(run: RunResult) -> RunResult:
+def without_violations(run: RunResult) -> RunResult:
     """Return the full run without curtailment, violations and failed power flows."""
     first = run.slots[0]
     assert first.grid is not None
@@ -35,7 +42,7 @@ def untroubled(run: RunResult) -> RunResult:
 
 
 def test_bare_run_has_none_of_these_parts(trading_run: RunResult) -> None:
-    page = parsed(trading_run)
+    page = parse_report(trading_run)
     ids = {element.attributes.get("id") for element in page.all("section")}
     assert ids.isdisjoint(PHYSICAL)
     links = [link.attributes["href"] for link in page.all("a") if "download" not in link.attributes]
@@ -45,7 +52,7 @@ def test_bare_run_has_none_of_these_parts(trading_run: RunResult) -> None:
 
 
 def test_every_part_is_linked_and_there(full_run: RunResult) -> None:
-    page = parsed(full_run)
+    page = parse_report(full_run)
     parts = [section.attributes["id"] for section in page.all("section")]
     links = [link.attributes["href"] for link in page.all("a") if "download" not in link.attributes]
     assert [f"#{part}" for part in parts] == links
@@ -56,14 +63,14 @@ def test_nothing_from_a_file_becomes_markup(full_run: RunResult) -> None:
     text = report_page(full_run)
     for hostile in (LINE, "<meters>", "<profiles>", "car & co"):
         assert hostile not in text
-    page = parsed(full_run)
+    page = parse_report(full_run)
     assert LINE in words(page, "grid")
     assert "car & co" in words(page, "homes")
     assert "4 gaps of <profiles> were filled" in words(page, "method")
 
 
 def test_grid_section_begins_with_a_summary(full_run: RunResult) -> None:
-    assert words(parsed(full_run), "grid").startswith(
+    assert words(parse_report(full_run), "grid").startswith(
         f"GridThe grid could not carry 1 trade in full: 0.120 kWh were curtailed, most at {LINE}. "
         "In 1 slot the power flow found no solution. "
         "In 1 slot a limit was broken that curtailing trades could not mend."
@@ -71,13 +78,13 @@ def test_grid_section_begins_with_a_summary(full_run: RunResult) -> None:
 
 
 def test_grid_that_carried_everything(full_run: RunResult) -> None:
-    assert plain(grid_sentence(untroubled(full_run))) == (
+    assert plain(grid_sentence(without_violations(full_run))) == (
         f"The lines carried every trade; the highest loading was 18.9 %, at {LINE}."
     )
 
 
 def test_grid_without_ratings_says_so(full_run: RunResult) -> None:
-    quiet = untroubled(full_run)
+    quiet = without_violations(full_run)
     slots = tuple(
         dataclasses.replace(slot, grid=dataclasses.replace(slot.grid, loading_max_percent=None))
         for slot in quiet.slots
@@ -85,11 +92,11 @@ def test_grid_without_ratings_says_so(full_run: RunResult) -> None:
     )
     unrated = dataclasses.replace(quiet, slots=slots)
     assert "no rating of a line is known" in grid_sentence(unrated)
-    assert trace(figures_of(parsed(unrated))["loading"], "Highest loading")["y"] == [None] * 4
+    assert trace(figures_of(parse_report(unrated))["loading"], "Highest loading")["y"] == [None] * 4
 
 
 def test_untraded_grid_claims_nothing_about_trades(full_run: RunResult) -> None:
-    quiet = untroubled(full_run)
+    quiet = without_violations(full_run)
     idle = dataclasses.replace(quiet, slots=quiet.slots[1:])
     assert plain(grid_sentence(idle)) == f"The highest loading was 18.9 %, at {LINE}."
 
@@ -97,14 +104,14 @@ def test_untraded_grid_claims_nothing_about_trades(full_run: RunResult) -> None:
 def test_no_power_flow_at_all(full_run: RunResult) -> None:
     slots = tuple(dataclasses.replace(slot, grid=UNSOLVED) for slot in full_run.slots)
     dark = dataclasses.replace(full_run, slots=slots)
-    page = parsed(dark)
+    page = parse_report(dark)
     assert "found no solution in any slot" in words(page, "grid")
     assert "solved in 0 of 2 slots" in words(page, "grid")
     assert {"voltage", "loading"}.isdisjoint(figures_of(page))
 
 
 def test_voltages_and_loadings_are_drawn_with_their_limits(full_run: RunResult) -> None:
-    figures = figures_of(parsed(full_run))
+    figures = figures_of(parse_report(full_run))
     assert trace(figures["voltage"], "Lowest voltage")["y"] == [0.9876, 0.9876, None, None]
     assert trace(figures["voltage"], "Highest voltage")["y"] == [1.0123, 1.0123, None, None]
     assert [shape["y0"] for shape in figures["voltage"]["layout"]["shapes"]] == [0.9, 1.1]
@@ -117,13 +124,13 @@ def test_voltages_and_loadings_are_drawn_with_their_limits(full_run: RunResult) 
 
 
 def test_the_loading_plot_has_one_panel_without_curtailment(full_run: RunResult) -> None:
-    figure = figures_of(parsed(untroubled(full_run)))["loading"]
+    figure = figures_of(parse_report(without_violations(full_run)))["loading"]
     assert [series["name"] for series in figure["data"]] == ["Highest loading"]
     assert "yaxis2" not in figure["layout"]
 
 
 def test_grid_section_lists_elements_trades_and_unsupported_parts(full_run: RunResult) -> None:
-    page = parsed(full_run)
+    page = parse_report(full_run)
     text = words(page, "grid")
     cells = [cell.text for cell in page.all("td")]
     branches = cells.index(LINE)
@@ -157,12 +164,12 @@ def test_rule_of_curtailment_is_the_scenarios(full_run: RunResult) -> None:
     run = dataclasses.replace(
         full_run, scenario=dataclasses.replace(full_run.scenario, network=last)
     )
-    assert "the one made last gives way first" in words(parsed(run), "grid")
+    assert "the one made last gives way first" in words(parse_report(run), "grid")
 
 
 def test_each_table_and_figure_can_be_saved(full_run: RunResult) -> None:
-    page = parsed(full_run)
-    files = saved(page, full_run.scenario.name)
+    page = parse_report(full_run)
+    files = embedded_files(page, full_run.scenario.name)
     assert set(files) == {
         *("-prices.csv", "-order-book.csv", "-energy.csv", "-bills.csv"),
         *("-voltage.csv", "-loading.csv", "-cuts.csv", "-violations.csv"),
@@ -180,7 +187,7 @@ def test_each_table_and_figure_can_be_saved(full_run: RunResult) -> None:
 
 
 def test_households_show_used_assets_and_shortfalls(full_run: RunResult) -> None:
-    page = parsed(full_run)
+    page = parse_report(full_run)
     text = words(page, "homes")
     assert "2 members can store energy" in text
     headings = [heading.text for heading in page.all("th")]
@@ -200,7 +207,7 @@ def test_households_show_used_assets_and_shortfalls(full_run: RunResult) -> None
 def test_homes_without_shortfalls_say_so(full_run: RunResult) -> None:
     idle = tuple(dataclasses.replace(slot, stored_wh=0) for slot in full_run.slots)
     run = dataclasses.replace(full_run, homes=full_run.homes[:1], slots=idle)
-    page = parsed(run)
+    page = parse_report(run)
     assert "Nothing that was due was missing." in words(page, "homes")
     assert "storage" not in figures_of(page)
 
@@ -226,11 +233,11 @@ def test_learned_forecast_is_not_called_naive(full_run: RunResult) -> None:
     errors = dataclasses.replace(full_run.forecast, skill=0.0)
     run = dataclasses.replace(full_run, scenario=scenario, forecast=errors)
     assert "how it was made" not in forecast_sentence(run)
-    assert "boosted trees" in words(parsed(run), "forecasts")
+    assert "boosted trees" in words(parse_report(run), "forecasts")
 
 
 def test_forecast_numbers(full_run: RunResult) -> None:
-    text = words(parsed(full_run), "forecasts")
+    text = words(parse_report(full_run), "forecasts")
     for fact in ("84.0 Wh", "96.0 Wh", "+12.5 %", "120.5 Wh", "\N{MINUS SIGN}3.2 Wh", "75.0 %"):
         assert fact in text
 
@@ -239,11 +246,11 @@ def test_forecast_section_is_omitted_without_compared_values(full_run: RunResult
     none = ForecastErrors(0, NAN, NAN, NAN, NAN, NAN, {}, {})
     run = dataclasses.replace(full_run, forecast=none)
     assert forecast_sentence(run) == ""
-    assert not parsed(run).all("section", id="forecasts")
+    assert not parse_report(run).all("section", id="forecasts")
 
 
 def test_corrections_lead_from_the_old_total_to_the_new(full_run: RunResult) -> None:
-    page = parsed(full_run)
+    page = parse_report(full_run)
     cells = [cell.text for cell in page.all("td")]
     minus = "\N{MINUS SIGN}"
     row = cells.index("2016-06-09") + 3
@@ -261,29 +268,31 @@ def test_bills_show_lost_deposits_only_where_one_was_lost(
     full_run: RunResult, trading_run: RunResult
 ) -> None:
     def headings(run: RunResult) -> list[str]:
-        return [heading.text for heading in parsed(run).all("button", type="button")]
+        return [heading.text for heading in parse_report(run).all("button", type="button")]
 
     assert "Lost deposits" in headings(full_run)
     assert "Lost deposits" not in headings(trading_run)
-    notes = words(parsed(full_run), "bills")
+    notes = words(parse_report(full_run), "bills")
     assert "The 0.120 kWh that the grid could not carry" in notes
     assert "Corrections are included" in notes
-    assert "could not carry" not in words(parsed(trading_run), "bills")
+    assert "could not carry" not in words(parse_report(trading_run), "bills")
 
 
 def test_spilled_pv_and_storage_are_reported(full_run: RunResult, trading_run: RunResult) -> None:
-    text = words(parsed(full_run), "energy")
+    text = words(parse_report(full_run), "energy")
     assert "Batteries took in 0.200 kWh more than they gave back." in text
     assert "0.040 kWh of sun were not fed in" in text
-    assert "Batteries" not in words(parsed(trading_run), "energy")
+    assert "Batteries" not in words(parse_report(trading_run), "energy")
 
 
 def test_bills_table_includes_corrections(full_run: RunResult, trading_run: RunResult) -> None:
     """The baseline is that of the last readings, so only the corrected bill compares with it."""
-    assert "+0.0100" in [cell.text for cell in parsed(full_run).all("td", **{"class": "better"})]
+    assert "+0.0100" in [
+        cell.text for cell in parse_report(full_run).all("td", **{"class": "better"})
+    ]
 
     def row(run: RunResult) -> list[int]:
-        cells = [cell for cell in parsed(run).all("td") if "data-value" in cell.attributes]
+        cells = [cell for cell in parse_report(run).all("td") if "data-value" in cell.attributes]
         start = [cell.text for cell in cells].index("ben")
         return [int(cell.attributes["data-value"]) for cell in cells[start + 1 :][:8]]
 

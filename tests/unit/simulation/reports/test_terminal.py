@@ -15,7 +15,7 @@ from gridpact.core.model import FeePayer, RunResult, SharedEnergy
 from gridpact.simulation.reports.terminal import RunTable, slot_line
 
 
-def printed(result: RunResult, width: int, encoding: str = "utf-8") -> str:
+def render_table(result: RunResult, width: int, encoding: str = "utf-8") -> str:
     out = io.TextIOWrapper(io.BytesIO(), encoding=encoding, newline="\n")
     console = Console(file=out, width=width, color_system=None, legacy_windows=False)
     console.print(RunTable(result, Path("out/report.html")), crop=False)
@@ -27,7 +27,7 @@ def printed(result: RunResult, width: int, encoding: str = "utf-8") -> str:
 
 @pytest.mark.parametrize("width", [80, 100, 200])
 def test_fits_and_keeps_hashes_whole(trading_run: RunResult, width: int) -> None:
-    text = printed(trading_run, width)
+    text = render_table(trading_run, width)
     assert max(map(len, text.splitlines())) <= width
     assert f"--root {trading_run.ledger.record_hash}" in text
     assert trading_run.ledger.market_state_root in text
@@ -35,14 +35,14 @@ def test_fits_and_keeps_hashes_whole(trading_run: RunResult, width: int) -> None
 
 def test_headings_wrap_before_amounts(trading_run: RunResult) -> None:
     """At 60 columns the headings must wrap, but every digit still fits."""
-    lines = printed(trading_run, 60).splitlines()
+    lines = render_table(trading_run, 60).splitlines()
     assert not any("feed-in, retail only" in line for line in lines)
     (sellers,) = (line for line in lines if line.startswith("Sellers received"))
     assert sellers.split()[2:] == ["0.0950", "0.0500", "+0.0450", "+90.0", "%"]
 
 
 def test_amounts_have_lines_of_their_own_where_columns_do_not_fit(trading_run: RunResult) -> None:
-    lines = printed(trading_run, 40).splitlines()
+    lines = render_table(trading_run, 40).splitlines()
     place = lines.index("Sellers received, EUR")
     assert [line.split()[-1] for line in lines[place + 1 : place + 4]] == [
         *("0.0950", "0.0500", "+0.0450")
@@ -53,7 +53,7 @@ def test_amounts_have_lines_of_their_own_where_columns_do_not_fit(trading_run: R
 
 
 def test_lines_have_no_spaces_at_their_ends(full_run: RunResult) -> None:
-    facts = printed(full_run, 80).split("Rules", 1)[1]
+    facts = render_table(full_run, 80).split("Rules", 1)[1]
     assert not any(line.endswith(" ") for line in facts.splitlines())
 
 
@@ -94,7 +94,7 @@ def with_bills(result: RunResult, **differences: int) -> RunResult:
 def test_opens_with_gains_and_losses(
     trading_run: RunResult, differences: dict[str, int], line: str
 ) -> None:
-    lines = printed(with_bills(trading_run, **differences), 80, "ascii").splitlines()
+    lines = render_table(with_bills(trading_run, **differences), 80, "ascii").splitlines()
     assert lines[:2] == ["", line]
     why = "because readings came later"
     assert (why in " ".join(lines[2:6])) == (" lost " in line)
@@ -102,10 +102,10 @@ def test_opens_with_gains_and_losses(
 
 def test_names_the_largest_and_smallest_gain(trading_run: RunResult) -> None:
     run = with_bills(trading_run, ann=3_000_000, ben=2_000_000_000, cem=50_000_000)
-    assert printed(run, 80).splitlines()[2] == (
+    assert render_table(run, 80).splitlines()[2] == (
         "Gained most: ben, 2.00 EUR; gained least: ann, 0.00 EUR"
     )
-    nothing = printed(with_bills(trading_run, ann=0, ben=0), 80)
+    nothing = render_table(with_bills(trading_run, ann=0, ben=0), 80)
     assert "most" not in nothing.split("Sellers received")[0]
 
 
@@ -113,25 +113,25 @@ def test_says_why_nobody_gained(trading_run: RunResult) -> None:
     """If nobody feeds energy in, there is nothing to trade."""
     slots = slot(0, traded_wh=0), slot(1, traded_wh=0)
     run = dataclasses.replace(with_bills(trading_run, ann=0, ben=0), slots=slots)
-    assert printed(run, 100).splitlines()[1] == (
+    assert render_table(run, 100).splitlines()[1] == (
         "Nobody gained by the market, and nobody lost: nobody fed energy in."
     )
 
 
 def test_prints_five_warnings_and_points_to_the_rest(trading_run: RunResult) -> None:
     remarks = tuple(f"day-{number}.csv: 2 readings are missing" for number in range(1, 8))
-    lines = printed(dataclasses.replace(trading_run, remarks=remarks), 80).splitlines()
+    lines = render_table(dataclasses.replace(trading_run, remarks=remarks), 80).splitlines()
     place = lines.index(f"! {remarks[0]}")
     assert lines[place : place + 7] == [
         *(f"! {remark}" for remark in remarks[:5]),
         "  and 2 more in report.html",
         "",
     ]
-    assert not any(line.startswith("!") for line in printed(trading_run, 80).splitlines())
+    assert not any(line.startswith("!") for line in render_table(trading_run, 80).splitlines())
 
 
 def test_reports_the_gains_from_the_market(trading_run: RunResult) -> None:
-    text = printed(trading_run, 100)
+    text = render_table(trading_run, 100)
     assert "Sellers received" in text
     assert "+90.0 %" in text
     assert "\N{MINUS SIGN}25.0 %" in text
@@ -158,13 +158,13 @@ def test_reports_shared_energy_and_the_fee_payer(trading_run: RunResult) -> None
         *(dataclasses.replace(slot, shared=none) for slot in others),
     )
     scenario = dataclasses.replace(trading_run.scenario, fee_payer=FeePayer.SELLER)
-    text = printed(dataclasses.replace(trading_run, slots=slots, scenario=scenario), 120)
+    text = render_table(dataclasses.replace(trading_run, slots=slots, scenario=scenario), 120)
     assert "0.9 kWh, 45.0 % of consumption: 0.4 kWh in 1 trade, the rest shared" in text
     assert "EUR/kWh; the seller pays it" in text
 
 
 def test_commands_can_be_typed(trading_run: RunResult) -> None:
-    text = printed(trading_run, 200)
+    text = render_table(trading_run, 200)
     root = trading_run.ledger.record_hash
     assert f"gridpact audit 'out/a b/ledger' --root {root}\n" in text
     assert "gridpact prove 'out/a b/ledger' --bill ann -o ann.proof\n" in text
@@ -174,21 +174,21 @@ def test_commands_can_be_typed(trading_run: RunResult) -> None:
 
 def test_wrapped_commands_have_line_continuations(trading_run: RunResult) -> None:
     root = trading_run.ledger.record_hash
-    assert f"gridpact verify ann.proof \\\n  --root {root}\n" in printed(trading_run, 80)
+    assert f"gridpact verify ann.proof \\\n  --root {root}\n" in render_table(trading_run, 80)
 
 
 def test_plain_terminal_gets_plain_characters(trading_run: RunResult) -> None:
-    text = printed(trading_run, 80, "ascii")
+    text = render_table(trading_run, 80, "ascii")
     assert "-25.0 %" in text
     assert "?" not in text
 
 
 def test_name_is_not_markup(trading_run: RunResult) -> None:
-    assert trading_run.scenario.name in printed(trading_run, 80)
+    assert trading_run.scenario.name in render_table(trading_run, 80)
 
 
 def test_empty_run_has_no_percentages(empty_run: RunResult) -> None:
-    text = printed(empty_run, 80)
+    text = render_table(empty_run, 80)
     assert text.count("n/a") == 3
     assert "gridpact audit" in text
     assert "gridpact prove" not in text
@@ -196,7 +196,7 @@ def test_empty_run_has_no_percentages(empty_run: RunResult) -> None:
 
 def test_grid_curtailment_and_corrections_have_their_lines(full_run: RunResult) -> None:
     full_run.timings_s["grid"] = 0.75
-    text = printed(full_run, 200)
+    text = render_table(full_run, 200)
     for fact in (
         "0.988 to 1.012 pu, loading up to 104.2 %, losses 0.012 kWh; solved in 1 slot",
         f"0.120 kWh of 1 trade, most at {LINE}; 2 limits broken all the same",
@@ -210,7 +210,7 @@ def test_grid_curtailment_and_corrections_have_their_lines(full_run: RunResult) 
 
 
 def test_a_run_without_them_has_no_such_lines(trading_run: RunResult) -> None:
-    text = printed(trading_run, 100)
+    text = render_table(trading_run, 100)
     for label in ("Grid", "Curtailed", "Homes", "Forecast", "Corrections", "power flow"):
         assert label not in text
 

@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 
 import msgspec
 import pytest
-from tests.unit.simulation.reports.pages import figures_of, parsed, plain, trace, words
+from tests.unit.simulation.reports.pages import figures_of, parse_report, plain, trace, words
 
 from gridpact.core.model import RunResult, Slot
 from gridpact.core.text.times import lengths_text, slot_text, start_text, zone_of
@@ -82,18 +82,18 @@ def test_a_step_jumps_where_slots_meet(los_angeles: RunResult) -> None:
 
 def test_daily_slots_are_days(berlin: RunResult) -> None:
     """A day of 23 hours has its own position on the axis, and so has the next day."""
-    prices = figures_of(parsed(berlin))["prices"]
+    prices = figures_of(parse_report(berlin))["prices"]
     traded = trace(prices, "Traded energy")
     assert [x[:10] for x in traded["x"]] == ["2016-03-25", "2016-03-26", "2016-03-27", "2016-03-28"]
     assert (traded["xperiod"], traded["y"]) == (24 * HOUR_MS, [0.5] * 4)
     assert prices["layout"]["xaxis"]["range"] == ["2016-03-25 00:00:00", "2016-03-29 00:00:00"]
-    assert "Each step is a day" not in words(parsed(berlin), "prices")
+    assert "Each step is a day" not in words(parse_report(berlin), "prices")
 
 
 def test_the_page_names_the_slots_of_another_length(
     los_angeles: RunResult, berlin: RunResult, trading_run: RunResult
 ) -> None:
-    page = parsed(los_angeles)
+    page = parse_report(los_angeles)
     named = "of 4 hours (the last of 13 March 3 hours)"
     assert f"3 slots {named}, " in plain(page.all("header")[0].text)
     assert f"Slots3 {named}" in words(page, "method")

@@ -82,13 +82,13 @@ def test_debt_carried_to_the_next_cycle_is_counted_once(tmp_path: Path) -> None:
 
 
 def test_a_statement_is_proved_and_verified_offline(village: Village, tmp_path: Path) -> None:
-    def verified(file: Path) -> Outcome:
+    def verify_file(file: Path) -> Outcome:
         return call("verify", file, "--root", village.result.ledger.record_hash, "--json")
 
     file = tmp_path / "ada.proof"
     written = call("allowances", village.folder, "--member", "home-0", "--cycle", 1, "-o", file)
     assert written.code == 0
-    proved = verified(file).json
+    proved = verify_file(file).json
     assert proved["key"] == "allowance-statement/home-0/trading/1"
     shown = call("allowances", village.folder, "--member", "home-0", "--json").json["entries"]
     assert proved["value"] == shown[proved["key"]]
@@ -100,7 +100,7 @@ def test_a_statement_is_proved_and_verified_offline(village: Village, tmp_path: 
     mixed = json.loads(file.read_text())
     mixed["state"]["value"] = json.loads(other.read_text())["state"]["value"]
     other.write_text(json.dumps(mixed))
-    assert (verified(other).code, verified(other).json["ok"]) == (1, False)
+    assert (verify_file(other).code, verify_file(other).json["ok"]) == (1, False)
 
 
 def test_command_lists_cycles_and_rejects_unknown_members(village: Village) -> None:

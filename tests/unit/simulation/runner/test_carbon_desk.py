@@ -68,7 +68,7 @@ def outbox(held_ug: int) -> CarbonRun:
     return carbon_run
 
 
-def delivered(
+def make_delivery(
     net_wh: int, load_wh: int, charged_wh: int = 0, discharged_wh: int = 0, left_wh: int = 0
 ) -> Delivered:
     left_uwh = left_wh * 10**6
@@ -77,13 +77,13 @@ def delivered(
 
 def test_generation_is_derived_from_net_energy_and_load() -> None:
     """600 exported + 100 used + 200 stored = 900 generated. Discharge is not generation."""
-    assert outbox(0)._energies(0, delivered(600, 100, 200)) == MemberCarbon(
+    assert outbox(0)._energies(0, make_delivery(600, 100, 200)) == MemberCarbon(
         100, 900, 200, 0, 0, 0, 0
     )
-    part = outbox(8_000_000)._energies(0, delivered(50, 100, 0, 150, 50))
+    part = outbox(8_000_000)._energies(0, make_delivery(50, 100, 0, 150, 50))
     assert (part.generated_wh, part.discharged_wh, part.discharged_ug) == (0, 150, 6_000_000)
     with pytest.raises(InvariantError, match="row 0: energy below 0"):
-        outbox(0)._energies(0, delivered(-200, 100))
+        outbox(0)._energies(0, make_delivery(-200, 100))
 
 
 @pytest.mark.parametrize(
@@ -101,7 +101,7 @@ def test_generation_is_derived_from_net_energy_and_load() -> None:
 def test_storage_releases_carbon_pro_rata_up_to_the_intensity_cap(
     held_ug: int, given_wh: int, left_wh: int, given_ug: int
 ) -> None:
-    part = outbox(held_ug)._energies(0, delivered(given_wh, 0, 0, given_wh, left_wh))
+    part = outbox(held_ug)._energies(0, make_delivery(given_wh, 0, 0, given_wh, left_wh))
     assert part.discharged_ug == given_ug <= held_ug
 
 

@@ -28,7 +28,7 @@ Exchanged = Counter[tuple[str, int, str]]
 """(member, start of the slot, trade) -> Wh."""
 
 
-def exchanged(ledger: Path, kind: LineKind, papers: str = "bill/") -> Exchanged:
+def billed_energy(ledger: Path, kind: LineKind, papers: str = "bill/") -> Exchanged:
     """Return the energy of one line kind on the members' bills."""
     store, totals = LedgerStore.open(ledger, writable=False), Exchanged()
     try:
@@ -71,7 +71,7 @@ def test_each_certificate_names_the_trade_on_both_bills(
                 own += count
     assert own > 0 < received.total() == transferred.total()
     for certified, kind in ((received, LineKind.PURCHASE), (transferred, LineKind.SALE)):
-        billed = exchanged(run / "ledger", kind)
+        billed = billed_energy(run / "ledger", kind)
         assert all(count <= billed[key] for key, count in certified.items())
 
 
@@ -84,7 +84,7 @@ def test_run_reports_the_premiums_paid(tmp_path: Path) -> None:
     assert outcome.code == 0, outcome.err
     paid_nano = outcome.json["certificates"]["premiums_nano"]
     assert paid_nano > 0
-    premiums = exchanged(tmp_path / "run" / "ledger", LineKind.PREMIUM, "credit/")
+    premiums = billed_energy(tmp_path / "run" / "ledger", LineKind.PREMIUM, "credit/")
     paid_wh = sum(energy_wh for (home, *_), energy_wh in premiums.items() if home == "home-0")
     assert paid_nano == 20_000 * paid_wh
     assert call("audit", tmp_path / "run").code == 0

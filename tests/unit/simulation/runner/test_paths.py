@@ -32,12 +32,12 @@ def deliver_trades() -> tuple[DeliverableFlows, float]:
     """Return the deliverable flows and the resulting peak loading in percent."""
     model, limits = GridModel(STREET), GridLimits()
 
-    def curtailed(left: Sequence[BusTrade]) -> Sequence[DeliverableTrade]:
+    def curtail_trades(left: Sequence[BusTrade]) -> Sequence[DeliverableTrade]:
         rule = CurtailmentRule.PRO_RATA
         return curtail(model, left, BESIDE_W, rule, limits, slot_length_s=HOUR_S).trades
 
     flows = curtail_and_route(
-        TRADES, curtailed, Router(STREET, limits, RoutingMethod.GREEDY), HOUR_S
+        TRADES, curtail_trades, Router(STREET, limits, RoutingMethod.GREEDY), HOUR_S
     )
     missing = {shortfall.trade: shortfall.energy_wh for shortfall in flows.undelivered}
     load_w = BESIDE_W.copy()

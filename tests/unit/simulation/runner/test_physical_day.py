@@ -223,7 +223,7 @@ def test_the_share_of_late_readings_is_drawn_by_the_seed(plain: Village, tmp_pat
 def needed_wh(result: RunResult) -> int:
     """Return the energy that the PV homes bought from members and the grid."""
     owners = ("home-1", "home-3")
-    owner_bills = [each.bill for each in result.bills if each.participant_id in owners]
+    owner_bills = [member.bill for member in result.bills if member.participant_id in owners]
     return sum(bill.bought_wh + bill.grid_import_wh for bill in owner_bills)
 
 

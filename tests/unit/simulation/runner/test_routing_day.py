@@ -21,7 +21,7 @@ CROSSED = ("near", "far", "far", "near")
 """Buses of home-0 to home-3, with one PV home at each end of the thin line."""
 
 
-def routed(
+def routing_scenario(
     folder: Path, method: RoutingMethod | None, ampere: float = 200, buses: tuple[str, ...] = ()
 ) -> Scenario:
     """The small scenario on its feeder, with routing."""
@@ -46,10 +46,10 @@ def sent_wh(result: RunResult) -> dict[int, int]:
 
 
 def test_routing_changes_nothing_without_congestion(tmp_path: Path) -> None:
-    plain = run(routed(tmp_path / "plain", None), tmp_path / "plain").result
+    plain = run(routing_scenario(tmp_path / "plain", None), tmp_path / "plain").result
     assert all(slot.paths is None for slot in plain.slots)
     results = {
-        method: run(routed(tmp_path / method.name, method), tmp_path / method.name).result
+        method: run(routing_scenario(tmp_path / method.name, method), tmp_path / method.name).result
         for method in RoutingMethod
     }
     for result in results.values():
@@ -77,8 +77,10 @@ def test_routing_changes_nothing_without_congestion(tmp_path: Path) -> None:
 
 def test_unroutable_energy_is_curtailed_and_settled_exactly(tmp_path: Path) -> None:
     """Opposite trades over the thin line cancel out in the power flow, but not as contracts."""
-    plain = run(routed(tmp_path / "a", None, 0.5, CROSSED), tmp_path / "a").result
-    village = run(routed(tmp_path / "b", RoutingMethod.GREEDY, 0.5, CROSSED), tmp_path / "b")
+    plain = run(routing_scenario(tmp_path / "a", None, 0.5, CROSSED), tmp_path / "a").result
+    village = run(
+        routing_scenario(tmp_path / "b", RoutingMethod.GREEDY, 0.5, CROSSED), tmp_path / "b"
+    )
     result = village.result
     assert audit_ledger(village.ledger).ok
     assert result.money_residual_nano == 0

@@ -15,7 +15,7 @@ TYPES: dict[str, type | tuple[type, ...]] = {
     "object": dict,
     "string": (str, date),
 }
-"""By Python's types of TOML; editors take a date for text."""
+"""Python types that TOML gives for each JSON Schema type; editors treat dates as strings."""
 KNOWN = {
     *("$schema", "title", "description", "type", "const", "enum", "anyOf", "format", "pattern"),
     *("minimum", "maximum", "minLength", "minItems"),

@@ -97,16 +97,16 @@ def test_imports_over_time(folder: Path) -> None:
 def test_a_file_that_does_not_cover_the_day(folder: Path, first: str, hours: int, gap: str) -> None:
     """A gap at either end is detected before the run starts."""
     file_of_imports(folder, first, hours)
-    (found,) = problems(folder, 'imports = "grid.csv"\nsupplier_mg_per_kwh = 1\n')
-    assert found.startswith("carbon.imports: grid.csv: ")
-    assert gap in found
-    assert found.endswith("add the missing rows")
+    (problem,) = problems(folder, 'imports = "grid.csv"\nsupplier_mg_per_kwh = 1\n')
+    assert problem.startswith("carbon.imports: grid.csv: ")
+    assert gap in problem
+    assert problem.endswith("add the missing rows")
 
 
 def test_a_file_that_is_not_there(folder: Path) -> None:
-    (found,) = problems(folder, 'imports = "none.csv"\nsupplier_mg_per_kwh = 1\n')
-    assert found.startswith("carbon.imports: ")
-    assert "cannot be read: No such file or directory; check the path" in found
+    (problem,) = problems(folder, 'imports = "none.csv"\nsupplier_mg_per_kwh = 1\n')
+    assert problem.startswith("carbon.imports: ")
+    assert "cannot be read: No such file or directory; check the path" in problem
 
 
 def test_every_error_in_the_file_is_reported(folder: Path) -> None:
@@ -155,15 +155,15 @@ def test_invalid_keys_are_reported(folder: Path, keys: str, said: list[str]) -> 
 
 
 def test_out_of_range_message_names_the_unit(folder: Path) -> None:
-    (found,) = problems(folder, "import_mg_per_kwh = 400_000_000\n")
-    assert found.endswith("give mg/kWh: 400 g/kWh is 400000")
+    (problem,) = problems(folder, "import_mg_per_kwh = 400_000_000\n")
+    assert problem.endswith("give mg/kWh: 400 g/kWh is 400000")
 
 
 def test_import_series_requires_a_supplier_intensity(folder: Path) -> None:
     """The supplier's intensity is a single number, and does not default to the file's mean."""
     file_of_imports(folder, "2020-05-01T23:00", 24)
-    (found,) = problems(folder, 'imports = "grid.csv"\n')
-    assert found.startswith(f"carbon.supplier_mg_per_kwh: {MISSING} supplier_mg_per_kwh")
+    (problem,) = problems(folder, 'imports = "grid.csv"\n')
+    assert problem.startswith(f"carbon.supplier_mg_per_kwh: {MISSING} supplier_mg_per_kwh")
 
 
 def test_constant_and_file_are_mutually_exclusive(folder: Path) -> None:

@@ -18,7 +18,7 @@ HEAD = "installation,production_start,production_end\n"
 NOON = "2024-03-09T12:00Z,2024-03-09T13:00Z\n"
 
 
-def written(folder: Path, data: str | bytes) -> Path:
+def write_certificates(folder: Path, data: str | bytes) -> Path:
     file = folder / "theirs.csv"
     file.write_bytes(data.encode() if isinstance(data, str) else data)
     return file
@@ -30,7 +30,7 @@ def seconds(text: str) -> int:
 
 @pytest.mark.parametrize("form", FORMS)
 def test_exported_file_round_trips(form: str, tmp_path: Path) -> None:
-    file = written(tmp_path, certificates_csv([ROW], form))
+    file = write_certificates(tmp_path, certificates_csv([ROW], form))
     assert read_certified(file, None) == [CertifiedPeriod("roof", ROW.start_s, ROW.end_s, False)]
 
 
@@ -45,16 +45,16 @@ def test_a_file_as_a_spreadsheet_saves_it(tmp_path: Path) -> None:
     )
     march = seconds("2024-02-29T23:00"), seconds("2024-03-31T22:00")
     a_day = seconds("2024-03-27T23:00"), seconds("2024-03-28T23:00")
-    assert read_certified(written(tmp_path, text.encode("cp1252")), VIENNA) == [
+    assert read_certified(write_certificates(tmp_path, text.encode("cp1252")), VIENNA) == [
         CertifiedPeriod("roof", *march, official=True),
         CertifiedPeriod("mill", *a_day, official=True),
     ]
 
 
 def test_repeated_hour_is_covered_in_full(tmp_path: Path) -> None:
-    file = written(tmp_path, HEAD + "roof,2024-10-27 02:00,2024-10-27 02:30\n")
-    (found,) = read_certified(file, VIENNA)
-    assert (found.start_s, found.end_s) == (
+    file = write_certificates(tmp_path, HEAD + "roof,2024-10-27 02:00,2024-10-27 02:30\n")
+    (record,) = read_certified(file, VIENNA)
+    assert (record.start_s, record.end_s) == (
         seconds("2024-10-27T00:00"),
         seconds("2024-10-27T01:30"),
     )
@@ -78,4 +78,4 @@ def test_repeated_hour_is_covered_in_full(tmp_path: Path) -> None:
 )
 def test_bad_files_are_refused_by_name(text: str, said: str, tmp_path: Path) -> None:
     with pytest.raises(InputError, match=said):
-        read_certified(written(tmp_path, text), None)
+        read_certified(write_certificates(tmp_path, text), None)

@@ -184,10 +184,10 @@ def test_invalid_battery_key_is_reported(folder: Path, line: str, expected: str)
     """The key is reported once, whether it is set for all members or for one."""
     key = line.split(" = ", maxsplit=1)[0]
     kept = [row for row in BATTERY.splitlines() if not row.startswith(f"{key} =")]
-    (found,) = problems(folder, common="\n".join([*kept, line, ""]))
-    assert found.startswith(f"battery.{expected}")
-    (found,) = problems(folder, common=BATTERY, anna=f"[participant.battery]\n{line}\n")
-    assert found.startswith(f"participant[1].battery.{expected}")
+    (problem,) = problems(folder, common="\n".join([*kept, line, ""]))
+    assert problem.startswith(f"battery.{expected}")
+    (problem,) = problems(folder, common=BATTERY, anna=f"[participant.battery]\n{line}\n")
+    assert problem.startswith(f"participant[1].battery.{expected}")
 
 
 def test_battery_has_required_keys(folder: Path) -> None:
@@ -226,8 +226,10 @@ def test_keys_that_contradict_each_other(folder: Path) -> None:
 
 
 def test_unused_battery_table_is_rejected(folder: Path) -> None:
-    (found,) = problems(folder, common=BATTERY, anna="own_battery = false\n")
-    assert found.startswith("battery: no participant has it; allowed: with members that own gener")
+    (problem,) = problems(folder, common=BATTERY, anna="own_battery = false\n")
+    assert problem.startswith(
+        "battery: no participant has it; allowed: with members that own gener"
+    )
 
 
 def test_non_table_value_is_rejected(folder: Path) -> None:
@@ -274,10 +276,14 @@ def test_export_may_be_limited(folder: Path) -> None:
     anna, ben = homes(folder, anna="export_max_w = 0\n")
     assert anna == HomePattern(planning=Planning.SELF_CONSUMPTION, export_max_w=0)
     assert ben is None
-    (found,) = problems(folder, ben="export_max_w = 5\n")
-    assert found.startswith("participant[2].export_max_w: has no meaning here: without generation")
-    (found,) = problems(folder, anna="export_max_w = -1\n")
-    assert found.startswith("participant[1].export_max_w: -1 is not allowed; allowed: a whole numb")
+    (problem,) = problems(folder, ben="export_max_w = 5\n")
+    assert problem.startswith(
+        "participant[2].export_max_w: has no meaning here: without generation"
+    )
+    (problem,) = problems(folder, anna="export_max_w = -1\n")
+    assert problem.startswith(
+        "participant[1].export_max_w: -1 is not allowed; allowed: a whole numb"
+    )
 
 
 # Loads and vehicles
@@ -416,8 +422,8 @@ def test_invalid_asset_key_is_reported(
     folder: Path, good: str, old: str, new: str, expected: str
 ) -> None:
     assert good.count(old) == 1
-    (found,) = problems(folder, ben=good.replace(old, new))
-    assert found.startswith(f"participant[2].{expected}")
+    (problem,) = problems(folder, ben=good.replace(old, new))
+    assert problem.startswith(f"participant[2].{expected}")
 
 
 def test_asset_names_must_be_unique(folder: Path) -> None:

@@ -58,14 +58,14 @@ def read(folder: Path, network: str, *buses: str) -> Scenario:
     return load_scenario(write(folder, network, *buses))
 
 
-def refused(path: Path) -> list[str]:
+def load_problems(path: Path) -> list[str]:
     with pytest.raises(InputError) as caught:
         load_scenario(path)
     return [str(problem).removeprefix("village.toml: ") for problem in caught.value.problems]
 
 
 def problems(folder: Path, network: str, *buses: str) -> list[str]:
-    return refused(write(folder, network, *buses))
+    return load_problems(write(folder, network, *buses))
 
 
 @pytest.mark.parametrize(
@@ -138,8 +138,8 @@ region = "south"
     ],
 )
 def test_one_key_is_wrong(folder: Path, key: str, value: str, expected: str) -> None:
-    (found,) = problems(folder, f"{CABLES}{key} = {value}\n", "near", "near")
-    assert found.startswith(f"network.{key}: {expected}")
+    (problem,) = problems(folder, f"{CABLES}{key} = {value}\n", "near", "near")
+    assert problem.startswith(f"network.{key}: {expected}")
 
 
 @pytest.mark.parametrize(
@@ -156,9 +156,9 @@ def test_one_key_is_wrong(folder: Path, key: str, value: str, expected: str) -> 
 def test_invalid_reference_causes_no_bus_errors(
     folder: Path, reference: str, expected: str
 ) -> None:
-    (found,) = problems(folder, f"[network]\nreference = {reference}\n", "anywhere", "")
-    assert found.startswith("network.reference: ")
-    assert expected in found
+    (problem,) = problems(folder, f"[network]\nreference = {reference}\n", "anywhere", "")
+    assert problem.startswith("network.reference: ")
+    assert expected in problem
 
 
 def test_problems_of_the_network_are_passed_on_with_file_and_line(folder: Path) -> None:
@@ -177,9 +177,11 @@ def test_other_simbench_grids_name_their_extra(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, "simbench", None)
-    (found,) = problems(folder, '[network]\nreference = "simbench:1-LV-rural1--0-sw"\n')
-    assert found.startswith("network.reference: simbench:1-LV-rural1--0-sw: only 1-LV-rural2--0-sw")
-    assert "pip install --editable '.[simbench]'" in found
+    (problem,) = problems(folder, '[network]\nreference = "simbench:1-LV-rural1--0-sw"\n')
+    assert problem.startswith(
+        "network.reference: simbench:1-LV-rural1--0-sw: only 1-LV-rural2--0-sw"
+    )
+    assert "pip install --editable '.[simbench]'" in problem
 
 
 def test_a_bus_is_needed_and_must_be_there(folder: Path) -> None:
@@ -250,7 +252,7 @@ def test_members_may_change_buses_in_a_custom_grid(folder: Path) -> None:
     anna = '[[participant]]\nid = "anna"\nload = "h0-l-077"\n'
     path = grid_scenario(folder, f'{CABLES}{anna}bus = "near"\n')
     assert load_scenario(path).members[0].bus == "near"
-    (message,) = refused(grid_scenario(folder, CABLES + anna))
+    (message,) = load_problems(grid_scenario(folder, CABLES + anna))
     assert message == (
         "participant[1].bus: 'bus-40', where the load is in SimBench's grid, is not known; "
         "allowed: a bus of csv:feeders, such as 'far'; correct it"
@@ -258,9 +260,9 @@ def test_members_may_change_buses_in_a_custom_grid(folder: Path) -> None:
 
 
 def test_all_of_the_village_needs_its_buses(folder: Path) -> None:
-    (found,) = refused(grid_scenario(folder, CABLES))
-    assert found.startswith("network.reference: csv:feeders has no bus-")
-    assert found.endswith("correct it, or list each [[participant]] with its bus")
+    (problem,) = load_problems(grid_scenario(folder, CABLES))
+    assert problem.startswith("network.reference: csv:feeders has no bus-")
+    assert problem.endswith("correct it, or list each [[participant]] with its bus")
 
 
 def test_all_of_the_village_needs_supply(village_grid: Path) -> None:
@@ -268,7 +270,7 @@ def test_all_of_the_village_needs_supply(village_grid: Path) -> None:
     header, *lines = table.read_text().splitlines()
     rows = [f"{line},{str(not line.startswith('line-2,')).lower()}" for line in lines]
     table.write_text("\n".join([f"{header},in_service", *rows, ""]))
-    messages = refused(grid_scenario(village_grid, '[network]\nreference = "csv:mine"\n'))
+    messages = load_problems(grid_scenario(village_grid, '[network]\nreference = "csv:mine"\n'))
     assert messages
     assert all("has no path to an external grid of csv:mine" in problem for problem in messages), (
         messages

@@ -178,8 +178,10 @@ def test_green_energy_serves_the_demand_for_it_first() -> None:
 
 
 def test_huge_and_tiny_microgrids_in_one_window() -> None:
-    """The dwarf sells what it does not use itself, 6 Wh, as far as the gap can see: 1e-10 of the
-    giant's costs. Gains are equal all the same."""
+    """The tiny microgrid sells its 6 Wh surplus, within a gap of 1e-10 of the huge one's cost.
+
+    The gains are still equal.
+    """
     giant = bid_of(
         [2 * 10**9], [0], flow_wh=10**9, content_wh=(0, 2 * 10**9, 0, 0), turbine=Turbine(1, 9, 9)
     )

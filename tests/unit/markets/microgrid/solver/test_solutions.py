@@ -64,7 +64,7 @@ def test_both_solvers_find_one_cost(window: Window) -> None:
 
 
 def rounded_bounds(solved: Programme, found: Solution) -> np.ndarray:
-    """Shape (M,): what duals rounded to 1e-12 currency per Wh, 1e-9 per kWh, prove."""
+    """Return the (M,) lower bounds from duals rounded to 1e-12 per Wh, or 1e-9 per kWh."""
     duals, balance = np.round(found.duals, 9), np.round(found.balance_duals, 9)
     reduced = solved.cost - columns_of(solved, duals, balance)
     curved = solved.curvature > 0
@@ -82,8 +82,10 @@ def rounded_bounds(solved: Programme, found: Solution) -> np.ndarray:
 @example(standin())
 @example((terms_of(1), [bid_of([9], [0], flow_wh=5, content_wh=(0, 20, 0, 20))]))
 def test_rounded_duals_still_prove_the_optimum(window: Window) -> None:
-    """Within 1e-6 of the turnover, of all together and of each alone, and of what rounding costs:
-    a column has at most two duals, so its price moves by 1e-9 at most, over all of its energy."""
+    """The joint and solo gaps stay within 1e-6 of the turnover, plus the rounding error.
+
+    A column has at most two duals, so its price moves by at most 1e-9 over all of its energy.
+    """
     programme = programme_of(*window)
     price, energy = scales(programme)
     rounding = 1e-9 * np.abs(programme.upper).sum(axis=(1, 2)) + 1e-9 * price * energy
@@ -91,8 +93,8 @@ def test_rounded_duals_still_prove_the_optimum(window: Window) -> None:
     unproved = solution.cost - rounded_bounds(programme, solution).sum()
     assert unproved <= 1e-6 * solution.turnovers.sum() + rounding.sum()
     apart = solve_alone(programme)
-    each = apart.costs.sum(axis=1) - rounded_bounds(alone(programme), apart)
-    assert (each <= 1e-6 * apart.turnovers + rounding).all()
+    solo_gaps = apart.costs.sum(axis=1) - rounded_bounds(alone(programme), apart)
+    assert (solo_gaps <= 1e-6 * apart.turnovers + rounding).all()
 
 
 def test_the_final_slack_is_bounded_in_whole_wh_as_in_certificates() -> None:
@@ -214,9 +216,9 @@ def test_order_of_microgrids_permutes_plan_and_duals() -> None:
 
 def test_programmes_share_their_fields() -> None:
     programme = programme_of(terms_of(2), [bid_of([5, 5], [1, 9]), bid_of([7, 0], [0, 0])])
-    one = programme.only(1)
-    assert isinstance(one, Programme)
-    assert {field.name: getattr(one, field.name).shape[0] for field in fields(one)} == {
-        field.name: 1 for field in fields(one)
+    single = programme.only(1)
+    assert isinstance(single, Programme)
+    assert {field.name: getattr(single, field.name).shape[0] for field in fields(single)} == {
+        field.name: 1 for field in fields(single)
     }
-    assert isinstance(solve_together(one), Solution)
+    assert isinstance(solve_together(single), Solution)

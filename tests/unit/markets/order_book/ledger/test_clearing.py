@@ -45,7 +45,7 @@ def market(*members: str, tie: TieRule = TieRule.PRO_RATA) -> Bench:
     return bench
 
 
-def cleared(bench: Bench, *orders: Signed) -> SlotState:
+def clear_orders(bench: Bench, *orders: Signed) -> SlotState:
     bench.accept(*orders)
     bench.walk(Phase.CLEARED)
     return bench.slot()
@@ -59,7 +59,7 @@ def energies(bench: Bench, *members: str) -> list[int]:
 def test_a_trade_by_hand() -> None:
     """601 Wh at (0.200 + 0.100001) / 2 per kWh: 90,150,300.5 nano; the half goes to the fund."""
     bench = market("ann", "bob")
-    slot = cleared(
+    slot = clear_orders(
         bench,
         bench.bid("ann", 200_000, 1_000, limit=250_000),
         bench.offer("bob", 100_001, 601, limit=90_000),
@@ -100,7 +100,7 @@ def test_a_trade_by_hand() -> None:
 def test_both_stages_by_hand() -> None:
     """Ann and Bob at 0.15; then Eve and Dan, whose limits enclose 0.15, at exactly that."""
     bench = market("ann", "bob", "eve", "dan")
-    slot = cleared(
+    slot = clear_orders(
         bench,
         bench.bid("ann", 200_000, 1_000, limit=250_000),
         bench.bid("eve", 120_000, 500, limit=200_000),
@@ -120,7 +120,7 @@ def test_both_stages_by_hand() -> None:
 
 def test_orders_that_do_not_meet_are_freed() -> None:
     bench = market("ann", "bob")
-    slot = cleared(bench, bench.bid("ann", 100_000, 500), bench.offer("bob", 200_000, 500))
+    slot = clear_orders(bench, bench.bid("ann", 100_000, 500), bench.offer("bob", 200_000, 500))
     assert (slot.orders, slot.trades, slot.traded_wh, slot.turnover_nano) == (2, 0, 0, 0)
     assert slot.reference_price_micro_per_kwh == -1
     assert bench.account("ann") == bench.account("bob") == (TEN, 0)
@@ -130,13 +130,13 @@ def test_orders_that_do_not_meet_are_freed() -> None:
 
 def test_a_slot_without_orders_clears_without_trades() -> None:
     bench = market("ann")
-    slot = cleared(bench)
+    slot = clear_orders(bench)
     assert (slot.orders, slot.trades, slot.reference_price_micro_per_kwh) == (0, 0, -1)
 
 
 def test_one_member_on_both_sides_pays_itself_and_the_fee() -> None:
     bench = market("ann")
-    cleared(bench, bench.bid("ann", 200_000, 100), bench.offer("ann", 200_000, 100))
+    clear_orders(bench, bench.bid("ann", 200_000, 100), bench.offer("ann", 200_000, 100))
     bought, sold = bench.contracts("ann")
     assert (bought.side, sold.side) == (Side.BID, Side.OFFER)
     assert (bought.order_nonce, sold.order_nonce) == (1, 2)
@@ -146,7 +146,7 @@ def test_one_member_on_both_sides_pays_itself_and_the_fee() -> None:
 
 def test_a_members_orders_and_contracts_add_up_across_orders() -> None:
     bench = market("ann", "bob", "eve")
-    cleared(
+    clear_orders(
         bench,
         bench.bid("ann", 200_000, 100),
         bench.bid("ann", 220_000, 300),
@@ -166,7 +166,7 @@ def test_a_members_orders_and_contracts_add_up_across_orders() -> None:
 def test_equal_offers_share_in_proportion(swapped: bool) -> None:
     bench = market("ann", "bob", "eve")
     offers = [bench.offer("bob", 100_000, 600), bench.offer("eve", 100_000, 300)]
-    cleared(
+    clear_orders(
         bench,
         *(reversed(offers) if swapped else offers),
         bench.bid("ann", 200_000, 301),
@@ -188,7 +188,7 @@ def test_under_the_rule_of_time_the_signed_time_counts_and_then_the_id(
         bench.offer("bob", 100_000, 300, submitted_ms=bob_ms),
         bench.offer("eve", 100_000, 300, submitted_ms=eve_ms),
     ]
-    cleared(
+    clear_orders(
         bench,
         *(reversed(offers) if swapped else offers),
         bench.bid("ann", 200_000, 300),
@@ -204,13 +204,13 @@ def test_ids_are_compared_as_ids_not_as_parts_of_a_key(swapped: bool) -> None:
     """`bob` comes before `bob-2`, although `orders/bob-2/...` comes before `orders/bob/...`."""
     bench = market("ann", "bob", "bob-2", tie=TieRule.TIME)
     offers = [bench.offer("bob", 100_000, 300), bench.offer("bob-2", 100_000, 300)]
-    cleared(bench, *(reversed(offers) if swapped else offers), bench.bid("ann", 200_000, 301))
+    clear_orders(bench, *(reversed(offers) if swapped else offers), bench.bid("ann", 200_000, 301))
     assert energies(bench, "bob", "bob-2") == [300, 1]
 
 
 def test_a_members_older_order_comes_first_among_equals() -> None:
     bench = market("ann", "bob", tie=TieRule.TIME)
-    cleared(
+    clear_orders(
         bench,
         *(bench.offer("bob", 100_000, 10) for _ in range(3)),
         bench.bid("ann", 200_000, 15),
@@ -241,7 +241,7 @@ def test_with_more_energy_than_one_clearing_takes_nobody_trades_and_all_are_free
     other = Side.OFFER if side == Side.BID else Side.BID
     for last_wh, traded_wh in ((400, 500), (401, 0)):
         bench = market("ann", "bob", "eve")
-        slot = cleared(
+        slot = clear_orders(
             bench,
             bench.order("ann", side, 200_000, 600),
             bench.order("bob", side, 200_000, last_wh),

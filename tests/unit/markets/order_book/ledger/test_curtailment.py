@@ -75,7 +75,7 @@ def report(bench: Bench, **net_wh: int) -> None:
         bench.accept(bench.reading(member, max(0, -net), max(0, net)))
 
 
-def settled(bench: Bench, ann: int, bob: int, dan: int) -> dict[str, list[BillLine]]:
+def settle_readings(bench: Bench, ann: int, bob: int, dan: int) -> dict[str, list[BillLine]]:
     """Return every member's bill lines for the given readings."""
     bench.walk(Phase.DELIVERED)
     report(bench, ann=ann, bob=bob, dan=dan)
@@ -156,7 +156,7 @@ def test_any_barrier_puts_it_in_force(bench: Bench) -> None:
 def test_delivered_energy_is_paid_and_curtailed_energy_is_itemised(bench: Bench) -> None:
     """Of the 600 sold, 200 stay with Bob: he feeds in 400; Ann has to take 200 from the grid."""
     bench.accept(bench.curtailment((0, 200, "line-7")))
-    lines = settled(bench, -901, 400, 301)
+    lines = settle_readings(bench, -901, 400, 301)
     assert lines["ann"] == [
         BillLine(SLOT, PURCHASE, 0, FIRST, 400, 300_000, -60_000_000),
         BillLine(SLOT, FEE, 0, FIRST, 400, 40_000, -8_000_000),
@@ -181,7 +181,7 @@ def test_delivered_energy_is_paid_and_curtailed_energy_is_itemised(bench: Bench)
 def test_feed_in_despite_curtailment_earns_the_tariff(bench: Bench) -> None:
     """The curtailment line has no amount; the extra feed-in is an ordinary surplus."""
     bench.accept(bench.curtailment((0, 200, "line-7")))
-    lines = settled(bench, -901, 600, 301)
+    lines = settle_readings(bench, -901, 600, 301)
     assert lines["bob"][2:] == [BillLine(SLOT, EXPORT, 0, "bob.meter/v1", 200, 160_000, 16_000_000)]
 
 
@@ -189,7 +189,7 @@ def test_a_fully_curtailed_trade_leaves_only_the_curtailment_line(bench: Bench) 
     bench.accept(bench.curtailment((0, 600, "line-7"), (1, 301, "bus-2")))
     held = [bench.account(member)[1] for member in ("ann", "bob", "dan")]
     assert all(held)
-    lines = settled(bench, 0, 0, 0)
+    lines = settle_readings(bench, 0, 0, 0)
     assert lines["ann"] == [
         BillLine(SLOT, UNDELIVERABLE, 0, f"{FIRST}@line-7", 600, 300_000, 0),
         BillLine(SLOT, UNDELIVERABLE, 0, f"{SECOND}@bus-2", 301, 300_001, 0),
@@ -204,7 +204,7 @@ def test_a_fully_curtailed_trade_leaves_only_the_curtailment_line(bench: Bench) 
 def test_a_rest_with_half_a_unit_leaves_it_in_the_fund(bench: Bench) -> None:
     """1 Wh at 0.1500005: Ann pays the ceiling, Dan gets the floor."""
     bench.accept(bench.curtailment((1, 300, "bus-2")))
-    settled(bench, -601, 600, 1)
+    settle_readings(bench, -601, 600, 1)
     assert bench.bill("ann").purchases_nano == -90_000_000 - 150_001
     assert bench.bill("dan").sales_nano == 150_000
     assert bench.system("fund") == 1
@@ -212,7 +212,7 @@ def test_a_rest_with_half_a_unit_leaves_it_in_the_fund(bench: Bench) -> None:
 
 def test_bills_count_only_delivered_energy(bench: Bench) -> None:
     bench.accept(bench.curtailment((0, 200, "line-7")))
-    settled(bench, -701, 400, 301)
+    settle_readings(bench, -701, 400, 301)
     assert (bench.bill("ann").bought_wh, bench.bill("bob").sold_wh) == (701, 400)
     assert bench.bill("ann").grid_import_wh == 0
     assert bench.bill("bob", DAY).lines == 2
@@ -220,7 +220,7 @@ def test_bills_count_only_delivered_energy(bench: Bench) -> None:
 
 def test_a_correction_accounts_for_curtailment(bench: Bench) -> None:
     bench.accept(bench.curtailment((0, 200, "line-7")))
-    settled(bench, -701, 400, 301)
+    settle_readings(bench, -701, 400, 301)
     bench.accept(bench.reading("bob", 0, 390, version=2))
     bench.move(Phase.FINAL)
     assert bench.credit("bob").change.total_nano == -10 * 300_000

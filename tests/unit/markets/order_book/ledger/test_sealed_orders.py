@@ -424,7 +424,7 @@ def test_a_non_participant_cannot_reveal() -> None:
 # Copies
 
 
-def copied(bench: Bench) -> None:
+def copy_commitment(bench: Bench) -> None:
     """Let Bob copy Ann's commitment blindly, and then replay her reveal."""
     bench.accept(bench.seal("ann", BID))
     bench.accept(bench.seal("bob", BID, sealed_by="ann"))
@@ -434,7 +434,7 @@ def copied(bench: Bench) -> None:
 
 
 def test_a_copy_of_anothers_seal_opens_nothing_and_costs_the_deposit(bench: Bench) -> None:
-    copied(bench)
+    copy_commitment(bench)
     bench.move(Phase.REVEALED)
     assert bench.account("bob") == (TEN - DEPOSIT, 0)
     assert bench.orders("bob") == []
@@ -449,7 +449,7 @@ def test_the_test_of_copies_notices_a_commitment_that_binds_nobody(
     monkeypatch.setattr(sealed_orders, "order_commitment", unbound)
     monkeypatch.setattr(ledger_harness, "order_commitment", unbound)
     with pytest.raises(AssertionError, match="ACCEPTED, not SEAL_BROKEN"):
-        copied(bench)
+        copy_commitment(bench)
 
 
 # The end of revealing
@@ -543,8 +543,8 @@ def test_a_slot_cannot_clear_before_revealing_has_ended(bench: Bench) -> None:
     bench.move(Phase.CLEARED)
 
 
-def drawn(chance: Random) -> list[tuple[str, OrderPayload]]:
-    """(sender, order), with ties on purpose."""
+def draw_orders(chance: Random) -> list[tuple[str, OrderPayload]]:
+    """Draw (sender, order) pairs with deliberate ties."""
     placed = []
     for member in ("ann", "bob", "dan", "eve"):
         for _ in range(chance.randrange(3)):
@@ -562,7 +562,7 @@ def drawn(chance: Random) -> list[tuple[str, OrderPayload]]:
 @pytest.mark.parametrize("seed", range(6))
 def test_sealed_or_open_the_same_orders_clear_in_the_same_way(seed: int, tie: TieRule) -> None:
     members = ("ann", "bob", "dan", "eve")
-    placed = drawn(Random(seed))
+    placed = draw_orders(Random(seed))
     ends = []
     for deposit_nano in (0, 1):
         bench = market(*members, deposit_nano=deposit_nano, tie=tie)

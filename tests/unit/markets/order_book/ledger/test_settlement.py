@@ -68,7 +68,7 @@ class Books:
     def lines(self, owner: str) -> list[BillLine]:
         """A participant's lines of the day, checked against the tree in its bill."""
         own = self.series(bill_key(owner, DAY))
-        return self._checked(own, self.bench.bill(owner)) if own else []
+        return self._verify_lines(own, self.bench.bill(owner)) if own else []
 
     def corrections(self, owner: str) -> list[BillLine]:
         """The lines of its credit note, checked in the same way, and the note against the bill."""
@@ -79,9 +79,9 @@ class Books:
         note, bill = self.bench.credit(owner), self.bench.entry(bill_key(owner, DAY))
         assert bill is not None
         assert (note.bill, note.billed_nano) == (bill.content(), self.bench.bill(owner).total_nano)
-        return self._checked(own, note.change)
+        return self._verify_lines(own, note.change)
 
-    def _checked(self, own: list[Document], bill: Bill) -> list[BillLine]:
+    def _verify_lines(self, own: list[Document], bill: Bill) -> list[BillLine]:
         assert [document.index for document in own] == list(range(len(own)))
         frontier = Frontier()
         for document in own:
@@ -407,8 +407,8 @@ def test_a_late_lower_quality_reading_changes_nothing() -> None:
     assert books.corrections("ann") == []
 
 
-def proved(bench: Bench, books: Books, key: str) -> tuple[StateClaim, Statement]:
-    """One entry with its lines as a member keeps it: a file, checked against one hash, offline."""
+def prove_entry(bench: Bench, books: Books, key: str) -> tuple[StateClaim, Statement]:
+    """Write the proof of one entry with its lines, and verify it offline against one hash."""
     assert bench.result is not None
     entry, path = bench.application.query(key)
     assert entry is not None
@@ -430,7 +430,7 @@ def story(bench: Bench, books: Books) -> None:
     """
     report(bench, -1_000, 600, 0)
     books.walk(Phase.SETTLED)
-    kept, statement = proved(bench, books, bill_key("ann", DAY))
+    kept, statement = prove_entry(bench, books, bill_key("ann", DAY))
     assert isinstance(statement.value, Bill)
     assert statement.value.total_nano == -222_000_000
     paid = bench.account("ann")[0]
@@ -439,10 +439,10 @@ def story(bench: Bench, books: Books) -> None:
     assert bench.account("ann")[0] == paid  # nothing moves before corrections end
     books.walk(Phase.FINAL)
 
-    bill, of_bill = proved(bench, books, bill_key("ann", DAY))
+    bill, of_bill = prove_entry(bench, books, bill_key("ann", DAY))
     assert (bill.salt, bill.value) == (kept.salt, kept.value), "the bill was rewritten"
     assert bill.documents == kept.documents
-    note, of_note = proved(bench, books, credit_key("ann", DAY))
+    note, of_note = prove_entry(bench, books, credit_key("ann", DAY))
     assert isinstance(of_note.value, CreditNote)
     assert bill.value is not None
     assert of_note.value.bill == sha256(bill.salt + bill.value)

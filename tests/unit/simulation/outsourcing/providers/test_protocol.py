@@ -44,7 +44,7 @@ TASK = task_of(7, MASKED, PRICED)
 REPLACE = msgspec.structs.replace
 
 
-def encoded(message: Task | Result | Refused) -> bytes:
+def encode_message(message: Task | Result | Refused) -> bytes:
     return framed(message)[LENGTH_BYTES:]
 
 
@@ -60,7 +60,7 @@ def answers(data: bytes) -> list[bytes]:
 
 
 def test_task_and_result_round_trip_exactly() -> None:
-    task, problem, curves = read_task(encoded(TASK))
+    task, problem, curves = read_task(encode_message(TASK))
     assert task == TASK
     assert (problem.matrix != MASKED.matrix).nnz == 0
     np.testing.assert_array_equal(problem.right, MASKED.right)
@@ -71,7 +71,7 @@ def test_task_and_result_round_trip_exactly() -> None:
         read_result(second, TASK)
 
 
-def shifted(data: bytes, at: int, value: int) -> bytes:
+def replace_number(data: bytes, at: int, value: int) -> bytes:
     numbers = np.frombuffer(data, dtype="<i4").copy()
     numbers[at] = value
     return numbers.tobytes()
@@ -89,10 +89,10 @@ def shifted(data: bytes, at: int, value: int) -> bytes:
         ({"right": b""}, "right has 0 bytes"),
         ({"value": TASK.value[:-1]}, "row has"),
         ({"start": TASK.start[:-4]}, "start has"),
-        ({"start": shifted(TASK.start, 0, 1)}, "columns of the matrix"),
-        ({"start": shifted(TASK.start, 1, 10**6)}, "columns of the matrix"),
-        ({"row": shifted(TASK.row, 0, -1)}, "columns of the matrix"),
-        ({"row": shifted(TASK.row, 0, TASK.nodes)}, "columns of the matrix"),
+        ({"start": replace_number(TASK.start, 0, 1)}, "columns of the matrix"),
+        ({"start": replace_number(TASK.start, 1, 10**6)}, "columns of the matrix"),
+        ({"row": replace_number(TASK.row, 0, -1)}, "columns of the matrix"),
+        ({"row": replace_number(TASK.row, 0, TASK.nodes)}, "columns of the matrix"),
         ({"row": np.zeros(len(TASK.row) // 4, dtype="<i4").tobytes()}, "do not ascend"),
     ],
 )
@@ -100,7 +100,7 @@ def test_invalid_tasks_are_rejected(change: dict[str, Any], words: str) -> None:
     """The rejection carries the task's number, and the provider keeps serving."""
     bad = REPLACE(TASK, **change)
     with pytest.raises(ProtocolError, match=words):
-        read_task(encoded(bad))
+        read_task(encode_message(bad))
     refused, good = answers(framed(bad) + framed(TASK))
     with pytest.raises(DeclinedError, match=words):
         read_result(refused, TASK)
@@ -124,10 +124,10 @@ def test_a_cut_stream_ends_quietly() -> None:
     assert answers(b"\x00\x00") == []
 
 
-@given(st.integers(0, len(encoded(TASK)) - 1), st.integers(1, 255))
+@given(st.integers(0, len(encode_message(TASK)) - 1), st.integers(1, 255))
 def test_a_changed_byte_breaks_nothing(at: int, by: int) -> None:
     """A corrupted task either parses as another task or raises ProtocolError."""
-    data = bytearray(encoded(TASK))
+    data = bytearray(encode_message(TASK))
     data[at] ^= by
     try:
         task, problem, _ = read_task(bytes(data))

@@ -108,7 +108,7 @@ def test_a_single_time_is_an_hour() -> None:
     assert figure.layout["xaxis"]["title"]["text"] == "Local time"
 
 
-def recorded(snapshots: int, size: int) -> CarbonRecord:
+def record_series(snapshots: int, size: int) -> CarbonRecord:
     flow = schedule(*[(0.01, 0.0), (0.0, 0.005)] * (snapshots // 2))
     e = np.column_stack([np.linspace(0.2, 0.6, snapshots), np.zeros(snapshots)])
     record = CarbonRecord(flow.network, 1.0)
@@ -118,7 +118,7 @@ def recorded(snapshots: int, size: int) -> CarbonRecord:
 
 
 def test_a_record_is_the_same_in_parts_of_any_size() -> None:
-    whole, parts = recorded(48, 48), recorded(48, 5)
+    whole, parts = record_series(48, 48), record_series(48, 5)
     assert parts.figures() == whole.figures()
     names = [figure.name for figure in whole.figures()]
     assert names == ["carbon-mix", "carbon-intensity", "carbon-stores"]
@@ -129,7 +129,7 @@ def test_a_record_is_the_same_in_parts_of_any_size() -> None:
 
 def test_the_snapshot_with_the_largest_spread_is_drawn() -> None:
     """The battery's output is cleaner than the grid's power, and increasingly so over time."""
-    record = recorded(10, 3)
+    record = record_series(10, 3)
     assert record.one is not None
     assert record.one.first == 9
     assert record.one.start_s is not None
@@ -151,7 +151,7 @@ def test_the_first_of_snapshots_with_equal_spread_is_drawn(size: int) -> None:
 
 def test_a_long_series_is_drawn_day_by_day(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(page, "SLOTS_DRAWN_MAX", 47)
-    record = recorded(48, 7)
+    record = record_series(48, 7)
     assert record.by_day
     mix, intensity, stores = record.figures()
     assert mix.layout["xaxis"]["range"] == ["1970-01-01 00:00:00", "1970-01-03 00:00:00"]
@@ -170,7 +170,7 @@ def test_a_day_without_any_value_has_no_mean() -> None:
 
 def test_large_networks_are_drawn_by_kind(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(page, "APART_MAX", 1)
-    mix, intensity, _ = recorded(4, 2).figures()
+    mix, intensity, _ = record_series(4, 2).figures()
     assert [trace["name"] for trace in mix.data] == ["Import", "Stores"]
     names = [trace["name"] for trace in intensity.data]
     assert names == ["Lowest bus", "Mean of all consumption", "Highest bus"]

@@ -48,7 +48,7 @@ def comparison(full_run: RunResult, trading_run: RunResult) -> Comparison:
     )
 
 
-def printed(comparison: Comparison, width: int, encoding: str = "utf-8") -> str:
+def render_table(comparison: Comparison, width: int, encoding: str = "utf-8") -> str:
     raw = io.BytesIO()
     file = io.TextIOWrapper(raw, encoding)
     Console(file=file, width=width, color_system=None).print(ComparisonTable(comparison))
@@ -58,7 +58,7 @@ def printed(comparison: Comparison, width: int, encoding: str = "utf-8") -> str:
 
 @pytest.mark.parametrize("width", [22, 80, 200])
 def test_terminal_has_each_figure_at_each_width(comparison: Comparison, width: int) -> None:
-    text = printed(comparison, width)
+    text = render_table(comparison, width)
     lines = text.splitlines()
     assert max(map(len, lines)) <= width
     for measure in measures_of(comparison):
@@ -70,7 +70,7 @@ def test_terminal_has_each_figure_at_each_width(comparison: Comparison, width: i
 
 
 def test_ascii_only_terminal(comparison: Comparison) -> None:
-    assert "-1.00" in printed(comparison, 80, "ascii")
+    assert "-1.00" in render_table(comparison, 80, "ascii")
 
 
 def test_page_shows_and_explains_the_metrics(comparison: Comparison) -> None:
@@ -91,7 +91,7 @@ def test_page_shows_and_explains_the_metrics(comparison: Comparison) -> None:
 
 
 def test_other_differences_are_reported(comparison: Comparison) -> None:
-    text = " ".join(printed(comparison, 400).split())
+    text = " ".join(render_table(comparison, 400).split())
     assert "meters saw 0.070 kWh more or less than without a market" in text
     assert "left out microgrid, blocks: slots are <short>" in text
     assert "the scenario begins on Thu 2 June 2016; Thu 9 June 2016 is the first day" in text
@@ -103,7 +103,7 @@ def test_headline_mentions_the_single_day_and_the_losses(comparison: Comparison)
     auction = replace(auction, gains_nano={"ann": 9 * 10**9, "ben": -640_000_000})
     uniform = replace(uniform, gains_nano={"ann": 10**9, "ben": -4_999_999})
     lost = replace(comparison, days=(alone, auction, uniform))
-    for text in (printed(lost, 200), plain(comparison_page(lost))):
+    for text in (render_table(lost, 200), plain(comparison_page(lost))):
         assert "with auction: 8.36 EUR together, of one day, Thu 9 June 2016." in text
         assert "With auction 1 member loses 0.64 EUR. Members, their" in text
     both = replace(uniform, gains_nano={"ann": -(10**9), "ben": -(10**10)})
@@ -111,7 +111,7 @@ def test_headline_mentions_the_single_day_and_the_losses(comparison: Comparison)
     said = "loses 0.64 EUR, with uniform 2 members lose up to 10.00 EUR. "
     assert said in plain(lead_of(lost))
     nobody = replace(comparison, days=(alone, both))
-    assert "gained by no market on the one day compared, Thu 9 June" in printed(nobody, 200)
+    assert "gained by no market on the one day compared, Thu 9 June" in render_table(nobody, 200)
 
 
 def test_lead_mentions_gains_not_caused_by_the_rule(comparison: Comparison) -> None:

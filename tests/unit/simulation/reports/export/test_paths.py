@@ -7,7 +7,7 @@ import dataclasses
 import pytest
 from tests.unit.simulation.reports.conftest import LINE
 from tests.unit.simulation.reports.member.test_members import page_of
-from tests.unit.simulation.reports.pages import parsed, plain, words
+from tests.unit.simulation.reports.pages import parse_report, plain, words
 
 from gridpact.core.model import RunResult, SlotPaths, TradePath
 from gridpact.core.model.routes import RoutingMethod
@@ -42,21 +42,21 @@ def routed_run(full_run: RunResult) -> RunResult:
 
 
 def test_the_report_shows_path_lengths_and_branches(routed_run: RunResult) -> None:
-    text = words(parsed(routed_run), "grid")
+    text = words(parse_report(routed_run), "grid")
     assert "0.380 kWh went over 2 paths; the longest passes 3 of the network's branches" in text
     assert "1.0 % is lost on the way" in text
     assert LINE in text
 
 
 def test_paths_are_omitted_without_routing(full_run: RunResult) -> None:
-    assert "Paths of traded energy" not in words(parsed(full_run), "grid")
+    assert "Paths of traded energy" not in words(parse_report(full_run), "grid")
     assert "came from" not in page_of(full_run, "ben").all("main")[0].text
 
 
 def test_the_report_says_when_no_trade_was_routed(routed_run: RunResult) -> None:
     slots = tuple(dataclasses.replace(slot, paths=None) for slot in routed_run.slots)
     run = dataclasses.replace(routed_run, slots=slots)
-    assert "No trade was routed." in words(parsed(run), "grid")
+    assert "No trade was routed." in words(parse_report(run), "grid")
 
 
 def test_tables_have_each_path_and_the_hash(routed_run: RunResult) -> None:

@@ -14,7 +14,15 @@ import re
 from pathlib import Path
 
 import msgspec
-from tests.unit.simulation.reports.pages import Page, figures_of, parsed, plain, saved, trace, words
+from tests.unit.simulation.reports.pages import (
+    Page,
+    embedded_files,
+    figures_of,
+    parse_report,
+    plain,
+    trace,
+    words,
+)
 
 from gridpact.core.model import AccountMode, AccountPolicy, Estimated, LineKind, RunResult
 from gridpact.simulation.reports.erasure import _erase_from_page
@@ -30,7 +38,7 @@ MINUS = "\N{MINUS SIGN}"
 
 
 def test_page_loads_nothing(trading_run: RunResult) -> None:
-    page = parsed(trading_run)
+    page = parse_report(trading_run)
     for element in page.elements:
         assert element.name not in {"link", "iframe", "object", "embed", "img", "base"}
         for name, value in element.attributes.items():
@@ -44,7 +52,7 @@ def test_page_loads_nothing(trading_run: RunResult) -> None:
 
 
 def test_policy_names_exactly_the_scripts_of_the_page(trading_run: RunResult) -> None:
-    page = parsed(trading_run)
+    page = parse_report(trading_run)
     (policy,) = (meta for meta in page.all("meta") if "http-equiv" in meta.attributes)
     allowed = re.findall(r"'sha256-([^']+)'", policy.attributes["content"])
     scripts = [script for script in page.all("script") if "type" not in script.attributes]
@@ -56,14 +64,14 @@ def test_policy_names_exactly_the_scripts_of_the_page(trading_run: RunResult) ->
 def test_name_is_escaped_everywhere(trading_run: RunResult) -> None:
     name = trading_run.scenario.name
     assert name not in report_page(trading_run)
-    page = parsed(trading_run)
+    page = parse_report(trading_run)
     assert page.all("title")[0].text.startswith(name)
     assert f"{name}-bills.csv" in {link.attributes.get("download") for link in page.all("a")}
     assert any(name in element.text for element in page.all("div", **{"class": "masthead"}))
 
 
 def test_page_begins_with_gains_and_losses(trading_run: RunResult) -> None:
-    page = parsed(trading_run)
+    page = parse_report(trading_run)
     (headline,) = page.all("h1")
     assert plain(headline.text) == "1 of 2 members gained 0.0150 EUR, 1 as before."
     (named,) = page.all("div", **{"class": "winners"})
@@ -75,7 +83,9 @@ def test_page_begins_with_gains_and_losses(trading_run: RunResult) -> None:
 
 
 def test_bills_add_up_to_the_totals_row(trading_run: RunResult) -> None:
-    cells = [cell for cell in parsed(trading_run).all("td") if "data-value" in cell.attributes]
+    cells = [
+        cell for cell in parse_report(trading_run).all("td") if "data-value" in cell.attributes
+    ]
     width = 9
     rows = [cells[start : start + width] for start in range(0, len(cells), width)]
     assert [row[0].text for row in rows] == ["ann", "ben", "All members"]
@@ -97,20 +107,20 @@ def test_each_row_of_the_bills_adds_up_as_it_is_shown(trading_run: RunResult) ->
     ann, ben = trading_run.bills
     total = msgspec.structs.replace(ann.bill, total_nano=15_060_000)
     odd = dataclasses.replace(ann, bill=total, baseline_nano=10_030_000)
-    page = parsed(dataclasses.replace(trading_run, bills=(odd, ben)))
+    page = parse_report(dataclasses.replace(trading_run, bills=(odd, ben)))
     cells = [cell.text for cell in page.all("td") if "data-value" in cell.attributes]
     assert cells[:4] == ["ann", "+0.0050", "0.0151", "0.0101"]
 
 
 def test_estimated_bills_are_marked(trading_run: RunResult) -> None:
     estimated = {("ben", "2016-06-09"): Estimated(own_wh={LineKind.GRID_IMPORT: 200})}
-    page = parsed(dataclasses.replace(trading_run, estimated=estimated))
+    page = parse_report(dataclasses.replace(trading_run, estimated=estimated))
     cells = [plain(cell.text) for cell in page.all("td") if MARK in cell.text]
     assert cells == [f"{MARK} {MINUS}0.1950", f"{MARK} {MINUS}0.1900"], "of ben and of all"
 
 
 def test_background_is_folded_and_the_rest_is_open(full_run: RunResult) -> None:
-    page = parsed(full_run)
+    page = parse_report(full_run)
     parts = [(part.attributes["id"], part.attributes.get("class")) for part in page.all("section")]
     assert parts[:3] == [("bills", None), ("prices", None), ("energy", None)]
     assert {kind for _, kind in parts[3:]} == {"folded"}
@@ -151,14 +161,14 @@ def test_labels_are_shown_found_and_escaped(full_run: RunResult) -> None:
 def test_difference_says_its_sign_without_colour(trading_run: RunResult) -> None:
     ann, ben = trading_run.bills
     worse = dataclasses.replace(ben, baseline_nano=-100_000_000)
-    page = parsed(dataclasses.replace(trading_run, bills=(ann, worse)))
+    page = parse_report(dataclasses.replace(trading_run, bills=(ann, worse)))
     assert page.all("td", **{"class": "worse"})
     assert all(cell.text[0] == "+" for cell in page.all("td", **{"class": "better"}))
     assert all(cell.text[0] == MINUS for cell in page.all("td", **{"class": "worse"}))
 
 
 def test_plots_show_the_run(trading_run: RunResult) -> None:
-    figures = figures_of(parsed(trading_run))
+    figures = figures_of(parse_report(trading_run))
     assert list(figures) == ["prices", "energy", "order-book"]
     prices = figures["prices"]
     # Lines go one step beyond both ends of the axis.
@@ -175,7 +185,7 @@ def test_plots_show_the_run(trading_run: RunResult) -> None:
 
 
 def test_second_stage_is_drawn_where_it_traded(second_stage_run: RunResult) -> None:
-    page = parsed(second_stage_run)
+    page = parse_report(second_stage_run)
     book = figures_of(page)["order-book"]
     assert trace(book, "Clearing point")["x"] == [0.3]
     stage = trace(book, "Second stage, at the reference price")
@@ -185,7 +195,7 @@ def test_second_stage_is_drawn_where_it_traded(second_stage_run: RunResult) -> N
 
 
 def test_links_hold_exact_csv(trading_run: RunResult) -> None:
-    links = saved(parsed(trading_run), trading_run.scenario.name)
+    links = embedded_files(parse_report(trading_run), trading_run.scenario.name)
     assert set(links) == {"-prices.csv", "-order-book.csv", "-energy.csv", "-bills.csv"}
     assert links["-bills.csv"] == table_csv(trading_run, BILLS)
     assert (
@@ -200,7 +210,7 @@ def test_links_hold_exact_csv(trading_run: RunResult) -> None:
 
 
 def test_ledger_part_says_how_to_check(trading_run: RunResult) -> None:
-    commands = [element.text for element in parsed(trading_run).all("pre")]
+    commands = [element.text for element in parse_report(trading_run).all("pre")]
     root = trading_run.ledger.record_hash
     assert commands == [
         f"gridpact audit 'out/a b/ledger' --root {root}",
@@ -210,7 +220,7 @@ def test_ledger_part_says_how_to_check(trading_run: RunResult) -> None:
 
 
 def test_deposits_that_nobody_paid_are_explained(trading_run: RunResult) -> None:
-    ledger = words(parsed(trading_run), "ledger")
+    ledger = words(parse_report(trading_run), "ledger")
     assert "bank: the deposits that members' accounts begin with" in ledger
     assert "nobody paid" not in ledger
     for deposit_micro, explained in ((50_000_000, True), (0, False)):
@@ -220,19 +230,19 @@ def test_deposits_that_nobody_paid_are_explained(trading_run: RunResult) -> None
         )
         scenario = dataclasses.replace(trading_run.scenario, members=members)
         run = dataclasses.replace(trading_run, scenario=scenario)
-        assert ("nobody paid or owes them" in words(parsed(run), "ledger")) is explained
+        assert ("nobody paid or owes them" in words(parse_report(run), "ledger")) is explained
 
 
 def test_options_of_commands_stay_whole(trading_run: RunResult) -> None:
     """A narrow page may break a line after a hyphen, but not inside a span."""
-    options = {span.text for span in parsed(trading_run).all("span") if "pre" in span.parents}
+    options = {span.text for span in parse_report(trading_run).all("span") if "pre" in span.parents}
     assert options == {"--root", "--bill", "-o"}
 
 
 def test_zero_timings_and_missing_sources_are_not_listed(trading_run: RunResult) -> None:
     timings = {"grid": 0.0, "trading": 3.0}
     run = dataclasses.replace(trading_run, timings_s=timings, sources=())
-    method = words(parsed(run), "method")
+    method = words(parse_report(run), "method")
     assert "Timetrading 3.0 s" in method
     assert "Sourcesnone" in method
     assert "power flow" not in facts_of(run)["Time"]
@@ -243,7 +253,7 @@ def test_same_run_gives_the_same_bytes(trading_run: RunResult) -> None:
 
 
 def test_empty_run_has_a_page(empty_run: RunResult) -> None:
-    page = parsed(empty_run)
+    page = parse_report(empty_run)
     assert "nothing was traded locally" in page.all("h1")[0].text
     assert "n/a" in [value.text for value in page.all("dd", **{"class": "value"})]
     assert list(figures_of(page)) == ["prices", "energy"]
@@ -260,7 +270,7 @@ def test_orders_without_trades_have_a_book(trading_run: RunResult) -> None:
     assert trading_run.fullest_book is not None
     book = dataclasses.replace(trading_run.fullest_book, orders=trading_run.fullest_book.orders[:1])
     run = dataclasses.replace(trading_run, slots=(untraded,), own=book)
-    page = parsed(run)
+    page = parse_report(run)
     names = [series["name"] for series in figures_of(page)["order-book"]["data"]]
     assert names == ["Bids, highest first", "Offers, lowest first"]
     text = " ".join(paragraph.text for paragraph in page.all("p"))
@@ -270,11 +280,11 @@ def test_orders_without_trades_have_a_book(trading_run: RunResult) -> None:
 def test_energy_section_mentions_only_flows_that_occurred(
     trading_run: RunResult, empty_run: RunResult
 ) -> None:
-    assert words(parsed(trading_run), "energy").startswith(
+    assert words(parse_report(trading_run), "energy").startswith(
         "EnergyMembers consumed 2.0 kWh; their PV gave 0.6 kWh. Beyond their trades they took "
         "1.4 kWh from the grid."
     )
-    assert words(parsed(empty_run), "energy").startswith(
+    assert words(parse_report(empty_run), "energy").startswith(
         "EnergyMembers consumed 2.0 kWh. They took 2.0 kWh from the grid."
     )
 
@@ -284,7 +294,7 @@ def test_registers_of_connections_are_not_called_consumption(trading_run: RunRes
     members = (dataclasses.replace(ann, registers=True), ben)
     scenario = dataclasses.replace(trading_run.scenario, members=members)
     run = dataclasses.replace(trading_run, scenario=scenario)
-    page = parsed(run)
+    page = parse_report(run)
     assert words(page, "energy").startswith(
         "EnergyMembers took 2.0 kWh from the line and fed in 0.6 kWh. "
     )
