@@ -171,7 +171,7 @@ def not_yet_legal(bench: Bench) -> Iterator[Signed]:
 
 
 def bare_barrier(bench: Bench) -> None:
-    """What waits takes effect and nothing else happens: the first slot stays final."""
+    """Apply deferred transactions without changing any slot; the first slot stays final."""
     bench.move(Phase.FINAL)
 
 
@@ -179,7 +179,7 @@ def bare_barrier(bench: Bench) -> None:
 
 
 def send_orders(bench: Bench, slot_s: int) -> None:
-    """Three alike bid for what is not enough for them, so whose name comes first gets a Wh more."""
+    """Three equal bids share too little supply, so the first name gets the remaining Wh."""
     bench.accept(
         *(bench.bid(name, 200_000, 1_000, slot_s=slot_s) for name in reversed(MICROGRIDS)),
         bench.bid("a.b", 100_000, 300, limit=250_000, slot_s=slot_s),
@@ -189,7 +189,7 @@ def send_orders(bench: Bench, slot_s: int) -> None:
 
 
 def refuse_unreadable_orders(bench: Bench, slot_s: int) -> None:
-    """What has no meaning yet in an order, and would be accepted if it had one."""
+    """Assert that orders with an unknown side or an extra field are rejected."""
     here = PlaceOrder(MARKET, slot_s)
     for payload in (
         OrderPayload(3, 200_000, 10, 200_000, 0),

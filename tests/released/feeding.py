@@ -1,4 +1,4 @@
-"""What is recorded beside a released ledger, and how a ledger is fed through the engine port."""
+"""The expectations stored with a released ledger, and its continuation through an engine."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Told = tuple[str, str, int]
 
 
 class Stays(msgspec.Struct, frozen=True):
-    """What every later version must find in a ledger: `stays.json`."""
+    """Values that every later version must read from a ledger: `stays.json`."""
 
     record: str
     """Hash of the last block's record."""
@@ -30,7 +30,7 @@ class Stays(msgspec.Struct, frozen=True):
 
 
 class Next(msgspec.Struct, frozen=True):
-    """What a ledger is continued with and what comes of it: `next.json`."""
+    """Transactions that continue a ledger, and their expected results: `next.json`."""
 
     steps: list[list[Told]]
     """Each waits for the receipts of the one before it."""
@@ -42,7 +42,7 @@ class Next(msgspec.Struct, frozen=True):
 
 
 def go_on(folder: Path, wanted: Next) -> Next:
-    """Feed a ledger all transactions of `wanted`; returns what it says of them."""
+    """Submit all transactions of `wanted` to a ledger, and return the actual results."""
     return asyncio.run(_fed(folder, wanted))
 
 
@@ -63,7 +63,7 @@ async def _fed(folder: Path, wanted: Next) -> Next:
 
 
 async def _hand_in(engine: EmbeddedEngine, step: list[Told]) -> tuple[list[Told], bytes]:
-    """What each transaction is told, at once or by its receipt, and their postings hashes."""
+    """Return each transaction's verdict, from admission or receipt, and the postings hashes."""
     taken = [
         await engine.submit(bytes.fromhex(envelope), bytes.fromhex(payload))
         for envelope, payload, _ in step

@@ -152,7 +152,7 @@ def test_it_goes_on_from_its_snapshot(
 
 
 def assert_goes_on(ledger: Path, following: Next) -> None:
-    """Every transaction is told what it was told then, and the state has the same root."""
+    """Assert that every verdict and the state root are the same as in the release."""
     found = go_on(ledger, following)
     for number, (now, then) in enumerate(zip(found.steps, following.steps, strict=True)):
         assert [told[2] for told in now] == [told[2] for told in then], f"step {number}"

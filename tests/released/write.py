@@ -95,7 +95,7 @@ def record(
     turned_away: Callable[[Bench], Iterable[Signed]],
     proved: Iterable[str],
 ) -> None:
-    """Write one ledger with its proofs, a snapshot, what stays true and what comes next."""
+    """Write one ledger with its proofs, a snapshot, `stays.json` and `next.json`."""
     if folder.exists():
         shutil.rmtree(folder)
     written = begin(folder / "ledger")
@@ -129,7 +129,7 @@ def continued(
     go_on: Callable[[TraceBench], None],
     turned_away: Callable[[Bench], Iterable[Signed]],
 ) -> Next:
-    """What comes next in memory; an engine on a copy of the ledger must say the same."""
+    """Continue the ledger in memory; an engine on a copy must give the same results."""
     bench = Continued(written)
     go_on(bench)
     away = [(raw.hex(), sealed.hex(), 0) for raw, sealed in turned_away(bench)]
@@ -194,7 +194,7 @@ def rows_told(bench: Bench, *, refused: bool) -> list[Callable[[Bench], Signed]]
 
 
 def accepted(bench: Bench) -> None:
-    """What the table has accepted, one after the other: some of it is refused by then."""
+    """Submit the verdict table's accepted rows in order; some are rejected by then."""
     for write in rows_told(bench, refused=False):
         if kinds.try_row(bench, write) is not None:
             bench.told(write(bench))
@@ -283,7 +283,7 @@ def hand_out_traces(bench: TraceBench) -> None:
 
 
 def forgotten(folder: Path) -> WrittenBench:
-    """A day of three members, of whom one is forgotten: earlier blocks lack its payloads."""
+    """Write a day of three members and erase one, whose payloads earlier blocks then lack."""
     bench = written_day(folder)
     bench.store.close()
     forget_participant(folder, "ann", SEED)
@@ -291,7 +291,7 @@ def forgotten(folder: Path) -> WrittenBench:
 
 
 def go_on_without_her(bench: Bench) -> None:
-    """One more slot of those who stay."""
+    """Trade one more slot among the remaining members."""
     trade_a_slot(bench, ("bob", "cyd"), LATER)
 
 

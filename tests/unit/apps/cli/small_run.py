@@ -50,7 +50,7 @@ shade_max_percent = 60
 
 @dataclass(frozen=True)
 class Outcome:
-    """What a command said and how it ended."""
+    """The exit code and output of a command."""
 
     code: int
     out: str

@@ -1,4 +1,4 @@
-"""What holds for every command: help with an example, clear refusals, `clear auction`."""
+"""Every command has help with an example and clear errors; also tests `clear auction`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Whoever waits for the compiler is told so, once; loading what it made is silent."""
+"""JIT compilation prints one notice, and loading cached code prints none."""
 
 from __future__ import annotations
 

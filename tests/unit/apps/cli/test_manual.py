@@ -21,9 +21,9 @@ def test_every_page_is_listed_and_can_be_read():
 
 
 def test_an_unknown_page_names_the_others():
-    found = CliRunner().invoke(app, ["manual", "scenarios"])
-    assert found.exit_code
-    assert "scenario" in str(found.exception)
+    topic_result = CliRunner().invoke(app, ["manual", "scenarios"])
+    assert topic_result.exit_code
+    assert "scenario" in str(topic_result.exception)
 
 
 def test_a_site_takes_the_place_of_an_earlier_one_only(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""What commands print, and where."""
+"""The output of commands on stdout and stderr."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What `gridpact serve` refuses before it begins."""
+"""Input that `gridpact serve` rejects before it starts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A command imports and opens only what it needs."""
+"""A command imports no unnecessary modules and opens no unnecessary files."""
 
 import json
 import subprocess

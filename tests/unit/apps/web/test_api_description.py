@@ -1,4 +1,4 @@
-"""The interface for programs answers as its OpenAPI description says, whatever is sent."""
+"""The HTTP API conforms to its OpenAPI description for arbitrary requests."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What an auditor compares, a replay from the page, and the ledger that it takes along."""
+"""The auditor's page: values to compare, the replay, and the ledger download."""
 
 from __future__ import annotations
 

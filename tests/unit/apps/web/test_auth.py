@@ -1,4 +1,4 @@
-"""Invitations, passwords, sessions, and what is refused."""
+"""Invitations, passwords, sessions and rejected sign-ins."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the pages beside a validator answer while it runs, is away, or finds no quorum."""
+"""A validator's web app while the validator is running, unreachable or without a quorum."""
 
 from __future__ import annotations
 

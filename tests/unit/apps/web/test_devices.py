@@ -1,4 +1,4 @@
-"""Members' own devices in a community that bills: what is taken from them, and who sees it."""
+"""Members' own devices in a billing community: accepted readings and their visibility."""
 
 from __future__ import annotations
 

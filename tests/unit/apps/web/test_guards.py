@@ -1,4 +1,4 @@
-"""What every answer has, and what no request may do."""
+"""Headers of every response, and requests that must be rejected."""
 
 from __future__ import annotations
 

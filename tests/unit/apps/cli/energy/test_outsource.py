@@ -1,4 +1,4 @@
-"""`outsource` from the terminal, and the audit of what it leaves."""
+"""The `outsource` command, and the audit of its ledger."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ def test_json(tmp_path: Path) -> None:
     options = ("--providers", "zeros,honest", "--mode", "residual", "--substations", "1")
     done = call("outsource", flow, *options, "--out", out, "--json")
     assert done.code == 0, done.err
-    found = done.json
-    assert [run["right"] for run in found["runs"]] == [False, True]
-    assert found["payments"] == [{"payer": "grid", "payee": "cloud-2", "amount_nano": 10**9}]
-    assert [each["strikes"] for each in found["accounts"]] == [0, 1, 0]
-    assert found["sum_of_accounts_nano"] == 0
+    report = done.json
+    assert [run["right"] for run in report["runs"]] == [False, True]
+    assert report["payments"] == [{"payer": "grid", "payee": "cloud-2", "amount_nano": 10**9}]
+    assert [account["strikes"] for account in report["accounts"]] == [0, 1, 0]
+    assert report["sum_of_accounts_nano"] == 0
 
 
 def test_everything_that_is_wrong_is_said_at_once(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""`route` from the terminal: paths, what is left out and why, refusals."""
+"""The `route` command: paths, undelivered energy with its cause, and invalid input."""
 
 from __future__ import annotations
 
@@ -34,28 +34,28 @@ def folder(tmp_path: Path) -> Path:
 def test_paths_and_what_the_lines_cannot_carry(folder: Path, method: str) -> None:
     done = call("route", "csv:grid", "trades.csv", "--method", method, "--json", cwd=folder)
     assert done.code == 0, done.err
-    found = done.json
-    first, second, third = found["paths"]
+    report = done.json
+    first, second, third = report["paths"]
     assert first == {"trade": 0, "energy_wh": 3000, "branches": ["south", "north"]}
     assert second == {"trade": 1, "energy_wh": 400, "branches": []}
-    (left,) = found["undelivered"]
+    (left,) = report["undelivered"]
     assert (left["trade"], left["bound_by"]) == (2, "lane")
     # 30 A at 400 V are 20.8 kW, in a quarter of an hour 5.2 kWh
     assert third["energy_wh"] + left["energy_wh"] == 6000
     assert 5_000 < third["energy_wh"] <= 5_196
-    assert found["loading_max_branch"] == "lane"
-    assert found["loading_max_percent"] == pytest.approx(100, abs=1)
+    assert report["loading_max_branch"] == "lane"
+    assert report["loading_max_percent"] == pytest.approx(100, abs=1)
     words = call("route", "csv:grid", "trades.csv", "--method", method, cwd=folder)
     assert "south > north" in words.out
     assert f"trade 2: {left['energy_wh']} Wh cannot be delivered: lane" in words.out
-    assert found["queue_hash"] in words.out
+    assert report["queue_hash"] in words.out
 
 
 def test_an_outage_leaves_a_bus_without_supply(folder: Path) -> None:
     done = call("route", "csv:grid", "trades.csv", "--outage", "south", "--json", cwd=folder)
     assert done.code == 0, done.err
     assert [path["trade"] for path in done.json["paths"]] == [1]
-    assert {each["bound_by"] for each in done.json["undelivered"]} == {"farm"}
+    assert {trade["bound_by"] for trade in done.json["undelivered"]} == {"farm"}
     words = call("route", "csv:grid", "trades.csv", "--outage", "south", cwd=folder)
     assert "trade 0: 3000 Wh cannot be delivered: farm has no path to an external grid" in words.out
 

@@ -23,13 +23,13 @@ import gridpact
 def test_a_solved_flow(tmp_path: Path) -> None:
     done = call("trace", write_flow(tmp_path, FLOW), "--json", "--hours", "0.25")
     assert done.code == 0, done.err
-    found = json.loads(done.out)
+    report = json.loads(done.out)
     rho = 0.4 * 2.0 / 2.52
-    assert found["buses"][1] == {"bus": "b", "t_per_mwh": pytest.approx(rho, rel=1e-12)}
-    assert found["loads"][1]["t_per_h"] == pytest.approx(2 * rho, rel=1e-12)
-    assert found["branches"][0]["loss_t_per_h"] == pytest.approx(0.04, rel=1e-9)
-    assert found["allocation"]["imported_ug"] == 210_000_000_000
-    assert found["allocation"]["residual_ug"] == 0
+    assert report["buses"][1] == {"bus": "b", "t_per_mwh": pytest.approx(rho, rel=1e-12)}
+    assert report["loads"][1]["t_per_h"] == pytest.approx(2 * rho, rel=1e-12)
+    assert report["branches"][0]["loss_t_per_h"] == pytest.approx(0.04, rel=1e-9)
+    assert report["allocation"]["imported_ug"] == 210_000_000_000
+    assert report["allocation"]["residual_ug"] == 0
     words = call("trace", write_flow(tmp_path, FLOW))
     assert words.code == 0
     assert f"{rho:.6f}" in words.out
@@ -57,9 +57,9 @@ def test_a_folder_with_imports_over_time_and_a_page(tmp_path: Path) -> None:
         *("--factor", "generation=pv-rooftop", "--plot", tmp_path / "page", "--json"),
     )
     assert done.code == 0, done.err
-    found = json.loads(done.out)
-    assert found["buses"][0]["t_per_mwh"] == pytest.approx(0.35, rel=1e-12)
-    assert found["buses"][2] == {"bus": "far", "t_per_mwh": None}
+    report = json.loads(done.out)
+    assert report["buses"][0]["t_per_mwh"] == pytest.approx(0.35, rel=1e-12)
+    assert report["buses"][2] == {"bus": "far", "t_per_mwh": None}
     page = (tmp_path / "page" / "carbon.html").read_text(encoding="utf-8")
     data = page.split('id="page-data">')[1].split("</script>")[0]
     figures = json.loads(data)["figures"]
@@ -67,7 +67,7 @@ def test_a_folder_with_imports_over_time_and_a_page(tmp_path: Path) -> None:
     assert drawn["text"] == ["a", "b"]
     assert dead["text"] == ["far"]
     link = figures["carbon-flows"]["data"][0]["link"]
-    sources = sum(each["p_mw"] for each in found["sources"])
+    sources = sum(source["p_mw"] for source in report["sources"])
     assert sum(link["value"]) == pytest.approx(sources, rel=1e-6)
 
 
@@ -121,7 +121,7 @@ def test_loads_that_are_connected_to_nothing(tmp_path: Path) -> None:
 def test_refusals(tmp_path: Path, arguments: tuple[str, ...], words: str) -> None:
     imports = tmp_path / "imports.csv"
     imports.write_text(IMPORTS, encoding="utf-8")
-    given = [str(imports) if each == "IMPORTS" else each for each in arguments]
+    given = [str(imports) if argument == "IMPORTS" else argument for argument in arguments]
     done = call("trace", write_flow(tmp_path, FLOW), *given)
     assert done.code == 2
     assert words in done.err
@@ -140,20 +140,20 @@ def test_a_series_with_a_store(tmp_path: Path) -> None:
     path = lines(tmp_path, charge_cycle())
     done = call("trace", path, "--json", "--out", out, "--plot", tmp_path / "page")
     assert done.code == 0, done.err
-    found = done.json
-    assert (found["snapshots"], found["slot_s"]) == (4, 1800)
-    assert (found["start"], found["end"]) == ("2024-06-01T12:00:00Z", "2024-06-01T14:00:00Z")
+    report = done.json
+    assert (report["snapshots"], report["slot_s"]) == (4, 1800)
+    assert (report["start"], report["end"]) == ("2024-06-01T12:00:00Z", "2024-06-01T14:00:00Z")
     first = 0.5  # of the grid alone
     second = 0.5 * 2 / 3  # with a third of sun
     carbon = 0.2 + 0.5 * first + 0.5 * second
     e = carbon / (0.8 * (1 + 0.9))
-    (store,) = found["stores"]
+    (store,) = report["stores"]
     assert store["store"] == "battery"
     assert store["carbon_t"] == pytest.approx(carbon - 0.5 * e, rel=1e-12)
     assert store["t_per_mwh"] == pytest.approx(e, rel=1e-12)
-    assert found["totals"]["stored_mwh"] == pytest.approx(0.5, rel=1e-12)
-    assert found["by_snapshot"]["consumed_t_per_h"][2] == pytest.approx(0.5 + e, rel=1e-9)
-    assert abs(found["residual_t_per_h"]) < 1e-12
+    assert report["totals"]["stored_mwh"] == pytest.approx(0.5, rel=1e-12)
+    assert report["by_snapshot"]["consumed_t_per_h"][2] == pytest.approx(0.5 + e, rel=1e-9)
+    assert abs(report["residual_t_per_h"]) < 1e-12
     rows = (out / "stores.csv").read_text(encoding="utf-8").splitlines()
     assert len(rows) == 5
     page = (tmp_path / "page" / "carbon.html").read_text(encoding="utf-8")
@@ -214,7 +214,7 @@ def test_branches_that_gain_power_are_named(tmp_path: Path) -> None:
     flow["buses"][1]["load_mw"] = 2.04
     done = call("trace", write_flow(tmp_path, flow), "--json")
     assert done.code == 0, done.err
-    assert [each["gains_power"] for each in done.json["branches"]] == [False, True]
+    assert [branch["gains_power"] for branch in done.json["branches"]] == [False, True]
     (gaining,) = done.json["gaining_branches"]
     assert gaining == {"branch": "cb", "snapshots": 1, "most_mw": pytest.approx(0.02)}
     words = call("trace", write_flow(tmp_path, flow)).out

@@ -1,4 +1,4 @@
-"""`fuzz --certificates`: what was tried and what came of it."""
+"""The `fuzz --certificates` command and its report."""
 
 from __future__ import annotations
 

@@ -39,8 +39,8 @@ def test_a_flawed_one_says_how_to_see_it_again() -> None:
     assert finding["replay"] == "gridpact simulate weighted-raft --profile paper --seeds 8:9"
     again = CliRunner().invoke(app, [*finding["shrunk"].split()[1:], "--json"])
     assert again.exit_code == 1
-    (found,) = json.loads(again.stdout)["violations"]
-    assert found["property"] == "quorums meet"
+    (violation,) = json.loads(again.stdout)["violations"]
+    assert violation["property"] == "quorums meet"
     assert "quorums meet" in CliRunner().invoke(app, words).stdout
 
 
@@ -50,7 +50,7 @@ def test_every_order_of_a_few_events() -> None:
     assert result.exit_code == 0
     facts = json.loads(result.stdout)
     assert facts["violations"] == facts["liveness_failures"] == []
-    assert facts["states"] == sum(one["states"] for one in facts["beginnings"]) > 10
+    assert facts["states"] == sum(beginning["states"] for beginning in facts["beginnings"]) > 10
     assert f"{facts['states']} states" in CliRunner().invoke(app, words).stdout
 
 
@@ -58,8 +58,10 @@ def test_the_paper_decides_two_blocks_in_some_order() -> None:
     words = ["simulate", "sdbft", "--profile", "paper", "--orders", "2"]
     result = CliRunner().invoke(app, [*words, "--json"])
     assert result.exit_code == 1
-    found = {one["beginning"]: one for one in json.loads(result.stdout)["violations"]}
-    fork = found["two blocks of one leader"]
+    violations = {
+        violation["beginning"]: violation for violation in json.loads(result.stdout)["violations"]
+    }
+    fork = violations["two blocks of one leader"]
     assert fork["property"] == "state machine agreement"
     assert fork["replay"] == "gridpact " + " ".join(words)
     assert "b hears from a: Proposal height 1, turn 0" in fork["order"]

@@ -32,7 +32,7 @@ HEADER = METERS.splitlines(keepends=True)[0]
 PAPER = ("--retail", 0.75, "--feed-in", 0.4, "--network-fee", 0.04)
 
 
-def cleared(
+def settle_files(
     folder: Path, *options: object, contracts: str = CONTRACTS, meters: str = METERS
 ) -> Outcome:
     """Settle two files."""
@@ -43,14 +43,14 @@ def cleared(
 
 
 def totals(done: Outcome) -> dict[str, int]:
-    """Return what each member gets, all together."""
+    """Return each member's net total in nano."""
     assert done.code == 0, done.err
     return {name: sums["total_nano"] for name, sums in done.json["members"].items()}
 
 
 def test_the_worked_example_of_a_file(tmp_path: Path) -> None:
     out = tmp_path / "settled.csv"
-    done = cleared(tmp_path, "-o", out, "--json")
+    done = settle_files(tmp_path, "-o", out, "--json")
     assert done.code == 0, done.err
     assert done.json["members"] == {
         "bea": {
@@ -86,7 +86,7 @@ def test_damages_and_fines_of_contracts_add_up_to_those_of_members(
         meters += f"{start},sol,,{8 - place}\n{start},bea,{place},\n"
         meters += f"{start},cem,{9 - place},\n{start},dan,,2\n"
     out = tmp_path / "settled.csv"
-    done = cleared(
+    done = settle_files(
         tmp_path, "-o", out, "--json", "--penalties", penalties, contracts=contracts, meters=meters
     )
     sums: Counter[tuple[str, str]] = Counter()
@@ -95,17 +95,17 @@ def test_damages_and_fines_of_contracts_add_up_to_those_of_members(
             for kind in ("damages", "fine"):
                 sums[row[side], kind] += int(row[f"{side}_{kind}_nano"])
     assert len(totals(done)) == 4
-    for name, found in done.json["members"].items():
+    for name, member_totals in done.json["members"].items():
         assert (sums[name, "damages"], sums[name, "fine"]) == (
-            found["damages_nano"],
-            found["fines_nano"],
+            member_totals["damages_nano"],
+            member_totals["fines_nano"],
         )
     assert any(sums[name, "fine"] for name in totals(done))
 
 
 def test_tariffs_that_leave_no_room_for_a_price_are_named(tmp_path: Path) -> None:
     def refusal(*tariffs: object) -> str:
-        done = cleared(tmp_path, *tariffs)
+        done = settle_files(tmp_path, *tariffs)
         assert done.code == 2
         return done.err
 
@@ -116,7 +116,7 @@ def test_tariffs_that_leave_no_room_for_a_price_are_named(tmp_path: Path) -> Non
 
 
 def test_the_papers_rules_fine_nobody_without_credit(tmp_path: Path) -> None:
-    done = cleared(tmp_path, "--penalties", "paper", "--json")
+    done = settle_files(tmp_path, "--penalties", "paper", "--json")
     assert done.json["members"]["sol"]["fines_nano"] == 0
 
 
@@ -160,7 +160,7 @@ def test_the_papers_rules_fine_nobody_without_credit(tmp_path: Path) -> None:
 def test_what_is_wrong_is_named_with_its_line(
     tmp_path: Path, contracts: str, meters: str, told: str
 ) -> None:
-    done = cleared(tmp_path, contracts=contracts, meters=meters)
+    done = settle_files(tmp_path, contracts=contracts, meters=meters)
     assert done.code == 2
     assert told in done.err
 
@@ -181,7 +181,9 @@ KEPT = {"sol": 2_200_000_000, "bea": -2_360_000_000}
 
 def test_quarter_hours_are_added_up_to_the_hour_of_a_contract(tmp_path: Path) -> None:
     meters = HEADER + quarters(1, 0, 1, 2)
-    done = cleared(tmp_path, "--contract-minutes", 60, "--json", contracts=FOUR_KWH, meters=meters)
+    done = settle_files(
+        tmp_path, "--contract-minutes", 60, "--json", contracts=FOUR_KWH, meters=meters
+    )
     assert totals(done) == KEPT
     assert done.json["readings_per_contract"] == 4
 
@@ -189,10 +191,10 @@ def test_quarter_hours_are_added_up_to_the_hour_of_a_contract(tmp_path: Path) ->
 def test_contracts_that_follow_each_other_say_how_long_they_are(tmp_path: Path) -> None:
     contracts = FOUR_KWH + FOUR_KWH.splitlines()[1].replace("12:00", "13:00")
     meters = HEADER + quarters(1, 1, 1, 1) + quarters(0, 0, 0, 4, hour=13)
-    done = cleared(tmp_path, "--json", contracts=contracts, meters=meters)
+    done = settle_files(tmp_path, "--json", contracts=contracts, meters=meters)
     assert totals(done) == {name: 2 * amount for name, amount in KEPT.items()}
     contracts = contracts.replace("13:00", "12:15")
-    done = cleared(tmp_path, "--json", contracts=contracts, meters=HEADER + quarters(4, 4))
+    done = settle_files(tmp_path, "--json", contracts=contracts, meters=HEADER + quarters(4, 4))
     assert totals(done) == {name: 2 * amount for name, amount in KEPT.items()}
 
 
@@ -210,7 +212,7 @@ def test_lengths_that_do_not_fit_are_refused(
     tmp_path: Path, start: str, meters: str, options: tuple[object, ...], told: str
 ) -> None:
     contracts = FOUR_KWH.replace("12:00", start)
-    done = cleared(tmp_path, *options, contracts=contracts, meters=HEADER + meters)
+    done = settle_files(tmp_path, *options, contracts=contracts, meters=HEADER + meters)
     assert done.code == 2
     assert told in done.err
 
@@ -219,24 +221,24 @@ def test_two_contracts_with_the_same_terms_have_numbers(tmp_path: Path) -> None:
     row = CONTRACTS.splitlines()[1].replace(",10,", ",2,")
     contracts = f"start,seller,buyer,energy_kwh,price,number\n{row},1\n{row},2\n"
     meters = METERS.replace("10", "4").replace(",8", ",4")
-    assert totals(cleared(tmp_path, "--json", contracts=contracts, meters=meters)) == KEPT
+    assert totals(settle_files(tmp_path, "--json", contracts=contracts, meters=meters)) == KEPT
 
 
 def test_a_table_may_come_from_a_spreadsheet(tmp_path: Path) -> None:
     contracts = f"{CONTRACTS}\n,,,,\n,,,,\n".replace("start,seller", "Start,SELLER")
     meters = f"{METERS},,,\n".replace("meter,import_kwh", "Meter,Import_kWh")
-    done = cleared(tmp_path, "--json", contracts=contracts, meters=meters)
-    assert totals(done) == totals(cleared(tmp_path, "--json"))
+    done = settle_files(tmp_path, "--json", contracts=contracts, meters=meters)
+    assert totals(done) == totals(settle_files(tmp_path, "--json"))
 
 
 def test_only_the_doubled_and_the_missing_hour_need_an_offset(tmp_path: Path) -> None:
     def on(day: str, time: str) -> Outcome:
         texts = [text.replace("2024-06-01 12:00", f"{day} {time}") for text in (CONTRACTS, METERS)]
         zone = ("--time-zone", "Europe/Vienna", "--json")
-        return cleared(tmp_path, *zone, contracts=texts[0], meters=texts[1])
+        return settle_files(tmp_path, *zone, contracts=texts[0], meters=texts[1])
 
     for day in ("2024-10-27", "2024-03-31"):
-        assert totals(on(day, "12:00")) == totals(cleared(tmp_path, "--json"))
+        assert totals(on(day, "12:00")) == totals(settle_files(tmp_path, "--json"))
     assert "write 2024-10-27T02:00+02:00 or 2024-10-27T02:00+01:00" in on("2024-10-27", "02:00").err
     assert on("2024-10-27", "02:00+01:00").code == 0
     assert "clocks jump over it" in on("2024-03-31", "02:00").err
@@ -271,13 +273,16 @@ def test_open_offers_are_listed_the_best_price_first(tmp_path: Path) -> None:
         ["1", "bea", "sell", "2.0", "0.45"],
         ["2", "sol", "sell", "3.0", "0.55"],
     ]
-    found = call("offers", tmp_path, "--json").json
-    assert (found["currency"], [one["nonce"] for one in found["offers"]]) == ("EUR", [1, 2, 1])
+    report = call("offers", tmp_path, "--json").json
+    assert (report["currency"], [offer["nonce"] for offer in report["offers"]]) == (
+        "EUR",
+        [1, 2, 1],
+    )
     assert "--time-zone" in call("offers", tmp_path, "--time-zone", "Mars").err
 
 
-def proofs_say_what_holds(run: Path, folder: Path) -> None:
-    """A bill that damages changed is not mistaken for what is due; the note to it can be proved."""
+def check_corrected_bill_proof(run: Path, folder: Path) -> None:
+    """The proof of a bill changed by damages points to its credit note, which is provable."""
     proof = folder / "bill.proof"
     proved = call("prove", run / "ledger", "--bill", "home-1", "-o", proof).out
     _, check, changed, command = proved.splitlines()
@@ -302,23 +307,23 @@ def test_two_days_are_traded_by_members_whose_votes_follow_their_conduct(tmp_pat
     path, out = write_scenario(tmp_path, text, homes=6), tmp_path / "out"
     done = call("run", path, "--out", out, "--json")
     assert done.code == 0, done.err
-    found = done.json
-    assert (found["money_residual_nano"], set(found["receipts"])) == (0, {"ACCEPTED"})
-    assert found["contracts"] > 0
-    assert 0 < found["offers"] < found["contracts"]
-    members = found["members"].values()
-    assert sum(one["damages_paid_nano"] - one["damages_received_nano"] for one in members) == 0
-    assert any(one["missing_wh"] for one in members)
-    assert found["weights"]
+    report = done.json
+    assert (report["money_residual_nano"], set(report["receipts"])) == (0, {"ACCEPTED"})
+    assert report["contracts"] > 0
+    assert 0 < report["offers"] < report["contracts"]
+    members = report["members"].values()
+    assert sum(row["damages_paid_nano"] - row["damages_received_nano"] for row in members) == 0
+    assert any(row["missing_wh"] for row in members)
+    assert report["weights"]
     page = (out / "report.html").read_text("utf-8")
     assert "Who kept contracts, and who paid" in page
     assert "Offers, and what came of them" in page
     assert call("audit", out / "ledger").code == 0
-    proofs_say_what_holds(out, tmp_path)
+    check_corrected_bill_proof(out, tmp_path)
     done = call("export", "home-4", out / "ledger", "-o", tmp_path / "home-4.json")
     assert done.code == 0, done.err
     personal = json.loads((tmp_path / "home-4.json").read_text("utf-8"))
-    assert [one["key"] for one in personal["scores"]] == ["score/home-4/local"]
+    assert [row["key"] for row in personal["scores"]] == ["score/home-4/local"]
     done = call("forget", "home-4", out / "ledger", "--seed", 7)
     assert done.code == 0, done.err
     with sqlite3.connect(out / "ledger" / "ledger.sqlite") as store:
@@ -333,7 +338,7 @@ def test_members_whose_plants_are_registered_stay_within_them(tmp_path: Path) ->
     path, out = write_scenario(tmp_path, text, homes=6), tmp_path / "out"
     done = call("run", path, "--certificates", "granular", "--out", out, "--json")
     assert done.code == 0, done.err
-    found = done.json
-    assert (found["remarks"], set(found["receipts"])) == ([], {"ACCEPTED"})
-    assert found["contracts"] > 0
-    assert found["certificates"]["retired"] > 0
+    report = done.json
+    assert (report["remarks"], set(report["receipts"])) == ([], {"ACCEPTED"})
+    assert report["contracts"] > 0
+    assert report["certificates"]["retired"] > 0

@@ -31,28 +31,28 @@ def test_a_day_is_traded_settled_and_audited(two_slots: Path, tmp_path: Path) ->
     out = tmp_path / "out"
     done = call("run", two_slots, "--market", "microgrid", "--out", out, "--json")
     assert done.code == 0, done.err
-    found = done.json
-    assert (found["market"], found["slots"], found["cleared"]) == ("microgrid", 2, 2)
-    assert found["refused"] == {}
-    assert found["money_residual_nano"] == 0
-    assert set(found["receipts"]) == {"ACCEPTED"}
-    transfers = [row["transfer_nano"] for row in found["microgrids"].values()]
+    report = done.json
+    assert (report["market"], report["slots"], report["cleared"]) == ("microgrid", 2, 2)
+    assert report["refused"] == {}
+    assert report["money_residual_nano"] == 0
+    assert set(report["receipts"]) == {"ACCEPTED"}
+    transfers = [row["transfer_nano"] for row in report["microgrids"].values()]
     assert sum(transfers) == 0
     assert transfers[0] < 0 < transfers[1], "MG1 buys, MG2 sells"
     audit = call("audit", out / "ledger")
     assert audit.code == 0, audit.out + audit.err
-    assert found["market_state_root"] in audit.out
+    assert report["market_state_root"] in audit.out
     assert {"bills.csv", "slots.csv", "report.md", "tables"} < {path.name for path in out.iterdir()}
-    assert set(found["timings_s"]) >= {"alone", "trading", "total"}
+    assert set(report["timings_s"]) >= {"alone", "trading", "total"}
     page = (out / "report.html").read_text()
     assert "mg1" in page
-    assert found["ledger"]["record_hash"] in page
+    assert report["ledger"]["record_hash"] in page
     again = call("run", two_slots, "--market", "microgrid", "--out", tmp_path / "2", "--json")
-    assert again.json["market_state_root"] == found["market_state_root"]
+    assert again.json["market_state_root"] == report["market_state_root"]
     other = call(
         "run", two_slots, "--market", "microgrid", "--out", tmp_path / "3", "--seed", 2, "--json"
     )
-    assert other.json["market_state_root"] != found["market_state_root"]
+    assert other.json["market_state_root"] != report["market_state_root"]
     assert call("run", two_slots, "--market", "microgrid", "--out", out).code == 2
 
 

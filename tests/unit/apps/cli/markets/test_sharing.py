@@ -30,9 +30,9 @@ def test_shares_leave_a_surplus(meters: Path, tmp_path: Path) -> None:
         "clear", "sharing", meters, "--key", "static", "--terms", tmp_path / "terms.csv", "--json"
     )
     assert done.code == 0
-    found = done.json["meters"]
-    assert [found[name]["allocated_wh"] for name in ("ada", "ben", "cyd")] == [5000, 3000, 1000]
-    assert (found["sun"]["surplus_wh"], done.json["allocated_wh"]) == (1000, 9000)
+    by_meter = done.json["meters"]
+    assert [by_meter[name]["allocated_wh"] for name in ("ada", "ben", "cyd")] == [5000, 3000, 1000]
+    assert (by_meter["sun"]["surplus_wh"], done.json["allocated_wh"]) == (1000, 9000)
 
 
 def test_people_read_kwh(meters: Path) -> None:

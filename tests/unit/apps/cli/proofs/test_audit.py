@@ -90,10 +90,10 @@ def test_audit_finds_a_changed_bill(finished_run: Run, tmp_path: Path) -> None:
 def test_audit_shows_the_first_of_many_violations(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    found = AuditReport(
+    audit_report = AuditReport(
         height=9, violations=[f"block {height} differs" for height in range(1, 102)]
     )
-    monkeypatch.setattr("gridpact.node.audit_ledger", lambda *_, **__: found)
+    monkeypatch.setattr("gridpact.node.audit_ledger", lambda *_, **__: audit_report)
     shown = call("audit", tmp_path).err.splitlines()
     assert shown[0] == "violation: block 1 differs"
     assert shown[10:] == ["and 91 more; --json has all"]
@@ -145,7 +145,7 @@ def test_a_bill_reads_as_on_its_page(bill: Path, root: str) -> None:
     assert sum(map(Decimal, parts)) == Decimal(abs(value["total_nano"])).scaleb(-9)
 
 
-def _flipped(proof: dict[str, Any], path: tuple[str | int, ...]) -> dict[str, Any]:
+def _flip_bit(proof: dict[str, Any], path: tuple[str | int, ...]) -> dict[str, Any]:
     """The proof with one byte changed in the base64 field at `path`."""
     changed = json.loads(json.dumps(proof))
     place: Any = changed
@@ -173,7 +173,7 @@ def test_a_flipped_byte_anywhere_in_a_proof_is_refused(
     bill: Path, root: str, tmp_path: Path, path: tuple[str | int, ...]
 ) -> None:
     forged = tmp_path / "forged.proof"
-    forged.write_text(json.dumps(_flipped(json.loads(bill.read_text()), path)))
+    forged.write_text(json.dumps(_flip_bit(json.loads(bill.read_text()), path)))
     done = call("verify", forged, "--root", root)
     assert done.code == 1
     assert "REFUSED" in done.err

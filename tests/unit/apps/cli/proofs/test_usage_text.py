@@ -1,4 +1,4 @@
-"""What a statement of use says in words, also after a correction."""
+"""The text of a consumption statement, before and after a correction."""
 
 from __future__ import annotations
 

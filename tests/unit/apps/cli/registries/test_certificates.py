@@ -21,12 +21,12 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def root_of(run: Path) -> str:
-    found: str = json.loads((run / "run.json").read_text())["ledger"]["record_hash"]
-    return found
+    record_hash: str = json.loads((run / "run.json").read_text())["ledger"]["record_hash"]
+    return record_hash
 
 
 def user(run: Path) -> str:
-    """Who used most of what certificates match."""
+    """Return the member with the highest share of consumption matched by certificates."""
     scores = call("certificates", "show", run, "--json").json["members_permille"]
     return max(scores, key=lambda name: scores[name] or 0)
 
@@ -82,16 +82,16 @@ def test_sums_scores_and_files(run: Path, tmp_path: Path) -> None:
 
 
 def test_a_claim_is_followed_to_its_reading(run: Path, tmp_path: Path) -> None:
-    """From the proof to the device, its owner, and what the owner's meter saw at that time."""
+    """Follow a proof to the device, its owner, and the owner's reading at that time."""
     proof, root = tmp_path / "a.proof", root_of(run)
     listed = call("certificates", "devices", run, "--json").json["devices"]
-    owners = {each["owner"] for each in listed}
+    owners = {entry["owner"] for entry in listed}
     scores = call("certificates", "show", run, "--json").json["members_permille"]
     buyer = next(name for name, score in scores.items() if score and name not in owners)
     assert call("prove", run, "--use", buyer, "-o", proof).code == 0
     claim = call("verify", proof, "--root", root).out.splitlines()
     line = next(line for line in claim if ", trade " in line)
-    roof = next(each for each in listed if f" of {each['device']} (" in line)
+    roof = next(entry for entry in listed if f" of {entry['device']} (" in line)
     named = f"{roof['device']}: pv-rooftop of {roof['capacity_w']} W, location {roof['location']}"
     assert any(text.startswith(named) for text in claim)
     key = f"measured/{roof['owner']}/2024-03-09"
@@ -109,8 +109,8 @@ def test_scores_by_the_hour_add_up(run: Path) -> None:
     assert len(hours) == 24
     assert hours[0]["start_utc"] == "2024-03-08T23:00:00Z"
     for number, hour in enumerate(hours):
-        members = [each[number] for each in shown["members_hours"].values()]
-        assert hour["used_wh"] == sum(one["used_wh"] for one in members)
+        members = [member_hours[number] for member_hours in shown["members_hours"].values()]
+        assert hour["used_wh"] == sum(row["used_wh"] for row in members)
     sums = [sum(hour[name] for hour in hours) for name in ("retired_wh", "used_wh")]
     assert whole["matched_permille"] == 1_000 * sums[0] // sums[1]
     lines = call("certificates", "show", run, "--hours", "--time-zone", "+01:00").out.splitlines()
@@ -121,7 +121,7 @@ def test_scores_by_the_hour_add_up(run: Path) -> None:
     assert call("certificates", "show", run, "--hours", "--time-zone", "Mars").code == 2
     table = pl.read_parquet(run / "tables/uses_by_hour.parquet").filter(participant=user(run))
     of_user = shown["members_hours"][user(run)]
-    assert table["matched_permille"].to_list() == [one["matched_permille"] for one in of_user]
+    assert table["matched_permille"].to_list() == [row["matched_permille"] for row in of_user]
     page = (run / "report.html").read_text(encoding="utf-8")
     assert "Certificates by hour of the day" in page
 

@@ -1,4 +1,4 @@
-"""Goal: what another register has certified is withdrawn here by one command, whoever signs."""
+"""One command withdraws certificates that another registry has issued, with any signer."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def run(finished: Path, tmp_path: Path) -> Path:
 
 
 def official(run: Path, form: str) -> Path:
-    """What a member has, as if an official body had issued it."""
+    """Export a member's certificates, and mark them as officially issued."""
     file = run / f"{form}.csv"
     told = call("certificates", "export", "home-1", run, "--form", form, "-o", file)
     assert told.code == 0, told.err
@@ -85,8 +85,8 @@ def test_what_changes_nothing_is_refused_by_name(run: Path, tmp_path: Path) -> N
 
 
 @contextmanager
-def served(home: Path) -> Iterator[None]:
-    """A validator's door in a thread."""
+def serve_ledger(home: Path) -> Iterator[None]:
+    """Serve a validator's RPC socket from a thread."""
     ready, over = threading.Event(), threading.Event()
 
     async def serve() -> None:
@@ -121,7 +121,7 @@ def test_an_issuer_with_its_own_key_on_a_validator_that_runs(
     told = call("certificates", "import", run, file, "--key", key)
     assert (told.code, "gridpact node" in told.err) == (2, True)
     monkeypatch.undo()
-    with served(run):
+    with serve_ledger(run):
         told = call("certificates", "import", run, file, "--key", key)
     assert told.code == 0, told.err
     assert "in force from the next phase on" in told.out

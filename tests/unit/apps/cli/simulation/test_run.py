@@ -90,8 +90,8 @@ def test_validate_names_the_line(tmp_path: Path, damage: tuple[str, str], found:
 
 
 def test_validate_says_that_all_is_well(finished_run: Run) -> None:
-    found = call("validate", finished_run.scenario, "--json").json
-    assert found == {"ok": True, "problems": [], "remarks": []}
+    report = call("validate", finished_run.scenario, "--json").json
+    assert report == {"ok": True, "problems": [], "remarks": []}
 
 
 def test_validate_says_what_is_mended_before_anything_runs(tmp_path: Path) -> None:
@@ -102,7 +102,9 @@ def test_validate_says_what_is_mended_before_anything_runs(tmp_path: Path) -> No
     data.write_text("".join([*lines[:200], *lines[201:]]))
     said = ["homes.csv: 1 reading is missing", "4 of 288 readings stand in for missing ones"]
     done = call("validate", scenario)
-    assert done.out.splitlines() == [f"! {each}" for each in said] + [f"{scenario}: no problems"]
+    assert done.out.splitlines() == [f"! {warning}" for warning in said] + [
+        f"{scenario}: no problems"
+    ]
     assert call("validate", scenario, "--json").json["remarks"] == said
 
 

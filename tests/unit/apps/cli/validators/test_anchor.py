@@ -76,9 +76,9 @@ def prove(folder: Path, *what: str) -> str:
     """Write a proof over both chains; returns the master's record that it needs."""
     told = call("prove", "slave", *what, "--anchored", "master", "-o", "a.proof", cwd=folder)
     assert told.code == 0, told.err
-    found = re.search("--root ([0-9a-f]{64})", told.out)
-    assert found
-    return found[1]
+    root_match = re.search("--root ([0-9a-f]{64})", told.out)
+    assert root_match
+    return root_match[1]
 
 
 def test_a_member_needs_only_a_record_of_the_master(anchored: Path) -> None:

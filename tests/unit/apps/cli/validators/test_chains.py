@@ -1,4 +1,4 @@
-"""Goal: `devnet --chains` removes nothing before it knows that it can make what was asked."""
+"""`devnet --chains` validates its arguments before it removes anything."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Commands for validators: what they refuse, and what they do to folders and networks."""
+"""Validator commands: invalid input, and their effects on folders and networks."""
 
 from __future__ import annotations
 

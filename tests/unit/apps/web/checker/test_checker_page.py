@@ -1,4 +1,4 @@
-"""The page as a file: what it may do, and that each language says everything."""
+"""The checker page as a file: its permissions, and the completeness of its translations."""
 
 from __future__ import annotations
 

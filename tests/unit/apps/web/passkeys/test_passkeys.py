@@ -1,4 +1,4 @@
-"""What is no answer of a passkey; `tests/services` has the real ones."""
+"""Invalid passkey responses; `tests/services` tests valid ones in a browser."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ def test_a_challenge_is_for_one_account_once_and_for_minutes():
     assert not challenges.take(b"", 1, 0)
 
 
-def told(**values):
-    """What a browser says of its answer."""
+def client_data(**values):
+    """Encode these values as the client data of a passkey response."""
     return urlsafe_b64encode(json.dumps(values).encode()).decode()
 
 
-SAID = told(type="webauthn.get", challenge="AAAA", origin="http://localhost")
+SAID = client_data(type="webauthn.get", challenge="AAAA", origin="http://localhost")
 WRONG = [
     {},
     {"id": 3},
@@ -37,14 +37,14 @@ WRONG = [
     {"id": "AAAA", "response": 3},
     {"id": "AAAA", "response": {"clientDataJSON": 3}},
     {"id": "AAAA", "response": {"clientDataJSON": "AAAA"}},
-    {"id": "AAAA", "response": {"clientDataJSON": told(type=1, challenge=None, origin=2)}},
+    {"id": "AAAA", "response": {"clientDataJSON": client_data(type=1, challenge=None, origin=2)}},
     {"id": "AAAA", "response": {"clientDataJSON": SAID}},
 ]
 
 
 @pytest.mark.parametrize("sent", WRONG)
 def test_what_no_passkey_has_signed_is_refused(ada, site, sent):
-    account = next(one for one in site.accounts.everyone() if one.member == "m1")
+    account = next(candidate for candidate in site.accounts.everyone() if candidate.member == "m1")
     keep_passkey(site.accounts.file, Passkey(bytes(3), account.id, b"", 0))
     for path in ("/sign-in/passkey", "/account/passkey"):
         assert ada.post(path, json=sent).status_code == 403
