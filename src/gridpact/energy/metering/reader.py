@@ -13,7 +13,7 @@ from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.catalogue import recognise
 from gridpact.energy.metering.channels import UNIT_NAMES
-from gridpact.energy.metering.detection.proposal import propose
+from gridpact.energy.metering.detection.proposal import SENDER, propose
 from gridpact.energy.metering.detection.repetition import is_repetition, is_reusable
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.merging import Part, SeriesMerger
@@ -173,19 +173,22 @@ def _place(table: Table, choice: _Choice, options: ReadOptions, policy: DataPoli
     if not files:
         fault = Problem(problems.file, "has no complete interval; export a longer period")
         raise InputError(problems.problems() or [fault])
-    file_format = FileFormat(table.path, profile, basis, _describe(table, profile, layouts, files))
+    file_format = FileFormat(table.path, profile, basis, _describe(table, choice, layouts, files))
     return _PlacedTable(table, choice, file_format, problems, layouts, files)
 
 
 def _describe(
-    table: Table, profile: FormatProfile, layouts: ProfileLayouts, files: Sequence[MeterFile]
+    table: Table, choice: _Choice, layouts: ProfileLayouts, files: Sequence[MeterFile]
 ) -> str:
+    profile = choice.profile
+    is_remembered = profile.sender == SENDER and choice.basis == "confirmed"
+    sender = "confirmed format" if is_remembered else profile.sender
     minutes = " and ".join(f"{file.interval_s / 60:g}" for file in files)
     meters = len({info.meter for info in layouts.series.values()})
     roles = ", ".join(dict.fromkeys(info.role for info in layouts.series.values()))
     units = {UNIT_NAMES[c.unit] for file in files for c in file.layout.channels if c.unit}
     text = (
-        f"{table.name}: {profile.sender}; {meters} {'meter' if meters == 1 else 'meters'} "
+        f"{table.name}: {sender}; {meters} {'meter' if meters == 1 else 'meters'} "
         f"({roles}) in intervals of {minutes} minutes, in {' and '.join(sorted(units))}"
     )
     if profile.time.zone.startswith(("+", "-")):

@@ -77,6 +77,22 @@ class _File:
         return _COPY.sub("", _DATE.sub("", self.path.stem))
 
 
+def list_name_patterns(path: Path) -> tuple[str, ...]:
+    """Return patterns for the names of a file, its copies and the same export of other dates.
+
+    >>> from pathlib import Path
+    >>> list_name_patterns(Path("dora_2026-11 (1).csv")), list_name_patterns(Path("m1.csv"))
+    (('dora_2*.csv', 'dora_2* (*).csv'), ('m1.csv', 'm1 (*).csv'))
+    """
+
+    def generalise(date: re.Match[str]) -> str:
+        # The year's first digit stays, so that a name that is only a date does not match any name.
+        return re.sub(r"^([-_ .]*\d?).*", r"\1*", date[0])
+
+    stem = _DATE.sub(generalise, _COPY.sub("", path.stem))
+    return tuple(dict.fromkeys((f"{stem}{path.suffix}", f"{stem} (*){path.suffix}")))
+
+
 def group_files(files: Mapping[Path, Sequence[Curve]]) -> Grouping:
     """Name the meters of some files, so that equal names mean the same meter.
 

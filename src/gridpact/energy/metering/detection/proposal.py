@@ -10,6 +10,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.detection import redundancy, roles
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.channels import read_channels
+from gridpact.energy.metering.detection.grouping import list_name_patterns
 from gridpact.energy.metering.detection.layout import find_layout, find_quality_codes
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
 from gridpact.energy.metering.detection.time_axis import choose_time_format, read_time_axis
@@ -115,6 +116,13 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     registers = all(channel.is_register for channel in used)
     # The profile must not fit a later file whose title or name states another direction or unit.
     titles = [cell for cell in table.preamble if words.role_in(cell) or words.units_in(cell)]
+    # Many senders write a header such as "time;value", each in its own unit.
+    is_generic = (
+        not layout.meter
+        and not words.units_in(*titles)
+        and any(not channel.owner and not words.units_in(channel.text) for channel in used)
+    )
+    files = list_name_patterns(table.path) if is_generic else ()
     profile = FormatProfile(
         sender=SENDER,
         time=choose_time_format(table, axis, settings, options.time_zone, registers=registers),
@@ -125,7 +133,7 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
         recognise=Signature(
             columns=tuple(dict.fromkeys([*axis.columns, *(channel.column for channel in used)])),
             above=tuple(dict.fromkeys(titles)),
-            files=(table.path.name,) if needs_file_name else (),
+            files=(table.path.name,) if needs_file_name else files,
         ),
         meter=MeterSource(column=layout.meter),
         quality=find_quality_codes(axis, layout, settings),

@@ -7,7 +7,7 @@ import pytest
 
 from gridpact.energy.metering.catalogue import dump_profile, load_profile
 from gridpact.energy.metering.reader import read_meter_files
-from gridpact.energy.metering.types import Flag, ReadOptions
+from gridpact.energy.metering.types import AmbiguousFormatError, Flag, ReadOptions
 
 OPTIONS = ReadOptions("Europe/Vienna")
 HEADER = "time;Ada Bezug;Ben Bezug"
@@ -54,3 +54,18 @@ def test_standard_time_seen_at_a_clock_change_holds_for_all_daily_files(tmp_path
     saved = tmp_path / "format.toml"
     saved.write_text(dump_profile(data.formats[0].profile))
     assert load_profile(saved).time.zone == "+01:00"
+
+
+def test_a_confirmed_unit_does_not_spread_to_another_file_with_a_generic_header(tmp_path):
+    def write(name, value):
+        rows = [f"2025-01-01 {i // 4:02}:{i % 4 * 15:02};{value + i % 2}" for i in range(96)]
+        (tmp_path / name).write_text("\n".join(["Zeit;Wert", *rows]) + "\n")
+        return [tmp_path / name]
+
+    chosen = ReadOptions("Europe/Vienna", {"unit": "w"})
+    (confirmed,) = read_meter_files(write("dora_2025-01.csv", 400), chosen).formats
+    options = ReadOptions("Europe/Vienna", confirmed=[confirmed.profile])
+    (later,) = read_meter_files(write("dora_2025-02 (1).csv", 400), options).formats
+    assert later.basis == "confirmed"
+    with pytest.raises(AmbiguousFormatError, match="unit=wh"):
+        read_meter_files(write("emil_2025-01.csv", 100), options)
