@@ -86,8 +86,9 @@ class StreamMonitor:
             return f"Data arrives, but the latest message is unreadable because {self._error}."
         return (
             f"Data arrives, but in no known protocol. The baud rate, now {self._baud}, is probably "
-            "wrong: set `baud` in [source] to 115200 (P1), 9600 (older P1, SML) or 2400 (M-Bus, "
-            "HAN). Otherwise check `parity`, and whether the cable must invert the signal."
+            "wrong unless it is your meter's: 115200 (P1), 9600 (older P1, SML) or 2400 (M-Bus, "
+            "HAN). Check `baud` and `parity` in [source], and whether the cable must invert the "
+            "signal."
         )
 
 
