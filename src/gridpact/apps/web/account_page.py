@@ -35,21 +35,21 @@ async def show_account(request: Request[Any, Any, Any]) -> Response[Any]:
             tag("h2", words("passkey.title")),
             tag("p", words("passkey.what")),
         ),
-        _passkeys(visit),
+        _render_passkeys(visit),
         tag("h2", words("account.lost")),
         tag("p", words("account.ends")),
         form(f"{ACCOUNT}/sign-out", words("account.everywhere")),
     )
 
 
-def _passkeys(visit: Visit) -> Html:
+def _render_passkeys(visit: Visit) -> Html:
     """Render the number of passkeys and a button that removes them."""
     accounts, account = visit.site.accounts, visit.account
-    known = passkeys_of(accounts.file, account.id) if account else []
-    if not known:
+    passkeys = passkeys_of(accounts.file, account.id) if account else []
+    if not passkeys:
         return Html()
     removal = form(f"{ACCOUNT}/passkey/remove", visit.words("passkey.remove"), class_="plain")
-    return tag("p", visit.words("passkey.known", len(known)), " ", removal)
+    return tag("p", visit.words("passkey.known", len(passkeys)), " ", removal)
 
 
 @post(f"{ACCOUNT}/sign-out", guards=GUARDS)

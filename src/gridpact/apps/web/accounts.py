@@ -81,7 +81,7 @@ class Accounts:
 
     def everyone(self) -> list[Account]:
         """Return all accounts, sorted by name."""
-        return [_account(row) for row in self._all(f"{_SELECT} ORDER BY name", ())]
+        return [_account_from_row(row) for row in self._all(f"{_SELECT} ORDER BY name", ())]
 
     def invite(self, name: str, role: Role, member: str, now_s: int) -> str:
         """Create an account or start a password reset, and return the invitation token.
@@ -110,10 +110,10 @@ class Accounts:
                 "ON CONFLICT (name) DO NOTHING",
                 (name, role, member),
             )
-        found = self._all(f"{_SELECT} WHERE name = ?", (name,))[0]
-        if found[-1]:
+        row = self._all(f"{_SELECT} WHERE name = ?", (name,))[0]
+        if row[-1]:
             raise InputError([Problem(name, "has a password; sign in with it")])
-        return _account(found)
+        return _account_from_row(row)
 
     def invited(self, token: str, now_s: int) -> Account | None:
         """Return the account of a valid invitation token, or None."""
@@ -143,12 +143,12 @@ class Accounts:
         An unknown name takes just as long, so timing does not reveal who is a member.
         """
         rows = self._all(f"{_SELECT} WHERE name = ?", (name.strip(),))
-        hashed = rows[0][-1] if rows and rows[0][-1] else _nobodys_password()
+        hashed = rows[0][-1] if rows and rows[0][-1] else _dummy_password_hash()
         try:
             argon2id.verify(hashed, password.encode()[:PASSWORD_BYTES_MAX])
         except InvalidkeyError:
             return None
-        return _account(rows[0])
+        return _account_from_row(rows[0])
 
     def begin_session(self, account: Account, now_s: int) -> str:
         """Return the token of a new session."""
@@ -198,7 +198,7 @@ class Accounts:
             f"{_SELECT} JOIN tokens ON account = id WHERE hash = ? AND use = ? AND until_s >= ?",
             (_hash(token), use, now_s),
         )
-        return _account(rows[0]) if rows else None
+        return _account_from_row(rows[0]) if rows else None
 
     def _all(self, query: str, values: tuple[object, ...]) -> list[tuple[Any, ...]]:
         with self._lock:
@@ -216,13 +216,13 @@ def check_password(password: str) -> None:
         raise InputError([Problem("password", text)])
 
 
-def _account(row: tuple[Any, ...]) -> Account:
+def _account_from_row(row: tuple[Any, ...]) -> Account:
     number, name, role, member, _ = row
     return Account(number, name, Role(role), member)
 
 
 @cache
-def _nobodys_password() -> bytes:
+def _dummy_password_hash() -> bytes:
     return argon2id.str(secrets.token_bytes(32))
 
 

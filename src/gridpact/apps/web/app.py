@@ -132,11 +132,11 @@ def explain(request: Request[Any, Any, Any], error: HTTPException) -> Response[A
         address = quote(request.url.path, safe="/")
         return Redirect(f"/sign-in?back={address}", status_code=303)
     if error.status_code == SOON:
-        found = page(
+        response = page(
             visit, visit.words("frame.begins"), tag("p", visit.words("frame.soon")), status=SOON
         )
-        found.headers["refresh"] = "2"
-        return found
+        response.headers["refresh"] = "2"
+        return response
     text = tag("p", visit.words(WORDS.get(error.status_code, "frame.refused")))
     return page(visit, visit.words("frame.sorry"), text, status=error.status_code)
 

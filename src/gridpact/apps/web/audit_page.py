@@ -49,7 +49,7 @@ class ToCheck(NamedTuple):
     """Time zone for displayed times; None means the server's local zone."""
 
 
-class _Last(NamedTuple):
+class _LastBlock(NamedTuple):
     """The last block."""
 
     height: int
@@ -71,20 +71,20 @@ def record_pages(folder: Path, describe: Callable[[Words, int], Awaitable[ToChec
     @get(PATH, guards=guards)
     async def show_record(request: Request[Any, Any, Any]) -> Response[Any]:
         """Show the check codes and the result of the last replay."""
-        visit, last = visit_of(request), await sync_to_thread(_last, folder / LEDGER)
+        visit, last = visit_of(request), await sync_to_thread(_read_last_block, folder / LEDGER)
         to_check = await describe(visit.words, last.height)
         if replays.is_running:
             await sync_to_thread(replays.wait, WAIT_S)
-        found = page(
+        response = page(
             visit,
             visit.words("record.title"),
             to_check.codes,
-            _replay(visit.words, to_check, last.base, replays),
-            _download(visit.words, last),
+            _render_replay(visit.words, to_check, last.base, replays),
+            _render_download(visit.words, last),
         )
         if replays.is_running:
-            found.headers["refresh"] = "1"
-        return found
+            response.headers["refresh"] = "1"
+        return response
 
     @post(f"{PATH}/replay", guards=guards)
     async def replay(request: Request[Any, Any, Any]) -> Redirect:
@@ -103,30 +103,30 @@ def record_pages(folder: Path, describe: Callable[[Words, int], Awaitable[ToChec
     return Part([show_record, replay, send_ledger], [link])
 
 
-def _last(ledger: Path) -> _Last:
+def _read_last_block(ledger: Path) -> _LastBlock:
     with closing(LedgerStore.open(ledger, writable=False)) as store:
         height = store.height()
         record = record_hash(store.record(height)).hex() if height else ""
-        return _Last(height, record, store.base())
+        return _LastBlock(height, record, store.base())
 
 
-def _replay(words: Words, to_check: ToCheck, base: Base | None, replays: Replays) -> Html:
+def _render_replay(words: Words, to_check: ToCheck, base: Base | None, replays: Replays) -> Html:
     """Render the last replay result, followed by a start button or a progress bar."""
-    what = tag("p", _what(words, base), " ", to_check.size)
-    said = [tag("h2", words("record.replay")), what]
+    what = tag("p", _describe_scope(words, base), " ", to_check.size)
+    parts = [tag("h2", words("record.replay")), what]
     if replays.last is not None:
-        said.append(_finding(words, to_check.zone, replays.last))
+        parts.append(_render_finding(words, to_check.zone, replays.last))
     if replays.is_running:
         done, total = replays.progress
         size = {"value": f"{done}", "max": f"{total}"} if total else {}
         bar = tag("progress", aria_label=words("record.running"), **size)
-        said.append(tag("p", words("record.running"), bar, role="status"))
+        parts.append(tag("p", words("record.running"), bar, role="status"))
     else:
-        said.append(form(f"{PATH}/replay", words("record.begin")))
-    return tag("section", *said)
+        parts.append(form(f"{PATH}/replay", words("record.begin")))
+    return tag("section", *parts)
 
 
-def _what(words: Words, base: Base | None) -> str:
+def _describe_scope(words: Words, base: Base | None) -> str:
     """Return the sentence that explains the scope and first block of a replay."""
     if base is None:
         return words("record.what")
@@ -134,25 +134,29 @@ def _what(words: Words, base: Base | None) -> str:
     return f"{words('record.what_from', base.height + 1)} {words(f'record.{before}')}"
 
 
-def _finding(words: Words, zone: tzinfo | None, found: Finding) -> Html:
-    ended = datetime.fromtimestamp(found.ended_s, zone)
+def _render_finding(words: Words, zone: tzinfo | None, finding: Finding) -> Html:
+    ended = datetime.fromtimestamp(finding.ended_s, zone)
     when = f"{words.writing.day(ended.date())}, {ended:%H:%M}"
-    if not found.violations:
-        values = when, found.blocks, found.transactions
+    if not finding.violations:
+        values = when, finding.blocks, finding.transactions
         text = words("record.good", *values)
-        if found.base:
-            text = words("record.good_from", *values, found.base + 1)
-        return joined(tag("p", text, class_="good"), tag("p", tag("code", found.record)))
+        if finding.base:
+            text = words("record.good_from", *values, finding.base + 1)
+        return joined(tag("p", text, class_="good"), tag("p", tag("code", finding.record)))
     return tag(
         "div",
-        tag("p", words("record.bad", when, len(found.violations))),
-        tag("ul", *(tag("li", each) for each in found.violations[:VIOLATIONS_SHOWN]), lang="en"),
+        tag("p", words("record.bad", when, len(finding.violations))),
+        tag(
+            "ul",
+            *(tag("li", violation) for violation in finding.violations[:VIOLATIONS_SHOWN]),
+            lang="en",
+        ),
         class_="problem",
         role="alert",
     )
 
 
-def _download(words: Words, last: _Last) -> Html:
+def _render_download(words: Words, last: _LastBlock) -> Html:
     """Render the ledger download link, a privacy note and the audit command."""
     command = f"gridpact audit {LEDGER}" + f" --root {last.record}" * bool(last.record)
     return tag(

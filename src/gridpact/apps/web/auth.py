@@ -112,7 +112,7 @@ async def choose_language(
     request: Asked, key: FromPath[str], back: FromQuery[str] = "/"
 ) -> Redirect:
     """Store the chosen language in a cookie."""
-    cookies = [_cookie(request, LANGUAGE, key, YEAR_S)] if key in LANGUAGES else []
+    cookies = [_make_cookie(request, LANGUAGE, key, YEAR_S)] if key in LANGUAGES else []
     return Redirect(own_path(back), cookies=cookies, status_code=303)
 
 
@@ -131,20 +131,20 @@ def signed_in(request: Asked, account: Account, back: str) -> Redirect:
     """Start a session and redirect to the requested page or the role's landing page."""
     accounts, now_s = visit_of(request).site.accounts, visit_of(request).site.now_s()
     token = accounts.begin_session(account, now_s)
-    cookies = [_cookie(request, SESSION, token, SIGNED_IN_S)]
+    cookies = [_make_cookie(request, SESSION, token, SIGNED_IN_S)]
     if not accounts.knows_browser(request.cookies.get(BROWSER, ""), account.name, now_s):
-        known = accounts.remember_browser(account, now_s)
-        cookies.append(_cookie(request, BROWSER, known, KNOWN_S))
+        browser_token = accounts.remember_browser(account, now_s)
+        cookies.append(_make_cookie(request, BROWSER, browser_token, KNOWN_S))
     home = own_path(back) if back else HOME[account.role]
     return Redirect(home, cookies=cookies, status_code=303)
 
 
 def signed_out(request: Asked) -> Redirect:
     """Clear the session cookie and redirect to the home page."""
-    return Redirect("/", cookies=[_cookie(request, SESSION, "", 0)], status_code=303)
+    return Redirect("/", cookies=[_make_cookie(request, SESSION, "", 0)], status_code=303)
 
 
-def _cookie(request: Asked, name: str, value: str, seconds: int) -> Cookie:
+def _make_cookie(request: Asked, name: str, value: str, seconds: int) -> Cookie:
     """Return a cookie that scripts cannot read and cross-site forms do not send."""
     secure = request.url.scheme == "https"
     return Cookie(
@@ -157,7 +157,7 @@ def _sign_in_page(visit: Visit, back: str, problem: str = "", status: int = 200)
     return page(
         visit,
         words("sign_in.title"),
-        _problem(problem),
+        _render_problem(problem),
         form(
             "/sign-in",
             words("sign_in.button"),
@@ -187,7 +187,7 @@ def _invitation_page(visit: Visit, token: str, problem: str = "") -> Response[An
     return page(
         visit,
         words("sign_in.welcome"),
-        _problem(problem),
+        _render_problem(problem),
         tag("p", words("sign_in.choose", account.name)),
         form(
             f"/invitation/{quote(token, safe='')}",
@@ -206,7 +206,7 @@ def _invitation_page(visit: Visit, token: str, problem: str = "") -> Response[An
     )
 
 
-def _problem(text: str) -> Html:
+def _render_problem(text: str) -> Html:
     return tag("p", text, class_="problem", role="alert") if text else Html()
 
 

@@ -62,18 +62,20 @@ def bench_web(days: int = 7, members: int = MEMBERS, visits: int = VISITS) -> di
     with tempfile.TemporaryDirectory(prefix="gridpact-") as place:
         folder = Path(place) / "community"
         _write_community(folder, days, members)
-        links, sessions = _accounts(folder)
-        with _server(folder) as (port, process):
+        links, sessions = _create_accounts(folder)
+        with _run_server(folder) as (port, process):
             with ThreadPoolExecutor(CONNECTIONS) as pool:
                 began = time.perf_counter()
                 sessions += pool.map(lambda link: _sign_in(port, link), links)
                 signing_in_s = time.perf_counter() - began
-                _looks(port, sessions[:1])
+                _time_page_views(port, sessions[:1])
                 memory_mb = _memory_mb(process, "VmRSS")
-                alone_ms = _looks(port, sessions[:200])
+                alone_ms = _time_page_views(port, sessions[:200])
                 began = time.perf_counter()
                 parts = [sessions[part::CONNECTIONS] * visits for part in range(CONNECTIONS)]
-                looks_ms = np.concatenate(list(pool.map(lambda part: _looks(port, part), parts)))
+                looks_ms = np.concatenate(
+                    list(pool.map(lambda part: _time_page_views(port, part), parts))
+                )
                 seconds = time.perf_counter() - began
             figures: Figures = {
                 "sign_ins_per_s": len(links) / signing_in_s,
@@ -105,15 +107,15 @@ def _write_community(folder: Path, days: int, members: int) -> None:
     office.write([*plan_reports(energies), *settlements.tasks], key)
 
 
-def _accounts(folder: Path) -> tuple[list[str], list[str]]:
+def _create_accounts(folder: Path) -> tuple[list[str], list[str]]:
     """Return invitation tokens for some members and session cookies for the others."""
     people, now_s = read_people(folder), int(time.time())
     with closing(Accounts(folder / FILE)) as accounts:
         links = [
-            accounts.invite(one.id, Role.MEMBER, one.id, now_s) for one in people[:WITH_PASSWORD]
+            accounts.invite(user.id, Role.MEMBER, user.id, now_s) for user in people[:WITH_PASSWORD]
         ]
-        others = [accounts.guest(one.id, Role.MEMBER, one.id) for one in people[WITH_PASSWORD:]]
-        return links, [f"session={accounts.begin_session(one, now_s)}" for one in others]
+        others = [accounts.guest(user.id, Role.MEMBER, user.id) for user in people[WITH_PASSWORD:]]
+        return links, [f"session={accounts.begin_session(user, now_s)}" for user in others]
 
 
 def _readings(points: Sequence[str], days: int) -> Readings:
@@ -134,14 +136,14 @@ def _readings(points: Sequence[str], days: int) -> Readings:
 
 
 @contextmanager
-def _server(folder: Path) -> Iterator[tuple[int, int]]:
+def _run_server(folder: Path) -> Iterator[tuple[int, int]]:
     """Run `gridpact serve` and yield its port and process id."""
     (port,) = free_ports(HOST, 1)
     command = [sys.executable, "-m", "gridpact", "serve", str(folder), "--port", str(port)]
     with Popen(command, stdin=DEVNULL, stdout=DEVNULL) as server:  # noqa: S603
         try:
             deadline_s = time.monotonic() + START_S
-            while not _answers(port):
+            while not _is_responding(port):
                 invariant(server.poll() is None, "the server ended")
                 invariant(time.monotonic() < deadline_s, "the server does not answer")
                 time.sleep(0.1)
@@ -150,7 +152,7 @@ def _server(folder: Path) -> Iterator[tuple[int, int]]:
             server.terminate()
 
 
-def _answers(port: int) -> bool:
+def _is_responding(port: int) -> bool:
     try:
         with closing(HTTPConnection(HOST, port, timeout=START_S)) as connection:
             connection.request("GET", "/")
@@ -166,10 +168,12 @@ def _sign_in(port: int, link: str) -> str:
         kind = {"content-type": "application/x-www-form-urlencoded"}
         connection.request("POST", f"/invitation/{link}", form, kind)
         cookies = connection.getresponse().headers.get_all("set-cookie", [])
-    return next(one.partition(";")[0] for one in cookies if one.startswith("session="))
+    return next(
+        set_cookie.partition(";")[0] for set_cookie in cookies if set_cookie.startswith("session=")
+    )
 
 
-def _looks(port: int, sessions: Sequence[str]) -> list[float]:
+def _time_page_views(port: int, sessions: Sequence[str]) -> list[float]:
     """Request the members' pages sequentially and return each latency in milliseconds."""
     spent_ms = []
     with closing(HTTPConnection(HOST, port)) as connection:
@@ -186,5 +190,5 @@ def _looks(port: int, sessions: Sequence[str]) -> list[float]:
 def _memory_mb(process: int, field: str) -> int:
     """Return a memory field of a Linux process, such as VmRSS (resident size), in MB."""
     status = Path(f"/proc/{process}/status").read_text("utf-8")
-    found = re.search(rf"^{field}:\s+(\d+) kB", status, re.MULTILINE)
-    return int(found[1]) // 1024 if found else 0
+    match = re.search(rf"^{field}:\s+(\d+) kB", status, re.MULTILINE)
+    return int(match[1]) // 1024 if match else 0

@@ -38,13 +38,13 @@ class DayCurve:
 
 def day_chart(words: Words, curve: DayCurve) -> Html:
     """Draw bars for each interval, the community's part of each in its own colour."""
-    most = max(1, *curve.taken, *curve.given)
-    up = HEIGHT * max(curve.taken, default=0) // most
-    down = HEIGHT * max(curve.given, default=0) // most
+    max_wh = max(1, *curve.taken, *curve.given)
+    up = HEIGHT * max(curve.taken, default=0) // max_wh
+    down = HEIGHT * max(curve.given, default=0) // max_wh
     count = len(curve.taken)
     bars = [
-        _bars(curve.taken, curve.from_community, most, up, -1),
-        _bars(curve.given, curve.to_community, most, up, 1),
+        _outline_bars(curve.taken, curve.from_community, max_wh, up, -1),
+        _outline_bars(curve.given, curve.to_community, max_wh, up, 1),
     ]
     marks = {
         "substitute": curve.substitute,
@@ -53,7 +53,12 @@ def day_chart(words: Words, curve: DayCurve) -> Html:
     }
     drawing = tag(
         "svg",
-        *(tag("path", d=path, class_=name) for each in bars for name, path in each.items() if path),
+        *(
+            tag("path", d=path, class_=name)
+            for series in bars
+            for name, path in series.items()
+            if path
+        ),
         tag("path", d=f"M0 {up}H{count}", class_="axis"),
         *(_mark_on_axis(name, indices, up) for name, indices in marks.items() if indices),
         viewBox=f"0 0 {count} {max(1, up + down)}",
@@ -62,7 +67,7 @@ def day_chart(words: Words, curve: DayCurve) -> Html:
         aria_label=words("chart.label"),
     )
     hours = tag("p", *(tag("span", f"{hour}") for hour in (0, 6, 12, 18, 24)), class_="hours")
-    drawn = {name for each in bars for name, path in each.items() if path}
+    drawn = {name for series in bars for name, path in series.items() if path}
     names = (tag("span", words(f"chart.{name}"), class_=name) for name in SERIES if name in drawn)
     below = tag("small", words("chart.below")) if any(curve.given) else Html()
     quality = (
@@ -78,17 +83,17 @@ def _mark_on_axis(name: str, indices: Sequence[int], zero: int) -> Html:
     return tag("path", d="".join(f"M{index} {zero}h1" for index in indices), class_=name)
 
 
-def _bars(
-    whole: Sequence[int], part: Sequence[int], most: int, zero: int, way: int
+def _outline_bars(
+    totals: Sequence[int], part: Sequence[int], max_wh: int, zero: int, direction: int
 ) -> dict[str, str]:
     """Return the outlines of all bars of one direction, the community's part next to the axis."""
     community, elsewhere = [], []
-    for place, (all_wh, shared_wh) in enumerate(zip(whole, part, strict=True)):
-        near, far = (HEIGHT * wh // most for wh in (shared_wh, all_wh))
+    for index, (all_wh, shared_wh) in enumerate(zip(totals, part, strict=True)):
+        near, far = (HEIGHT * wh // max_wh for wh in (shared_wh, all_wh))
         if near:
-            community.append(f"M{place} {zero}v{way * near}h1v{-way * near}z")
+            community.append(f"M{index} {zero}v{direction * near}h1v{-direction * near}z")
         if far > near:
             height = far - near
-            start = zero + way * near
-            elsewhere.append(f"M{place} {start}v{way * height}h1v{-way * height}z")
+            start = zero + direction * near
+            elsewhere.append(f"M{index} {start}v{direction * height}h1v{-direction * height}z")
     return {"community": "".join(community), "elsewhere": "".join(elsewhere)}

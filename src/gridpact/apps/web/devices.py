@@ -44,7 +44,7 @@ def device_pages(keys: DeviceKeys) -> Part:
     async def show_device(request: Request[Any, Any, Any]) -> Response[Any]:
         """Explain the purpose of a device and show whether one is connected."""
         visit = visit_of(request)
-        words, has_one = visit.words, keys.has_device(_member(visit))
+        words, has_one = visit.words, keys.has_device(_require_member(visit))
         return page(
             visit,
             words("device.title"),
@@ -65,14 +65,14 @@ def device_pages(keys: DeviceKeys) -> Part:
     async def connect_device(request: Request[Any, Any, Any]) -> Response[str]:
         """Register a device and serve its credentials file, which is available only once."""
         visit = visit_of(request)
-        found = keys.connect(_member(visit))
+        credentials = keys.connect(_require_member(visit))
         text = "\n".join(
             f'{name} = "{value}"'
             for name, value in (
                 ("server", visit.address),
-                ("owner", found.owner),
-                ("device", found.device),
-                ("key", found.key.hex()),
+                ("owner", credentials.owner),
+                ("device", credentials.device),
+                ("key", credentials.key.hex()),
             )
         )
         headers = {"content-disposition": 'attachment; filename="device.toml"'}
@@ -81,11 +81,11 @@ def device_pages(keys: DeviceKeys) -> Part:
     @post(f"{PATH}/end", guards=[only(Role.MEMBER)])
     async def end_device(request: Request[Any, Any, Any]) -> Redirect:
         """Revoke the member's device."""
-        keys.disconnect(_member(visit_of(request)))
+        keys.disconnect(_require_member(visit_of(request)))
         return Redirect(PATH, status_code=303)
 
     return Part([show_device, connect_device, end_device])
 
 
-def _member(visit: Visit) -> str:
+def _require_member(visit: Visit) -> str:
     return visit.account.member if visit.account else ""

@@ -23,11 +23,11 @@ def remove_forgotten(folder: Path) -> None:
     from gridpact.apps.web.community.devices import FILE as DEVICES
     from gridpact.apps.web.community.devices import Devices
 
-    gone = [one.id for one in read_people(folder) if one.is_forgotten]
+    erased = [person.id for person in read_people(folder) if person.is_forgotten]
     with (
         closing(Accounts(folder / FILE)) as accounts,
         closing(Devices(folder / DEVICES, "", b"", lambda: 0)) as devices,
     ):
-        for member in gone:
+        for member in erased:
             accounts.remove_member(member)
             devices.disconnect(member)

@@ -39,19 +39,26 @@ def invite(
         raise InputError([Problem("NAME", "is empty; give an e-mail address or a name")])
     if role is Role.MEMBER:
         person = person_named(people, name, "NAME")
-        member, name = person.id, _name_for(accounts, person)
-    for one in accounts.everyone():
-        if one.name.casefold() == name.casefold() and (one.role, one.member) != (role, member):
-            whose = f"member {one.member}" if one.member else "the office or an auditor"
+        member, name = person.id, _choose_sign_in_name(accounts, person)
+    for existing in accounts.everyone():
+        if existing.name.casefold() == name.casefold() and (existing.role, existing.member) != (
+            role,
+            member,
+        ):
+            whose = f"member {existing.member}" if existing.member else "the office or an auditor"
             raise InputError([Problem("NAME", f"{name!r} signs in as {whose}; choose another")])
     return name, f"/invitation/{accounts.invite(name, role, member, now_s)}"
 
 
-def _name_for(accounts: Accounts, person: Person) -> str:
+def _choose_sign_in_name(accounts: Accounts, person: Person) -> str:
     """Return the member's existing sign-in name, or else an unused one."""
     everyone, party = accounts.everyone(), person.member.party
-    known = (one.name for one in everyone if (one.member, one.role) == (person.id, Role.MEMBER))
-    taken = {one.name.casefold() for one in everyone}
+    own_names = (
+        account.name
+        for account in everyone
+        if (account.member, account.role) == (person.id, Role.MEMBER)
+    )
+    used_names = {account.name.casefold() for account in everyone}
     names = (address_of(party), party.name, f"{party.name} {person.id}")
-    free = (name for name in names if name and name.casefold() not in taken)
-    return next(chain(known, free), party.name)
+    free = (name for name in names if name and name.casefold() not in used_names)
+    return next(chain(own_names, free), party.name)

@@ -35,14 +35,14 @@ def page(visit: Visit, title: str, *body: str, status: int = 200) -> Response[st
         Html('<link rel="icon" href="data:,">'),
         tag("script", src=asset_address("live.js"), defer=True),
     )
-    whole = tag(
+    body_element = tag(
         "body",
         tag("a", words("frame.skip"), href="#content", class_="skip"),
-        tag("header", tag("a", visit.site.name, href="/", class_="name"), _links(visit)),
+        tag("header", tag("a", visit.site.name, href="/", class_="name"), _render_links(visit)),
         tag("main", tag("h1", title), *body, id="content"),
-        tag("footer", _languages(visit), _account(visit)),
+        tag("footer", _render_languages(visit), _render_account(visit)),
     )
-    text = f"<!DOCTYPE html>\n{tag('html', tag('head', head), whole, lang=words.language)}\n"
+    text = f"<!DOCTYPE html>\n{tag('html', tag('head', head), body_element, lang=words.language)}\n"
     return Response(text, media_type=MediaType.HTML, status_code=status)
 
 
@@ -59,18 +59,18 @@ def field(label: str, name: str, kind: str = "text", **attributes: str | bool) -
     return tag("label", tag("span", label), Html(written))
 
 
-def _links(visit: Visit) -> Html:
+def _render_links(visit: Visit) -> Html:
     role = visit.account.role if visit.account else None
     links = visit.site.links(role)
-    return tag("nav", *(_link(visit, link.path, visit.words(link.text)) for link in links))
+    return tag("nav", *(_render_link(visit, link.path, visit.words(link.text)) for link in links))
 
 
-def _link(visit: Visit, path: str, text: str) -> Html:
+def _render_link(visit: Visit, path: str, text: str) -> Html:
     here = "page" if visit.path == path else False
     return tag("a", text, href=path, aria_current=here)
 
 
-def _languages(visit: Visit) -> Html:
+def _render_languages(visit: Visit) -> Html:
     back = quote(visit.path, safe="")
     others = {key: name for key, name in LANGUAGES.items() if key != visit.words.language}
     links = (
@@ -80,11 +80,11 @@ def _languages(visit: Visit) -> Html:
     return tag("p", *links)
 
 
-def _account(visit: Visit) -> Html:
+def _render_account(visit: Visit) -> Html:
     if visit.account is None:
         return tag("p", tag("a", visit.words("frame.sign_in"), href="/sign-in"))
     button = form("/sign-out", visit.words("frame.sign_out"), class_="plain")
     name = visit.account.name
     if name == "office":  # as the first start names it in any language
         name = visit.words("account.office")
-    return tag("div", _link(visit, ACCOUNT, name), button, class_="account")
+    return tag("div", _render_link(visit, ACCOUNT, name), button, class_="account")

@@ -46,10 +46,10 @@ class Tries:
         counts = [(self._names, name)]
         if address:
             counts.append((self._addresses, _network(address)))
-        if (wait_s := max(each.wait_s(key, now_s) for each, key in counts)) > 0:
+        if (wait_s := max(counter.wait_s(key, now_s) for counter, key in counts)) > 0:
             raise TooManyTriesError(wait_s)
-        for each, key in counts:
-            each.add(key, now_s)
+        for counter, key in counts:
+            counter.add(key, now_s)
 
     def succeed(self, name: str, address: str) -> None:
         """Reset the name's counter. The address keeps its other failures, for other names."""
@@ -96,9 +96,9 @@ class _Counts:
 def _network(address: str) -> str:
     """Return the rate-limit key of an address: its /64 prefix for IPv6, else the address."""
     try:
-        found = ip_address(address)
+        ip = ip_address(address)
     except ValueError:  # a proxy may report a client name that is not an IP address
         return address
-    if isinstance(found, IPv6Address) and found.ipv4_mapped is None:
-        return f"{int(found) >> HOST_BITS:x}"
-    return str(found)
+    if isinstance(ip, IPv6Address) and ip.ipv4_mapped is None:
+        return f"{int(ip) >> HOST_BITS:x}"
+    return str(ip)

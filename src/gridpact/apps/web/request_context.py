@@ -36,8 +36,8 @@ class Visit(NamedTuple):
 
 def visit_of(connection: ASGIConnection[Any, Any, Any, Any]) -> Visit:
     """Return the request context, which is computed once per request."""
-    known: Visit | None = connection.scope["state"].get("visit")
-    if known is None:
+    visit: Visit | None = connection.scope["state"].get("visit")
+    if visit is None:
         site: Site = connection.app.state.site
         token = connection.cookies.get(SESSION, "")
         account = site.accounts.session(token, site.now_s()) if token else None
@@ -46,9 +46,9 @@ def visit_of(connection: ASGIConnection[Any, Any, Any, Any]) -> Visit:
             language = language_for(connection.headers.get("accept-language", ""), site.language)
         words = Words(language, site.country, site.currency)
         address = connection.app.state.address or str(connection.base_url).rstrip("/")
-        known = Visit(site, account, words, connection.url.path, address)
-        connection.scope["state"]["visit"] = known
-    return known
+        visit = Visit(site, account, words, connection.url.path, address)
+        connection.scope["state"]["visit"] = visit
+    return visit
 
 
 def only(*roles: Role) -> Callable[[Any, BaseRouteHandler], None]:

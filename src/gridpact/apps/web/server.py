@@ -74,11 +74,11 @@ class Place:
             InputError: the port is in use, or this user may not bind to it.
         """
         try:
-            found = socket.getaddrinfo(self.host, self.port, type=socket.SOCK_STREAM)
+            addresses = socket.getaddrinfo(self.host, self.port, type=socket.SOCK_STREAM)
         except OSError as error:
             text = f"{self.host!r} is no address of this machine, such as 127.0.0.1"
             raise InputError([Problem("--host", text)]) from error
-        for family, *_, address in found:
+        for family, *_, address in addresses:
             try:
                 socket.create_server(address, family=family).close()
             except OSError as error:
@@ -93,7 +93,7 @@ class Place:
 
 def first_invitation(site: Site) -> str:
     """Return the path of an invitation for the operator; empty when one has an account."""
-    if any(one.role is Role.OPERATOR for one in site.accounts.everyone()):
+    if any(account.role is Role.OPERATOR for account in site.accounts.everyone()):
         return ""
     token = site.accounts.invite("office", Role.OPERATOR, "", site.now_s())
     return f"/invitation/{token}"

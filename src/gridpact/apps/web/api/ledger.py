@@ -100,13 +100,13 @@ def ledger_api(describe: Callable[[], Market], engine: Callable[[], EnginePort])
     async def values(data: JSONBody[Keys]) -> Values:
         """Read what everybody may know."""
         _require_public(data.keys)
-        found = await engine().values(data.keys)
-        return Values([None if value is None else encode(value) for value in found])
+        state_values = await engine().values(data.keys)
+        return Values([None if value is None else encode(value) for value in state_values])
 
     @post("/api/ledger/transactions", status_code=200, include_in_schema=True, responses=RESPONSES)
     async def transactions(data: JSONBody[Transactions]) -> Outcomes:
         """Hand in signed transactions, and wait until each is durable or refused."""
-        return Outcomes(await _submitted(engine(), data.transactions))
+        return Outcomes(await _submit_all(engine(), data.transactions))
 
     return Part([market, values, transactions])
 
@@ -122,14 +122,18 @@ def _require_public(keys: Sequence[str]) -> None:
         raise InputError(problems)
 
 
-async def _submitted(engine: EnginePort, sent: Sequence[Sent]) -> list[Outcome]:
-    taken = await asyncio.gather(*(engine.submit(one.envelope, one.payload) for one in sent))
-    ids = [sha256(one.envelope) for one in sent]
-    waiting = [id_ for id_, verdict in zip(ids, taken, strict=True) if verdict == Verdict.ACCEPTED]
-    receipts = dict(zip(waiting, await engine.receipts(waiting), strict=True))
+async def _submit_all(engine: EnginePort, sent: Sequence[Sent]) -> list[Outcome]:
+    admissions = await asyncio.gather(
+        *(engine.submit(transaction.envelope, transaction.payload) for transaction in sent)
+    )
+    ids = [sha256(transaction.envelope) for transaction in sent]
+    pending = [
+        id_ for id_, verdict in zip(ids, admissions, strict=True) if verdict == Verdict.ACCEPTED
+    ]
+    receipts = dict(zip(pending, await engine.receipts(pending), strict=True))
     verdicts = (
         Verdict(receipts[id_].verdict) if id_ in receipts else verdict
-        for id_, verdict in zip(ids, taken, strict=True)
+        for id_, verdict in zip(ids, admissions, strict=True)
     )
     return [
         Outcome(id_.hex(), verdict.name.lower()) for id_, verdict in zip(ids, verdicts, strict=True)

@@ -21,36 +21,36 @@ DESCRIPTION = "/api/openapi.json"
 @get(DESCRIPTION, include_in_schema=False)
 async def send_description(request: Request[Any, Any, Any]) -> Response[Any]:
     """Send the OpenAPI description."""
-    return Response(_schema(request.app))
+    return Response(_build_schema(request.app))
 
 
 @get("/api", include_in_schema=False)
 async def show_description(request: Request[Any, Any, Any]) -> Response[Any]:
     """List all requests with what they take and answer."""
-    visit, schema = visit_of(request), _schema(request.app)
+    visit, schema = visit_of(request), _build_schema(request.app)
     requests = (
-        _request(schema, method, path, each)
+        _render_request(schema, method, path, operation)
         for path, methods in schema["paths"].items()
-        for method, each in methods.items()
+        for method, operation in methods.items()
     )
     link = tag("p", tag("a", "OpenAPI", href=DESCRIPTION))
     return page(visit, visit.words("api.title"), tag("p", visit.words("api.what")), link, *requests)
 
 
-def _schema(app: Litestar) -> dict[str, Any]:
-    found: dict[str, Any] = app.openapi_schema.to_schema()
-    return found
+def _build_schema(app: Litestar) -> dict[str, Any]:
+    schema: dict[str, Any] = app.openapi_schema.to_schema()
+    return schema
 
 
-def _request(schema: dict[str, Any], method: str, path: str, about: dict[str, Any]) -> Html:
+def _render_request(schema: dict[str, Any], method: str, path: str, about: dict[str, Any]) -> Html:
     """Write one request with an outline of its body and its answer."""
     shapes = []
     body = about.get("requestBody", {}).get("content", {}).get("application/json", {})
-    answers = [one for code, one in about["responses"].items() if code.startswith("2")]
+    answers = [content for code, content in about["responses"].items() if code.startswith("2")]
     answer = answers[0].get("content", {}).get("application/json", {})
-    for mark, one in (("→", body), ("←", answer)):
-        if "schema" in one:
-            text = json.dumps(_outline(schema, one["schema"]), indent=2)
+    for mark, content in (("→", body), ("←", answer)):
+        if "schema" in content:
+            text = json.dumps(_outline(schema, content["schema"]), indent=2)
             shapes.append(tag("pre", f"{mark} {text}"))
     return tag(
         "section",
@@ -65,7 +65,10 @@ def _outline(schema: dict[str, Any], shape: dict[str, Any]) -> Any:
     if "$ref" in shape:
         return _outline(schema, schema["components"]["schemas"][shape["$ref"].rpartition("/")[2]])
     if "properties" in shape:
-        return {name: _outline(schema, one) for name, one in shape["properties"].items()}
+        return {
+            name: _outline(schema, property_schema)
+            for name, property_schema in shape["properties"].items()
+        }
     if "items" in shape:
         return [_outline(schema, shape["items"])]
     if "oneOf" in shape:

@@ -45,13 +45,13 @@ RESPONSES = {
 
 def input_problems(error: InputError) -> Problems:
     """Return what is wrong with an input."""
-    return Problems([ProblemText(one.where, one.message) for one in error.problems])
+    return Problems([ProblemText(problem.where, problem.message) for problem in error.problems])
 
 
 def request_problems(error: HTTPException) -> Problems:
     """Return why a request was refused, by field where it has the wrong form."""
     fields = error.extra if isinstance(error.extra, list) else []
-    found = [ProblemText(one.get("key", BODY), one["message"]) for one in fields]
-    if found == [ProblemText(BODY, "'data'")]:  # Litestar's word for no body at all
-        found = [ProblemText(BODY, "is empty; send JSON")]
-    return Problems(found or [ProblemText("request", error.detail)])
+    problems = [ProblemText(field.get("key", BODY), field["message"]) for field in fields]
+    if problems == [ProblemText(BODY, "'data'")]:  # Litestar's word for no body at all
+        problems = [ProblemText(BODY, "is empty; send JSON")]
+    return Problems(problems or [ProblemText("request", error.detail)])

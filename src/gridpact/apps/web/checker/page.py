@@ -46,7 +46,7 @@ def checker_page(documents: str = "", back: str = "") -> str:
     body = joined(
         tag("nav", tag("a", href=back, data_say="back")) if back else Html(),
         Html("\n" + _read("page.html")),
-        tag("script", _words(), id="words", type="application/json"),
+        tag("script", _embed_translations(), id="words", type="application/json"),
         tag("script", Html(script), type="module"),
     )
     page = tag("html", tag("head", head), tag("body", body, data_documents=documents), lang="en")
@@ -64,10 +64,10 @@ def _script(name: str) -> str:
             order.append(module)
 
     add(name)
-    return "const modules = {};\n" + "".join(map(_enclosed, order))
+    return "const modules = {};\n" + "".join(map(_wrap_module, order))
 
 
-def _enclosed(module: str) -> str:
+def _wrap_module(module: str) -> str:
     """Wrap a module in a function that returns its exports, because one file cannot import."""
     source = _read(f"scripts/{module}")
     exported = ", ".join(name for _, name in _EXPORT.findall(source))
@@ -75,7 +75,7 @@ def _enclosed(module: str) -> str:
     return f'modules["{module}"] = (() => {{\n{source}return {{ {exported} }};\n}})();\n'
 
 
-def _words() -> Html:
+def _embed_translations() -> Html:
     """Return all translations as JSON, with `<` escaped so that it cannot close the element."""
     names = sorted(path.name for path in (HOME / "words").iterdir() if path.name.endswith(".json"))
     words = {name.removesuffix(".json"): json.loads(_read(f"words/{name}")) for name in names}

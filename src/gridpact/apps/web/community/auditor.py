@@ -21,24 +21,24 @@ def auditor_pages(source: Source) -> Part:
 
     async def describe(words: Words, blocks: int) -> ToCheck:
         copy = await source.copy()
-        size = _size(words, copy.office, blocks)
-        return ToCheck(_codes(words, copy), size, copy.office.settings.zone)
+        size = _describe_size(words, copy.office, blocks)
+        return ToCheck(_render_check_codes(words, copy), size, copy.office.settings.zone)
 
     return record_pages(source.folder, describe)
 
 
-def _codes(words: Words, copy: Copy) -> Html:
+def _render_check_codes(words: Words, copy: Copy) -> Html:
     """Render the check code that the invoices of each billing period share."""
-    found = {  # use the invoices' dates, as the configured periods may have changed
-        (one.first_day, one.last_day, one.check_code)
+    codes = {  # use the invoices' dates, as the configured periods may have changed
+        (document.first_day, document.last_day, document.check_code)
         for issued in copy.documents.values()
         for _, papers in issued
-        for one in papers.documents
-        if one.check_code
+        for document in papers.documents
+        if document.check_code
     }
     rows = [
         tag("li", tag("span", words.writing.period(first, last)), tag("code", code))
-        for first, last, code in sorted(found, reverse=True)
+        for first, last, code in sorted(codes, reverse=True)
     ]
     listed = tag("ul", *rows, class_="codes") if rows else tag("p", words("record.no_codes"))
     return tag(
@@ -46,7 +46,7 @@ def _codes(words: Words, copy: Copy) -> Html:
     )
 
 
-def _size(words: Words, office: Office, blocks: int) -> str:
+def _describe_size(words: Words, office: Office, blocks: int) -> str:
     """Return a sentence with the number of blocks and the first settled day."""
     prefix = f"day/{MARKET}/"
     days = [key.removeprefix(prefix) for key in office.entries if key.startswith(prefix)]

@@ -110,17 +110,17 @@ class Devices:
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
         """Validate a reading as a market would, and store it."""
         try:
-            found = decode(Envelope, envelope)
-            if found.kind != Kind.READING:
+            header = decode(Envelope, envelope)
+            if header.kind != Kind.READING:
                 return Verdict.UNKNOWN_KIND
-            body = decode(ReportReading, found.public)
+            body = decode(ReportReading, header.public)
             reading = open_payload(ReadingPayload, payload)
         except CodecError:
             return Verdict.MALFORMED_ENVELOPE
-        if sha256(payload) != found.payload_hash:
+        if sha256(payload) != header.payload_hash:
             return Verdict.PAYLOAD_MISMATCH
         with self._lock, self._db:
-            return self._keep(found, signing_digest(self.genesis_hash, envelope), body, reading)
+            return self._keep(header, signing_digest(self.genesis_hash, envelope), body, reading)
 
     def _keep(
         self, envelope: Envelope, digest: bytes, body: ReportReading, reading: ReadingPayload
@@ -145,11 +145,11 @@ class Devices:
             return Verdict.METER_FOREIGN
         if body.slot_start_s < now_s - KEPT_S:
             return Verdict.READING_CLOSED
-        known = self._db.execute(
+        stored = self._db.execute(
             "SELECT version FROM readings WHERE member = ? AND start_s = ?",
             (member, body.slot_start_s),
         ).fetchone()
-        if known is not None and known[0] >= reading.version:
+        if stored is not None and stored[0] >= reading.version:
             return Verdict.VERSION_STALE
         energies = reading.version, reading.import_wh, reading.export_wh
         row = (member, body.slot_start_s, *energies)
@@ -159,7 +159,7 @@ class Devices:
 
     async def receipts(self, ids: Sequence[bytes]) -> list[Receipt | Refusal]:
         """Return an accepted receipt for each id; `submit` has already stored the readings."""
-        return [Receipt(one, int(Verdict.ACCEPTED), b"") for one in ids]
+        return [Receipt(tx_id, int(Verdict.ACCEPTED), b"") for tx_id in ids]
 
     async def values(self, keys: Sequence[str]) -> list[Wire | None]:
         """Return the party entry of each device, with its last nonce; None for other keys."""

@@ -58,13 +58,16 @@ class Energies:
     def curve(self, member: str, day: date) -> DayCurve | None:
         """Return a member's energy of a settled day by interval; None without readings."""
         own = energy_of(self._office, member, day)
-        found = self._split(day) if own is not None else {}
-        points = [one for one in own.points if one.point in found] if own else []
+        by_point = self._split(day) if own is not None else {}
+        points = [energy for energy in own.points if energy.point in by_point] if own else []
         if not points:
             return None
-        registers = (found[one.point] for one in points)
+        registers = (by_point[energy.point] for energy in points)
         sums = Registers(
-            *([sum(wh) for wh in zip(*each, strict=True)] for each in zip(*registers, strict=True))
+            *(
+                [sum(wh) for wh in zip(*columns, strict=True)]
+                for columns in zip(*registers, strict=True)
+            )
         )
         return DayCurve(
             sums.taken_wh,
@@ -83,25 +86,29 @@ def _split(office: Office, day: date) -> dict[str, tuple[array[int], ...]]:
     if settled is None:
         return {}
     end = f"/{MARKET}/{day}"
-    seen = {
-        one.point: one
+    readings = {
+        energy.point: energy
         for key, entry in office.entries.items()
         if key.endswith(end) and isinstance(entry.value, DayEnergy)
-        for one in entry.value.points
+        for energy in entry.value.points
     }
-    found = split_intervals(_rules(office), day.isoformat(), seen, stated=bool(settled.stated))
-    if isinstance(found, Verdict):
+    by_point = split_intervals(
+        _build_rules(office), day.isoformat(), readings, stated=bool(settled.stated)
+    )
+    if isinstance(by_point, Verdict):
         return {}
-    return {point: tuple(array("q", wh) for wh in four) for point, four in found.items()}
+    return {
+        point: tuple(array("q", wh) for wh in registers) for point, registers in by_point.items()
+    }
 
 
-def _rules(office: Office) -> SharingRules:
-    terms = [one.value for one in office.entries.values() if isinstance(one.value, Membership)]
+def _build_rules(office: Office) -> SharingRules:
+    terms = [item.value for item in office.entries.values() if isinstance(item.value, Membership)]
     return SharingRules(
         KEYS[office.sharing_key],
         MIDDLE,
-        [one for member in terms for one in member.participations],
-        [one for member in terms for one in member.shares],
+        [item for member in terms for item in member.participations],
+        [item for member in terms for item in member.shares],
     )
 
 
@@ -131,5 +138,5 @@ def gain_nano(lines: Sequence[BillLine], settings: Settings, member_vat: str) ->
 
 def lines_of_day(office: Office, member: str, day: date) -> Sequence[BillLine]:
     """Return a member's bill lines for a settled day."""
-    found = office.value(member_day_key(member, MARKET, day.isoformat()), MemberDay)
-    return found.lines if found is not None else []
+    member_day = office.value(member_day_key(member, MARKET, day.isoformat()), MemberDay)
+    return member_day.lines if member_day is not None else []

@@ -33,7 +33,7 @@ def energy_table_page(source: Source) -> Part:
         visit, copy = visit_of(request), await source.copy()
         member = visit.account.member if visit.account else ""
         month = name.removesuffix(".csv")
-        rows = await sync_to_thread(_rows, copy, member, month, visit.words)
+        rows = await sync_to_thread(_build_rows, copy, member, month, visit.words)
         if not rows:
             raise NotFoundException
         heading = [visit.words(f"energy_table.{column}") for column in COLUMNS]
@@ -48,31 +48,36 @@ def energy_table_page(source: Source) -> Part:
 COLUMNS = ("begins", "taken", "from_community", "given", "to_community", "estimated")
 
 
-def _rows(copy: Copy, member: str, month: str, words: Words) -> list[list[str]]:
+def _build_rows(copy: Copy, member: str, month: str, words: Words) -> list[list[str]]:
     """Return a row per interval of a month's settled days: local time, kWh and quality."""
     rows, zone = [], copy.office.settings.zone
     for day in copy.energies.days_of(member):
-        found = copy.energies.curve(member, day) if day.isoformat()[:7] == month else None
-        if found is None:
+        day_curve = copy.energies.curve(member, day) if day.isoformat()[:7] == month else None
+        if day_curve is None:
             continue
         start_s, end_s = (midnight_s(day + timedelta(days=n), zone) for n in (0, 1))
-        energies = (found.taken, found.from_community, found.given, found.to_community)
-        length_s = (end_s - start_s) // len(found.taken)
-        for number, each in enumerate(zip(*energies, strict=True)):
+        energies = (
+            day_curve.taken,
+            day_curve.from_community,
+            day_curve.given,
+            day_curve.to_community,
+        )
+        length_s = (end_s - start_s) // len(day_curve.taken)
+        for number, interval_wh in enumerate(zip(*energies, strict=True)):
             begins = datetime.fromtimestamp(start_s + number * length_s, zone)
             quality = ""
-            if number in found.estimated:
+            if number in day_curve.estimated:
                 quality = words("energy_table.yes")
-            elif number in found.provisional:
+            elif number in day_curve.provisional:
                 quality = words("energy_table.provisional")
-            elif number in found.substitute:
+            elif number in day_curve.substitute:
                 quality = words("energy_table.substitute")
-            energy = (_kwh(wh, words) for wh in each)
+            energy = (_format_kwh(wh, words) for wh in interval_wh)
             rows.append([f"{begins:%Y-%m-%d %H:%M}", *energy, quality])
     return rows
 
 
-def _kwh(energy_wh: int, words: Words) -> str:
+def _format_kwh(energy_wh: int, words: Words) -> str:
     """Format energy in kWh with the decimal mark of the reader's language."""
     text = f"{energy_wh / 10**WH_DIGITS:.{WH_DIGITS}f}"
     return text.replace(".", ",") if words.language == "de" else text

@@ -25,16 +25,16 @@ def grid_co2(words: Words, settings: Settings, energy_wh: int) -> Html:
     factor = words.writing.number(Decimal(mg_per_kwh).scaleb(-3))
     energy = words.writing.energy(round(energy_wh, -2 if energy_wh < LARGE_WH else -3))
     return joined(
-        tag("p", words("co2.grid", energy, _mass(words, energy_wh * mg_per_kwh), factor)),
+        tag("p", words("co2.grid", energy, _format_mass(words, energy_wh * mg_per_kwh), factor)),
         tag("p", words("co2.note"), class_="note"),
     )
 
 
-def _mass(words: Words, mass_ug: int) -> str:
+def _format_mass(words: Words, mass_ug: int) -> str:
     """Format a mass in grams, or from 1 kg upwards in kilograms with one decimal.
 
     >>> from gridpact.apps.web.words import Words
-    >>> _mass(Words("en", "AT"), 780_400_000), _mass(Words("en", "AT"), 1_250_000_000_000)
+    >>> _format_mass(Words("en", "AT"), 780_400_000), _mass(Words("en", "AT"), 1_250_000_000_000)
     ('780\N{NO-BREAK SPACE}g', '1,250\N{NO-BREAK SPACE}kg')
     """
     mass_g = floor_divide(mass_ug + UG_PER_G // 2, UG_PER_G)

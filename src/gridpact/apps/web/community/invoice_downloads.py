@@ -35,9 +35,9 @@ def document_pages(source: Source) -> Part:
         number = name.removesuffix(".pdf")
         for member, issued in copy.documents.items():
             for period, papers in issued:
-                mine = account is not None and account.member == member
-                if any(one.number == number for one in papers.documents) and (
-                    mine or (account is not None and account.role is Role.OPERATOR)
+                is_own = account is not None and account.member == member
+                if any(document.number == number for document in papers.documents) and (
+                    is_own or (account is not None and account.role is Role.OPERATOR)
                 ):
                     path = source.folder / DOCUMENTS / period / f"{number}.pdf"
                     data = await sync_to_thread(path.read_bytes)

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 
 def paper_list(words: Words, copy: Copy, member: str) -> Html:
     """Render the invoices, newest first, and the date up to which payments are booked."""
-    papers = [paper for _, one in copy.documents.get(member, []) for paper in one.documents]
+    papers = [paper for _, bill in copy.documents.get(member, []) for paper in bill.documents]
     cancelled = {paper.cancels for paper in papers}
-    rows = (_row(words, copy, paper, cancelled) for paper in papers)
+    rows = (_render_row(words, copy, paper, cancelled) for paper in papers)
     until = copy.booked_until
     return tag(
         "section",
@@ -32,13 +32,13 @@ def paper_list(words: Words, copy: Copy, member: str) -> Html:
     )
 
 
-def _row(words: Words, copy: Copy, paper: Document, cancelled: set[str]) -> Html:
+def _render_row(words: Words, copy: Copy, paper: Document, cancelled: set[str]) -> Html:
     writing = words.writing
     kind = words.translator.render(name_kind(paper))
     if paper.number in cancelled:
         state = words("papers.cancelled")
     else:
-        state = ", ".join(_payments(words, copy, paper))
+        state = ", ".join(_describe_payments(words, copy, paper))
     return tag(
         "li",
         tag("a", f"{kind} {paper.number}", href=f"/documents/{paper.number}.pdf"),
@@ -49,28 +49,28 @@ def _row(words: Words, copy: Copy, paper: Document, cancelled: set[str]) -> Html
     )
 
 
-def _payments(words: Words, copy: Copy, paper: Document) -> Iterator[str]:
+def _describe_payments(words: Words, copy: Copy, paper: Document) -> Iterator[str]:
     """Yield the payment status of an invoice: paid, or its open amount and due date."""
     # The open amount of a cancelled invoice and its replacements is shown on the last one.
-    found = [one for one in copy.dues if one.item.documents[-1] == paper.number]
-    if not found and paper.owed_cents > 0:
+    dues = [candidate for candidate in copy.dues if candidate.item.documents[-1] == paper.number]
+    if not dues and paper.owed_cents > 0:
         yield words("papers.paid")
-    for due in found:
+    for due in dues:
         if due.waits_for:
             yield words("papers.set_off", words.writing.money(abs(due.cents)))
         else:
-            say = _gets if due.cents < 0 else _owes
+            say = _describe_credit if due.cents < 0 else _describe_debt
             yield say(words, copy, paper, due)
 
 
-def _gets(words: Words, copy: Copy, paper: Document, due: Due) -> str:
+def _describe_credit(words: Words, copy: Copy, paper: Document, due: Due) -> str:
     """Describe an amount owed to the member; for delivered energy, with the PDF's due date."""
     writing, item = words.writing, due.item
     money = writing.money(-due.cents)
     if due.sent is not None:
         return words("papers.payout", money, writing.day(due.sent))
     # Payouts go to the current account, which may differ from the one on the document.
-    ibans = {one.member.party.id: one.member.party.iban for one in copy.members}
+    ibans = {person.member.party.id: person.member.party.iban for person in copy.members}
     if copy.booked_until is not None and not ibans.get(item.member.id, item.member.iban):
         return words("papers.no_iban", money)
     if paper.kind == "invoice":
@@ -79,7 +79,7 @@ def _gets(words: Words, copy: Copy, paper: Document, due: Due) -> str:
     return words("papers.gets_late" if late else "papers.gets", money, writing.day(item.due))
 
 
-def _owes(words: Words, copy: Copy, paper: Document, due: Due) -> str:
+def _describe_debt(words: Words, copy: Copy, paper: Document, due: Due) -> str:
     """Describe the amount that the member still owes, and its due date."""
     day, until = due.sent or due.item.due, copy.booked_until
     if due.sent is not None:

@@ -44,80 +44,88 @@ def member_pages(source: Source, devices: Devices) -> Part:
         person = copy.people.get(visit.account.member) if visit.account else None
         if person is None:
             return page(visit, visit.words("member.unknown"), status=404)
-        today = _today(visit, copy, devices, person) if day is None else Html()
+        today = _render_today(visit, copy, devices, person) if day is None else Html()
         await sync_to_thread(lambda: copy.dues)  # reads all documents, once for each change
-        return _page(visit, copy, person, day, today)
+        return _render_page(visit, copy, person, day, today)
 
     return Part([show_member], [Link("/me", "member.link", frozenset({Role.MEMBER}))])
 
 
-def _page(
+def _render_page(
     visit: Visit, copy: Copy, person: Person, wanted: date | None, today: Html
 ) -> Response[Any]:
     words, days = visit.words, copy.energies.days_of(person.id)
     if wanted is not None and wanted not in days:
         text = words("member.no_day", words.writing.day(wanted))
-        return page(visit, person.member.name, tag("p", text), _others(visit, days), status=404)
+        return page(
+            visit, person.member.name, tag("p", text), _render_day_links(visit, days), status=404
+        )
     day = wanted or max(days, default=None)
     return page(
         visit,
         person.member.name,
         today,
-        _energy(visit, copy, person, day) if day else tag("p", words("member.no_days")),
-        _others(visit, days, day),
+        _render_energy(visit, copy, person, day) if day else tag("p", words("member.no_days")),
+        _render_day_links(visit, days, day),
         paper_list(words, copy, person.id),
-        _contact(visit, copy),
+        _render_contact(visit, copy),
     )
 
 
-def _today(visit: Visit, copy: Copy, devices: Devices, person: Person) -> Html:
+def _render_today(visit: Visit, copy: Copy, devices: Devices, person: Person) -> Html:
     """Render today's readings from the member's own device; empty if there are none."""
     words, zone = visit.words, copy.office.settings.zone
     day = datetime.fromtimestamp(visit.site.now_s(), zone).date()
     first_s, end_s = (midnight_s(day + timedelta(days=n), zone) for n in (0, 1))
-    seen = {one.start_s: one for one in devices.seen(person.id, first_s)}
-    if not seen:
+    readings = {reading.start_s: reading for reading in devices.seen(person.id, first_s)}
+    if not readings:
         return Html()
-    taken, given = (
-        [getattr(seen.get(start_s), register, 0) for start_s in range(first_s, end_s, INTERVAL_S)]
+    import_wh, export_wh = (
+        [
+            getattr(readings.get(start_s), register, 0)
+            for start_s in range(first_s, end_s, INTERVAL_S)
+        ]
         for register in ("import_wh", "export_wh")
     )
-    nothing = [0] * len(taken)
+    zeros = [0] * len(import_wh)
     return tag(
         "section",
         tag("h2", words("member.today")),
-        tag("p", words("member.so_far", *map(words.writing.energy, (sum(taken), sum(given))))),
-        day_chart(words, DayCurve(taken, nothing, given, nothing)),
+        tag(
+            "p",
+            words("member.so_far", *map(words.writing.energy, (sum(import_wh), sum(export_wh)))),
+        ),
+        day_chart(words, DayCurve(import_wh, zeros, export_wh, zeros)),
         id="today",
         data_live=True,
     )
 
 
-def _energy(visit: Visit, copy: Copy, person: Person, day: date) -> Html:
+def _render_energy(visit: Visit, copy: Copy, person: Person, day: date) -> Html:
     """Render a day's energy bought from and sold to the community, with its chart."""
     words, writing, office = visit.words, visit.words.writing, copy.office
     lines = lines_of_day(office, person.id, day)
-    found = copy.energies.curve(person.id, day)
-    said = []
+    day_curve = copy.energies.curve(person.id, day)
+    paragraphs = []
     for kind, key in ((LineKind.PURCHASE, "member.taken"), (LineKind.SALE, "member.given")):
         shared_wh = sum(line.energy_wh for line in lines if line.kind == kind)
-        if found is not None:
-            whole_wh = sum(found.taken if kind == LineKind.PURCHASE else found.given)
-            if whole_wh:
-                part = f"{100 * shared_wh // whole_wh}"
-                said.append(tag("p", words(key, writing.energy(round(shared_wh, -2)), part)))
+        if day_curve is not None:
+            total_wh = sum(day_curve.taken if kind == LineKind.PURCHASE else day_curve.given)
+            if total_wh:
+                part = f"{100 * shared_wh // total_wh}"
+                paragraphs.append(tag("p", words(key, writing.energy(round(shared_wh, -2)), part)))
     with suppress(InputError):  # Without a VAT rate the gain is unknown; `close` reports that.
         cents = round(gain_nano(lines, office.settings, person.member.vat) / NANO_PER_CENT)
         if cents > 0:
-            said.append(tag("p", words("member.gained", writing.money(cents)), class_="gain"))
+            paragraphs.append(tag("p", words("member.gained", writing.money(cents)), class_="gain"))
     bought_wh = sum(line.energy_wh for line in lines if line.kind == LineKind.PURCHASE)
     return tag(
         "section",
         tag("h2", writing.day(day)),
-        *said,
-        day_chart(words, found) if found is not None else Html(),
+        *paragraphs,
+        day_chart(words, day_curve) if day_curve is not None else Html(),
         grid_co2(words, office.settings, bought_wh),
-        tag("p", _table_link(visit, day)) if found is not None else Html(),
+        tag("p", _table_link(visit, day)) if day_curve is not None else Html(),
     )
 
 
@@ -126,15 +134,15 @@ def _table_link(visit: Visit, day: date) -> Html:
     return tag("a", text, href=f"/me/energy/{day:%Y-%m}.csv")
 
 
-def _others(visit: Visit, days: list[date], shown: date | None = None) -> Html:
+def _render_day_links(visit: Visit, days: list[date], current: date | None = None) -> Html:
     """Render links to the previous and the next day."""
-    if shown is None or len(days) < 2:
+    if current is None or len(days) < 2:
         return Html()
-    place, links = days.index(shown), []
-    if place:
-        links.append(_day_link(visit, days[place - 1], "member.before"))
-    if place + 1 < len(days):
-        links.append(_day_link(visit, days[place + 1], "member.after"))
+    position, links = days.index(current), []
+    if position:
+        links.append(_day_link(visit, days[position - 1], "member.before"))
+    if position + 1 < len(days):
+        links.append(_day_link(visit, days[position + 1], "member.after"))
     return tag("p", *links, class_="others")
 
 
@@ -144,7 +152,7 @@ def _day_link(visit: Visit, day: date, key: str) -> Html:
     )
 
 
-def _contact(visit: Visit, copy: Copy) -> Html:
+def _render_contact(visit: Visit, copy: Copy) -> Html:
     """Render the community's contact and the link to the device page."""
     words, settings = visit.words, copy.office.settings
     address = settings.sender.email

@@ -66,9 +66,9 @@ class Replays:
 
     def _run(self, now_s: Callable[[], int]) -> None:
         try:
-            found = audit_ledger(self._folder / LEDGER, progress=self._tell)
-            counts, record = (found.height, found.transactions), found.record_hash
-            violations, base = found.violations, found.base_height
+            audit = audit_ledger(self._folder / LEDGER, progress=self._report_progress)
+            counts, record = (audit.height, audit.transactions), audit.record_hash
+            violations, base = audit.violations, audit.base_height
         except GridpactError as error:  # no ledger, or one of a later version
             counts, record, violations = (0, 0), "", str(error).splitlines()
             base = 0
@@ -76,5 +76,5 @@ class Replays:
         with suppress(GridpactError):  # a full disk; the page has the result all the same
             write_list(self._folder / FILE, [self.last])
 
-    def _tell(self, done: int, total: int) -> None:
+    def _report_progress(self, done: int, total: int) -> None:
         self.progress = (done, total)

@@ -44,7 +44,7 @@ class Copy:
     @cached_property
     def members(self) -> list[Person]:
         """Members whose data has not been erased."""
-        return [one for one in self.people.values() if not one.is_forgotten]
+        return [person for person in self.people.values() if not person.is_forgotten]
 
     @cached_property
     def plans(self) -> dict[str, list[ClosedBill]]:
@@ -79,11 +79,11 @@ class Copy:
     @cached_property
     def documents(self) -> dict[str, list[tuple[str, ClosedBill]]]:
         """Documents of each member with their billing period, the latest first."""
-        found: dict[str, list[tuple[str, ClosedBill]]] = {number: [] for number in self.people}
+        by_member: dict[str, list[tuple[str, ClosedBill]]] = {number: [] for number in self.people}
         for period, papers in sorted(self.plans.items(), reverse=True):
-            for one in papers:
-                found[one.member].append((period, one))
-        return found
+            for bill in papers:
+                by_member[bill.member].append((period, bill))
+        return by_member
 
 
 class Source:
@@ -109,7 +109,7 @@ class Source:
     def _read(self) -> Copy:
         marks = self._marks()  # first, so that a concurrent change triggers another reload
         office = Office.open(self.folder)
-        return Copy(office, {one.id: one for one in read_people(self.folder)}, marks)
+        return Copy(office, {person.id: person for person in read_people(self.folder)}, marks)
 
     def _marks(self) -> Marks:
         """Return the inode, size and modification time of each file, to detect changes."""
@@ -118,15 +118,15 @@ class Source:
         periods = sorted((self.folder / DOCUMENTS).glob("*"))  # deliveries are recorded there
         files = map(self.folder.joinpath, FILES)
         profiles = sorted(self.folder.glob("*.toml"))
-        return tuple(_mark(path) for path in (ledger, log, *files, *profiles, *periods))
+        return tuple(_file_signature(path) for path in (ledger, log, *files, *profiles, *periods))
 
 
 FILES = (SETTINGS, OFFICE_DATABASE, REVISION, DOCUMENTS, FOLDER)
 
 
-def _mark(path: Path) -> tuple[int, int, int] | None:
+def _file_signature(path: Path) -> tuple[int, int, int] | None:
     try:
-        found = path.stat()
+        status = path.stat()
     except FileNotFoundError:
         return None
-    return found.st_ino, found.st_size, found.st_mtime_ns
+    return status.st_ino, status.st_size, status.st_mtime_ns

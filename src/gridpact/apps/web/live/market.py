@@ -43,8 +43,8 @@ def market_pages(source: LiveSource) -> Part:
             visit,
             words("market.title"),
             tag("p", words("market.what", len(market.members))),
-            _now(source, words, now),
-            _homes(words, source.scenario.members),
+            _render_current_slot(source, words, now),
+            _render_households(words, source.scenario.members),
         )
 
     @post("/homes/{name:str}")
@@ -69,22 +69,22 @@ def market_pages(source: LiveSource) -> Part:
     return Part([show_market, take_over, read_meter], running=source.running)
 
 
-def _now(source: LiveSource, words: Words, now: MarketNow) -> Html:
+def _render_current_slot(source: LiveSource, words: Words, now: MarketNow) -> Html:
     """Render the market's clock, current slot and chart of shared energy."""
-    writing, said = words.writing, []
+    writing, paragraphs = words.writing, []
     if now.problem:
-        said.append(tag("p", words("market.stopped", now.problem), class_="problem"))
+        paragraphs.append(tag("p", words("market.stopped", now.problem), class_="problem"))
     if now.slot is not None:
         key = "market.slot" if now.slot.price_micro_per_kwh is not None else "market.quiet"
-        times = (source.clock_text(one) for one in (now.slot.start_s, now.slot.end_s))
+        times = (source.clock_text(time_s) for time_s in (now.slot.start_s, now.slot.end_s))
         sides = len(now.sellers), len(now.buyers)
-        said.append(tag("p", words(key, *times, *sides, _price(words, now.slot))))
+        paragraphs.append(tag("p", words(key, *times, *sides, _format_price(words, now.slot))))
     shared = writing.energy(round(now.shared_wh, -2))
     return tag(
         "section",
         clock(source, words, now),
         tag("p", words("market.speed", 3600 // now.speed)) if now.speed > 1 else Html(),
-        *said,
+        *paragraphs,
         tag("p", words("market.shared", shared), class_="gain"),
         day_chart(words, _shared_curve(source, now)),
         id="now",
@@ -106,7 +106,7 @@ def _shared_curve(source: LiveSource, now: MarketNow) -> DayCurve:
     return curve_by_clock(source.zone, source.scenario.slot_length_s, slots)
 
 
-def _price(words: Words, slot: SlotNow) -> str:
+def _format_price(words: Words, slot: SlotNow) -> str:
     """Write a price in cents per kWh."""
     return cents_text(words, slot.price_micro_per_kwh or 0)
 
@@ -121,15 +121,15 @@ def cents_text(words: Words, price_micro_per_kwh: int) -> str:
     return words.translator.format_number(round_fraction(price_micro_per_kwh, MICRO_PER_CENT, 1))
 
 
-def _homes(words: Words, members: Sequence[Member]) -> Html:
+def _render_households(words: Words, members: Sequence[Member]) -> Html:
     """Render buttons for a sample of households with and without PV."""
-    shown = []
+    parts = []
     for title, homes in (
-        ("market.with_roof", [one for one in members if one.pv_column]),
-        ("market.without_roof", [one for one in members if not one.pv_column]),
+        ("market.with_roof", [member for member in members if member.pv_column]),
+        ("market.without_roof", [member for member in members if not member.pv_column]),
     ):
         step = max(1, len(homes) // HOMES_SHOWN)
-        names = (one.participant_id for one in homes[::step][:HOMES_SHOWN])
+        names = (member.participant_id for member in homes[::step][:HOMES_SHOWN])
         buttons = (form(f"/homes/{name}", name) for name in names)
-        shown += [tag("h3", words(title)), tag("div", *buttons, class_="homes")] * bool(homes)
-    return tag("section", tag("h2", words("market.join")), tag("p", words("market.pick")), *shown)
+        parts += [tag("h3", words(title)), tag("div", *buttons, class_="homes")] * bool(homes)
+    return tag("section", tag("h2", words("market.join")), tag("p", words("market.pick")), *parts)

@@ -47,7 +47,7 @@ def member_pages(source: LiveSource) -> Part:
     @get(["/me", "/me/limits"], guards=[only(Role.MEMBER)])
     async def show_member(request: Request[Any, Any, Any]) -> Response[Any]:
         """Show a member's own day."""
-        return _page(source, visit_of(request))
+        return _render_page(source, visit_of(request))
 
     @post("/me/limits", guards=[only(Role.MEMBER)])
     async def set_limits(
@@ -59,15 +59,15 @@ def member_pages(source: LiveSource) -> Part:
         visit = visit_of(request)
         name, words = _own_name(visit), visit.words
         try:
-            prices = [_micro(text) for text in (data.sell_above, data.buy_below)]
+            prices = [_parse_price(text) for text in (data.sell_above, data.buy_below)]
         except (ValueError, OverflowError):  # the latter for "inf"
-            return _page(source, visit, data, words("limits.no_number"))
-        limits = StandingLimits(*prices) if any(one is not None for one in prices) else None
+            return _render_page(source, visit, data, words("limits.no_number"))
+        limits = StandingLimits(*prices) if any(limit is not None for limit in prices) else None
         try:
             source.market.set_limits(name, limits)
         except InputError:
             allowed = (cents_text(words, price) for price in source.market.price_range)
-            return _page(source, visit, data, words("limits.range", *allowed))
+            return _render_page(source, visit, data, words("limits.range", *allowed))
         return Redirect("/me#today", status_code=303)
 
     link = Link("/me", "member.link", frozenset({Role.MEMBER}))
@@ -78,13 +78,13 @@ def _own_name(visit: Visit) -> str:
     return visit.account.member if visit.account else ""
 
 
-def _micro(text: str) -> int | None:
+def _parse_price(text: str) -> int | None:
     """Parse a price in cents per kWh; raise ValueError or OverflowError if it is invalid."""
     text = text.strip().replace(",", ".")
     return round(float(text) * MICRO_PER_CENT) if text else None
 
 
-def _page(
+def _render_page(
     source: LiveSource, visit: Visit, refused: Limits | None = None, problem: str = ""
 ) -> Response[Any]:
     """Render the member page, with the rejected input and the reason if there are any."""
@@ -93,8 +93,8 @@ def _page(
     return page(
         visit,
         name,
-        _today(source, words, day),
-        _limits(source, words, refused or _own_limits(words, day), problem)
+        _render_today(source, words, day),
+        _render_limits(source, words, refused or _format_limits(words, day), problem)
         if source.market.takes_limits
         else Html(),
         tag("p", tag("a", words("device.title"), href="/me/device")),
@@ -102,44 +102,46 @@ def _page(
     )
 
 
-def _today(source: LiveSource, words: Words, day: MemberDay) -> Html:
+def _render_today(source: LiveSource, words: Words, day: MemberDay) -> Html:
     """Render the day so far; the page's script keeps it up to date."""
     gained = words.translator.format_money(day.money.gained_nano, "EUR")
     pays = day.money.total_nano <= 0
     money = [
-        words.translator.format_money(-each if pays else each, "EUR")
-        for each in (day.money.total_nano, day.money.outside_nano)
+        words.translator.format_money(-amount_nano if pays else amount_nano, "EUR")
+        for amount_nano in (day.money.total_nano, day.money.outside_nano)
     ]
     return tag(
         "section",
         clock(source, words, source.market.now()),
         tag("p", words("member.gained", gained), class_="gain"),
         tag("p", words("home.pays" if pays else "home.gets", *money)),
-        day_chart(words, _curve(source, day)),
-        _orders(source, words, day),
+        day_chart(words, _build_curve(source, day)),
+        _render_orders(source, words, day),
         id="today",
         data_live=True,
     )
 
 
-def _curve(source: LiveSource, day: MemberDay) -> DayCurve:
+def _build_curve(source: LiveSource, day: MemberDay) -> DayCurve:
     slots = (
-        (one.start_s, (one.taken_wh, one.bought_wh, one.given_wh, one.sold_wh)) for one in day.slots
+        (slot.start_s, (slot.taken_wh, slot.bought_wh, slot.given_wh, slot.sold_wh))
+        for slot in day.slots
     )
     return curve_by_clock(source.zone, source.scenario.slot_length_s, slots)
 
 
-def _orders(source: LiveSource, words: Words, day: MemberDay) -> Html:
+def _render_orders(source: LiveSource, words: Words, day: MemberDay) -> Html:
     """List the last orders, the latest first."""
     if not day.orders:
         return Html()
     last = day.orders[: -ORDERS_SHOWN - 1 : -1]
     return joined(
-        tag("h2", words("home.orders")), tag("ul", *(_order(source, words, one) for one in last))
+        tag("h2", words("home.orders")),
+        tag("ul", *(_render_order(source, words, slot) for slot in last)),
     )
 
 
-def _order(source: LiveSource, words: Words, order: MemberOrder) -> Html:
+def _render_order(source: LiveSource, words: Words, order: MemberOrder) -> Html:
     """Render a sentence about an order and its traded quantity."""
     key = "home.sells" if order.side == Side.OFFER else "home.buys"
     energies = (words.writing.energy(wh) for wh in (order.traded_wh, order.energy_wh))
@@ -147,7 +149,7 @@ def _order(source: LiveSource, words: Words, order: MemberOrder) -> Html:
     return tag("li", words(key, source.clock_text(order.start_s), *energies, price))
 
 
-def _own_limits(words: Words, day: MemberDay) -> Limits:
+def _format_limits(words: Words, day: MemberDay) -> Limits:
     """Format the active price limits as form values."""
     if day.limits is None:
         return Limits()
@@ -155,13 +157,13 @@ def _own_limits(words: Words, day: MemberDay) -> Limits:
     return Limits(*("" if price is None else cents_text(words, price) for price in prices))
 
 
-def _limits(source: LiveSource, words: Words, shown: Limits, problem: str) -> Html:
+def _render_limits(source: LiveSource, words: Words, limits: Limits, problem: str) -> Html:
     """Render the form for the member's price limits."""
     shares = source.scenario.settlement is Settlement.METERED
     lowest, highest = (cents_text(words, price) for price in source.market.price_range)
     fields = (
         field(words(f"limits.{name}"), name, inputmode="decimal", value=text)
-        for name, text in msgspec.structs.asdict(shown).items()
+        for name, text in msgspec.structs.asdict(limits).items()
     )
     return tag(
         "section",

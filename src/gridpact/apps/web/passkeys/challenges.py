@@ -27,5 +27,5 @@ class Challenges:
 
     def take(self, challenge: bytes, account: int, now_s: int) -> bool:
         """Consume a challenge and return whether it is unexpired and belongs to the account."""
-        known, until_s = self._waiting.pop(challenge, (-1, 0))
-        return known == account and now_s <= until_s
+        owner, until_s = self._waiting.pop(challenge, (-1, 0))
+        return owner == account and now_s <= until_s

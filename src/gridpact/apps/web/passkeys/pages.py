@@ -45,15 +45,15 @@ ITSELF = AuthenticatorSelectionCriteria(
 @post(f"{ACCOUNT}/passkey/options", guards=GUARDS, status_code=200)
 async def new_passkey_options(request: Asked) -> dict[str, Any]:
     """Return the WebAuthn registration options."""
-    site, account = visit_of(request).site, _account(request)
-    known = passkeys_of(site.accounts.file, account.id)
+    site, account = visit_of(request).site, _current_account(request)
+    passkeys = passkeys_of(site.accounts.file, account.id)
     options = webauthn.generate_registration_options(
         rp_id=_host(request),
         rp_name=site.name,
         user_name=account.name,
         challenge=site.challenges.new(account.id, site.now_s()),
         authenticator_selection=ITSELF,
-        exclude_credentials=[PublicKeyCredentialDescriptor(id=one.id) for one in known],
+        exclude_credentials=[PublicKeyCredentialDescriptor(id=passkey.id) for passkey in passkeys],
     )
     return options_to_json_dict(options)
 
@@ -61,11 +61,11 @@ async def new_passkey_options(request: Asked) -> dict[str, Any]:
 @post(f"{ACCOUNT}/passkey", guards=GUARDS)
 async def add_passkey(request: Asked, data: JSONBody[dict[str, Any]]) -> Redirect:
     """Verify and store a new passkey of the current user."""
-    account = _account(request)
+    account = _current_account(request)
     try:
-        found = webauthn.verify_registration_response(
+        registration = webauthn.verify_registration_response(
             credential=data,
-            expected_challenge=_challenge(request, data, account.id),
+            expected_challenge=_consume_challenge(request, data, account.id),
             expected_rp_id=_host(request),
             expected_origin=_origin(request),
             require_user_verification=True,
@@ -73,7 +73,10 @@ async def add_passkey(request: Asked, data: JSONBody[dict[str, Any]]) -> Redirec
     except (WebAuthnException, ValueError, RecursionError) as error:
         raise PermissionDeniedException from error
     passkey = Passkey(
-        found.credential_id, account.id, found.credential_public_key, found.sign_count
+        registration.credential_id,
+        account.id,
+        registration.credential_public_key,
+        registration.sign_count,
     )
     keep_passkey(visit_of(request).site.accounts.file, passkey)
     return Redirect(ACCOUNT, status_code=303)
@@ -82,7 +85,7 @@ async def add_passkey(request: Asked, data: JSONBody[dict[str, Any]]) -> Redirec
 @post(f"{ACCOUNT}/passkey/remove", guards=GUARDS)
 async def remove_all(request: Asked) -> Redirect:
     """Delete all passkeys of the current user."""
-    remove_passkeys(visit_of(request).site.accounts.file, _account(request).id)
+    remove_passkeys(visit_of(request).site.accounts.file, _current_account(request).id)
     return Redirect(ACCOUNT, status_code=303)
 
 
@@ -108,9 +111,9 @@ async def sign_in_with_passkey(
         passkey = passkey_with(accounts.file, base64url_to_bytes(data.get("id", "")))
         if passkey is None:
             raise PermissionDeniedException
-        found = webauthn.verify_authentication_response(
+        authentication = webauthn.verify_authentication_response(
             credential=data,
-            expected_challenge=_challenge(request, data, ANYBODY),
+            expected_challenge=_consume_challenge(request, data, ANYBODY),
             expected_rp_id=_host(request),
             expected_origin=_origin(request),
             credential_public_key=passkey.public_key,
@@ -119,12 +122,14 @@ async def sign_in_with_passkey(
         )
     except (WebAuthnException, ValueError, RecursionError) as error:
         raise PermissionDeniedException from error
-    keep_passkey(accounts.file, passkey._replace(uses=found.new_sign_count))
-    account = next(one for one in accounts.everyone() if one.id == passkey.account)
+    keep_passkey(accounts.file, passkey._replace(uses=authentication.new_sign_count))
+    account = next(
+        candidate for candidate in accounts.everyone() if candidate.id == passkey.account
+    )
     return signed_in(request, account, back)
 
 
-def _account(request: Asked) -> Account:
+def _current_account(request: Asked) -> Account:
     """Return the current account, which the route guard has already required."""
     account = visit_of(request).account
     if account is None:
@@ -132,7 +137,7 @@ def _account(request: Asked) -> Account:
     return account
 
 
-def _challenge(request: Asked, data: dict[str, Any], account: int) -> bytes:
+def _consume_challenge(request: Asked, data: dict[str, Any], account: int) -> bytes:
     """Consume and return the signed challenge, if it is valid for the account."""
     answer = data.get("response")
     sent = answer.get("clientDataJSON", "") if isinstance(answer, dict) else ""

@@ -24,21 +24,21 @@ class Passkey(NamedTuple):
 
 def passkeys_of(file: Path, account: int) -> list[Passkey]:
     """Return all passkeys of an account."""
-    with _opened(file) as db:
+    with _open_database(file) as db:
         rows = db.execute("SELECT * FROM passkeys WHERE account = ?", (account,)).fetchall()
     return [Passkey(*row) for row in rows]
 
 
 def passkey_with(file: Path, id_: bytes) -> Passkey | None:
     """Find a passkey."""
-    with _opened(file) as db:
+    with _open_database(file) as db:
         row = db.execute("SELECT * FROM passkeys WHERE id = ?", (id_,)).fetchone()
     return None if row is None else Passkey(*row)
 
 
 def keep_passkey(file: Path, passkey: Passkey) -> None:
     """Insert a passkey, or update its signature counter."""
-    with _opened(file) as db:
+    with _open_database(file) as db:
         db.execute(
             "INSERT INTO passkeys VALUES (?, ?, ?, ?) "
             "ON CONFLICT (id) DO UPDATE SET uses = excluded.uses",
@@ -48,12 +48,12 @@ def keep_passkey(file: Path, passkey: Passkey) -> None:
 
 def remove_passkeys(file: Path, account: int) -> None:
     """Delete all passkeys of an account."""
-    with _opened(file) as db:
+    with _open_database(file) as db:
         db.execute("DELETE FROM passkeys WHERE account = ?", (account,))
 
 
 @contextmanager
-def _opened(file: Path) -> Iterator[sqlite3.Connection]:
+def _open_database(file: Path) -> Iterator[sqlite3.Connection]:
     with closing(sqlite3.connect(file)) as db, db:
         db.execute("PRAGMA foreign_keys = ON")
         yield db

@@ -45,7 +45,7 @@ A catalogue's term lists define further kinds, whose values may be comma-separat
 """
 
 
-class _Known(NamedTuple):
+class _Template(NamedTuple):
     """A text that has a translation."""
 
     pattern: re.Pattern[str]
@@ -54,9 +54,9 @@ class _Known(NamedTuple):
     translation: str
 
 
-def reason(words: Words, said: Problem | Translatable | str) -> str:
+def reason(words: Words, cause: Problem | Translatable | str) -> str:
     """Translate a message; if it has no translation, mark it up as English."""
-    problem = said if isinstance(said, Problem) else Problem("", said)
+    problem = cause if isinstance(cause, Problem) else Problem("", cause)
     english = ": ".join(filter(None, (problem.where, problem.message)))
     if words.language == SOURCE_LANGUAGE:
         return english
@@ -69,32 +69,32 @@ def reason(words: Words, said: Problem | Translatable | str) -> str:
 
 def _translate_source(words: Words, source: str | Translatable) -> str | None:
     if isinstance(source, str):
-        return _translated(words, source) if source else ""
+        return _translate_text(words, source) if source else ""
     return source.translate(words.language, words.country)
 
 
 @lru_cache(1000)  # each way to divide a long text asks about the same parts
-def _translated(words: Words, text: str) -> str | None:
+def _translate_text(words: Words, text: str) -> str | None:
     """Translate a text part by part; None if one of them has no translation."""
     for between in re.finditer(BETWEEN, text):  # values may hold a semicolon, too
-        first = _part(words, text[: between.start()])
-        rest = _translated(words, text[between.end() :]) if first else None
+        first = _translate_part(words, text[: between.start()])
+        rest = _translate_text(words, text[between.end() :]) if first else None
         if first and rest:
             return first + BETWEEN + rest
-    return _part(words, text)
+    return _translate_part(words, text)
 
 
-def _part(words: Words, text: str) -> str | None:
-    for known in _texts(words.language):
-        if found := known.pattern.fullmatch(text):
-            pairs = zip(known.kinds, found.groups(), strict=True)
-            values = [_value(words, kind, value) for kind, value in pairs]
+def _translate_part(words: Words, text: str) -> str | None:
+    for template in _load_templates(words.language):
+        if match := template.pattern.fullmatch(text):
+            pairs = zip(template.kinds, match.groups(), strict=True)
+            values = [_localise_value(words, kind, value) for kind, value in pairs]
             if None not in values:
-                return known.translation.format(*values)
+                return template.translation.format(*values)
     return None
 
 
-def _value(words: Words, kind: str, value: str) -> str | None:
+def _localise_value(words: Words, kind: str, value: str) -> str | None:
     """Localise a value; return None for an invalid date or an untranslatable text."""
     if kind == "number":
         number = value.replace(",", "")
@@ -104,29 +104,29 @@ def _value(words: Words, kind: str, value: str) -> str | None:
             return words.translator.format_date(date.fromisoformat(value))
         return None
     if kind == "text":
-        return _translated(words, value)
+        return _translate_text(words, value)
     if kind in VALUES:
         return value
-    terms = _catalogue(words.language)["terms"][kind]
-    return ", ".join(terms[one] for one in value.split(", "))
+    terms = _read_catalogue(words.language)["terms"][kind]
+    return ", ".join(terms[term] for term in value.split(", "))
 
 
 @cache
-def _texts(language: str) -> list[_Known]:
+def _load_templates(language: str) -> list[_Template]:
     """Return a language's patterns, most specific (longest literal text) first."""
-    catalogue = _catalogue(language)
+    catalogue = _read_catalogue(language)
     patterns = dict(VALUES)
     for kind, terms in catalogue["terms"].items():
-        one = "|".join(map(re.escape, terms))
-        patterns[kind] = f"(?:{one})(?:, (?:{one}))*"
+        any_term = "|".join(map(re.escape, terms))
+        patterns[kind] = f"(?:{any_term})(?:, (?:{any_term}))*"
     texts = catalogue["texts"] | catalogue["others"]
     return [
-        _Known(_pattern(text, patterns), re.findall(VALUE, text), texts[text])
+        _Template(_compile_pattern(text, patterns), re.findall(VALUE, text), texts[text])
         for text in sorted(texts, key=lambda text: -len(re.sub(VALUE, "", text)))
     ]
 
 
-def _pattern(text: str, patterns: Mapping[str, str]) -> re.Pattern[str]:
+def _compile_pattern(text: str, patterns: Mapping[str, str]) -> re.Pattern[str]:
     """Return the pattern of a text with values.
 
     A value of any kind ends where the text after it is found first. Atomic groups keep `re` from
@@ -136,10 +136,10 @@ def _pattern(text: str, patterns: Mapping[str, str]) -> re.Pattern[str]:
         re.sub(r"\\{(\w*)\\}", lambda kind: f"({patterns[kind[1]]})", re.escape(part))
         for part in re.split(r"(?=\{(?:text)?\})", text)
     )
-    return re.compile("".join(f"(?>{one})" for one in firsts) + last, re.DOTALL)
+    return re.compile("".join(f"(?>{group})" for group in firsts) + last, re.DOTALL)
 
 
 @cache
-def _catalogue(language: str) -> dict[str, Any]:
+def _read_catalogue(language: str) -> dict[str, Any]:
     """Read a language's catalogue; all languages but English have one."""
     return tomllib.loads((files(__name__) / f"{language}.toml").read_text(encoding="utf-8"))

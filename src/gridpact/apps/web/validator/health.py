@@ -30,7 +30,7 @@ class _Metrics(msgspec.Struct):
     metrics_port: int = 0
 
 
-class _Said(msgspec.Struct):
+class _HealthReport(msgspec.Struct):
     """Response of `/health`."""
 
     reason: str
@@ -46,11 +46,11 @@ def ask_health(home: Path) -> Health | None:
         connection = HTTPConnection(where.metrics_host, where.metrics_port, timeout=WAITS_S)
         try:
             connection.request("GET", "/health")
-            said = msgspec.json.decode(connection.getresponse().read(), type=_Said)
+            report = msgspec.json.decode(connection.getresponse().read(), type=_HealthReport)
         finally:
             connection.close()
     except (OSError, HTTPException, msgspec.MsgspecError):
         return None
     # The reason also contains network addresses, which must not be published.
-    named = {part.partition(" at ")[0] for part in said.reason.split("; ")}
-    return Health(said.voters, frozenset(named & set(said.voters)))
+    named = {part.partition(" at ")[0] for part in report.reason.split("; ")}
+    return Health(report.voters, frozenset(named & set(report.voters)))

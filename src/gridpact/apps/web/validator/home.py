@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from gridpact.ledger.kernel.blocks import Record
 
 
-class _Seen(NamedTuple):
+class _LedgerStatus(NamedTuple):
     """Snapshot of the public data shown on the page."""
 
     last: Record | None
@@ -46,21 +46,21 @@ def visitor_pages(source: ValidatorSource) -> Part:
         request: Request[Any, Any, Any], block: FromQuery[int] = 0
     ) -> Response[Any]:
         """Show the committed state and a block hash to compare."""
-        visit, seen = visit_of(request), await sync_to_thread(_seen, source, block)
+        visit, status = visit_of(request), await sync_to_thread(_read_status, source, block)
         words = visit.words
         return page(
             visit,
             words("validator.title"),
-            tag("p", _decided(words, seen.last)),
-            _traded(words, seen.day, source.genesis.currency),
-            _voters(words, seen.health),
-            _code(words, seen),
+            tag("p", _describe_last_block(words, status.last)),
+            _render_trading(words, status.day, source.genesis.currency),
+            _render_voters(words, status.health),
+            _render_check_code(words, status),
         )
 
     return Part([show_market], running=source.running)
 
 
-def _seen(source: ValidatorSource, block: int) -> _Seen:
+def _read_status(source: ValidatorSource, block: int) -> _LedgerStatus:
     with source.ledger() as ledger:
         height, voting = ledger.height(), ledger.value(VOTING)
         last = ledger.record(height) if height else None
@@ -69,12 +69,14 @@ def _seen(source: ValidatorSource, block: int) -> _Seen:
         is_there = 0 < block <= height and ledger.record_bytes(block) is not None
         code = record_hash(ledger.record(block)).hex() if is_there else ""
     weights = voting.weights if isinstance(voting, VotingWeights) else ()
-    voters = [name for name, _ in weights] or [one.party for one in source.genesis.validators]
+    voters = [name for name, _ in weights] or [
+        validator.party for validator in source.genesis.validators
+    ]
     health = ask_health(source.home) or Health([], frozenset())
-    return _Seen(last, day, Health(health.voters or voters, health.away), block, code)
+    return _LedgerStatus(last, day, Health(health.voters or voters, health.away), block, code)
 
 
-def _decided(words: Words, last: Record | None) -> str:
+def _describe_last_block(words: Words, last: Record | None) -> str:
     """Return a sentence with the height of the ledger and the time of its last block."""
     if last is None:
         return words("validator.nothing")
@@ -83,7 +85,7 @@ def _decided(words: Words, last: Record | None) -> str:
     return words("validator.blocks", last.height, when)
 
 
-def _traded(words: Words, day: TradedDay | None, currency: str) -> Html:
+def _render_trading(words: Words, day: TradedDay | None, currency: str) -> Html:
     """Render the trading totals of the latest day."""
     if day is None:
         return Html()
@@ -96,7 +98,7 @@ def _traded(words: Words, day: TradedDay | None, currency: str) -> Html:
     )
 
 
-def _voters(words: Words, health: Health) -> Html:
+def _render_voters(words: Words, health: Health) -> Html:
     """Render the voting validators and mark the unreachable ones."""
     rows = (
         tag("li", name, f" {words('validator.away')}" if name in health.away else "")
@@ -105,19 +107,24 @@ def _voters(words: Words, health: Health) -> Html:
     return tag("section", tag("h2", words("validator.voters")), tag("ul", *rows))
 
 
-def _code(words: Words, seen: _Seen) -> Html:
+def _render_check_code(words: Words, status: _LedgerStatus) -> Html:
     """Render a block's hash, which is the same on every validator."""
-    if seen.last is None:
+    if status.last is None:
         return Html()
-    found = tag("code", seen.code) if seen.code else words("block.none", seen.block)
+    code = tag("code", status.code) if status.code else words("block.none", status.block)
     number = field(
-        words("block.number"), "block", "number", min="1", max=f"{seen.last.height}", required=True
+        words("block.number"),
+        "block",
+        "number",
+        min="1",
+        max=f"{status.last.height}",
+        required=True,
     )
     return tag(
         "section",
         tag("h2", words("block.title")),
         tag("p", words("block.compare")),
-        tag("p", words("block.code", seen.block), " ", found),
+        tag("p", words("block.code", status.block), " ", code),
         tag("form", number, tag("button", words("block.show")), action="/#block", class_="quiet"),
         id="block",
     )

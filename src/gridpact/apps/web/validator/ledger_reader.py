@@ -22,8 +22,8 @@ class OpenLedger(LedgerStore):
 
     def value(self, key: str) -> Wire | None:
         """Return a public entry; None where there is none."""
-        found = self._value("SELECT value FROM state WHERE key = ?", key)
-        return None if found is None else decode(LEAVES[key.partition("/")[0]].wire_type, found)
+        encoded = self._value("SELECT value FROM state WHERE key = ?", key)
+        return None if encoded is None else decode(LEAVES[key.partition("/")[0]].wire_type, encoded)
 
     def has(self, key: str) -> bool:
         """Return whether a private entry exists."""

@@ -51,12 +51,12 @@ def member_pages(source: ValidatorSource) -> Part:
     async def show_bills(request: Request[Any, Any, Any]) -> Response[Any]:
         """Show a member's latest bills."""
         visit = visit_of(request)
-        papers = await sync_to_thread(_papers, source, _member(visit))
+        papers = await sync_to_thread(_list_bills, source, _require_member(visit))
         words, currency = visit.words, source.genesis.currency
-        rows = [_row(words, paper, currency) for paper in papers[:SHOWN]]
-        shown = [tag("ul", *rows, class_="documents"), tag("p", words("bills.code"), class_="note")]
+        rows = [_render_row(words, paper, currency) for paper in papers[:SHOWN]]
+        parts = [tag("ul", *rows, class_="documents"), tag("p", words("bills.code"), class_="note")]
         return page(
-            visit, words("bills.title"), *(shown if rows else [tag("p", words("bills.none"))])
+            visit, words("bills.title"), *(parts if rows else [tag("p", words("bills.none"))])
         )
 
     @get("/documents/{name:str}", guards=[only(Role.MEMBER)], media_type="application/json")
@@ -64,14 +64,14 @@ def member_pages(source: ValidatorSource) -> Part:
         """Serve the proof of a member's own bill; the file name includes the block height."""
         day, end, _ = name.partition(PROOF)
         key = credit_key if day.endswith(CORRECTED) else bill_key
-        member = _member(visit_of(request))
+        member = _require_member(visit_of(request))
         async with proving:
-            found = await sync_to_thread(
+            proof_file = await sync_to_thread(
                 _prove, source, key(member, day.removesuffix(CORRECTED)) if end else ""
             )
-        if found is None:
+        if proof_file is None:
             raise NotFoundException
-        data, height = found
+        data, height = proof_file
         headers = {"content-disposition": f'attachment; filename="{day}-block-{height}{PROOF}"'}
         return Response(data, media_type="application/json", headers=headers)
 
@@ -79,20 +79,20 @@ def member_pages(source: ValidatorSource) -> Part:
     return Part([show_bills, send_proof, check_document], [link])
 
 
-def _member(visit: Visit) -> str:
+def _require_member(visit: Visit) -> str:
     return visit.account.member if visit.account else ""
 
 
-def _papers(source: ValidatorSource, member: str) -> list[_Paper]:
+def _list_bills(source: ValidatorSource, member: str) -> list[_Paper]:
     """Return a member's bills, newest first, with each correction before its original."""
     with source.ledger() as ledger:
         bills = ledger.beginning(Bill, bill_key(member, ""))
         notes = ledger.beginning(CreditNote, credit_key(member, ""))
-    found = [_Paper(_day(key), False, bill.total_nano) for key, bill in bills.items()]
+    papers = [_Paper(_day(key), False, bill.total_nano) for key, bill in bills.items()]
     for key, credit in notes.items():
         total_nano = credit.billed_nano + credit.change.total_nano
-        found.append(_Paper(_day(key), True, total_nano))
-    return sorted(found, reverse=True)
+        papers.append(_Paper(_day(key), True, total_nano))
+    return sorted(papers, reverse=True)
 
 
 def _day(key: str) -> str:
@@ -108,7 +108,7 @@ def _prove(source: ValidatorSource, key: str) -> tuple[bytes, int] | None:
         return proof_bytes(with_genesis(prove_state(ledger, key), source.genesis)), last[0]
 
 
-def _row(words: Words, paper: _Paper, currency: str) -> Html:
+def _render_row(words: Words, paper: _Paper, currency: str) -> Html:
     name = f"{paper.day}{CORRECTED * paper.is_corrected}{PROOF}"
     amount = money_text(words, abs(paper.total_nano), currency)
     links: list[str] = [tag("a", words("bills.save"), href=f"/documents/{name}", download=True)]

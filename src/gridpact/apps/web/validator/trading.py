@@ -35,18 +35,21 @@ def last_day(ledger: OpenLedger) -> TradedDay | None:
         # Keys are in order of time, as all times have ten digits.
         times_s = max(0, last_s - LONGEST_DAY_S), last_s
         name = market.market
-        held = ledger.between(SlotState, *(slot_key(name, each) for each in times_s))
-        shared = ledger.between(SharedEnergy, *(shared_key(name, each) for each in times_s))
-        for key, slot in held.items():
+        states = ledger.between(SlotState, *(slot_key(name, item) for item in times_s))
+        shared = ledger.between(SharedEnergy, *(shared_key(name, item) for item in times_s))
+        for key, slot in states.items():
             start_s = int(key.rpartition("/")[2])
             slots.append((start_s, slot, shared.get(shared_key(name, start_s), slot)))
     if not slots:
         return None
-    day = max(slots, key=lambda each: each[0])[1].tariff.billing_day
-    of_day = [(slot, known) for _, slot, known in slots if slot.tariff.billing_day == day]
+    day = max(slots, key=lambda item: item[0])[1].tariff.billing_day
+    of_day = [(slot, result) for _, slot, result in slots if slot.tariff.billing_day == day]
     return TradedDay(
         day,
-        sum(one.traded_wh if isinstance(one, SlotState) else one.shared_wh for _, one in of_day),
-        sum(one.turnover_nano for _, one in of_day),
+        sum(
+            outcome.traded_wh if isinstance(outcome, SlotState) else outcome.shared_wh
+            for _, outcome in of_day
+        ),
+        sum(outcome.turnover_nano for _, outcome in of_day),
         all(slot.phase >= Phase.SETTLED for slot, _ in of_day),
     )

@@ -30,7 +30,7 @@ class Words:
 
     def __call__(self, key: str, *values: object) -> str:
         """Return the text for a key such as `member.yesterday`, with its placeholders filled."""
-        return _texts(self.language)[key].format(*values)
+        return _read_texts(self.language)[key].format(*values)
 
     @property
     def translator(self) -> Translator:
@@ -56,20 +56,24 @@ def language_for(accepted: str, usual: str) -> str:
             wanted.append((-float(weight or 1), name.strip().lower()[:2]))
         except ValueError:
             continue
-    known = (name for weight, name in sorted(wanted, key=lambda one: one[0]) if name in LANGUAGES)
-    return next(known, usual)
+    supported = (
+        name
+        for weight, name in sorted(wanted, key=lambda preference: preference[0])
+        if name in LANGUAGES
+    )
+    return next(supported, usual)
 
 
 @cache
-def _texts(language: str) -> dict[str, str]:
-    found = tomllib.loads((files(__name__) / f"{language}.toml").read_text(encoding="utf-8"))
-    return dict(_flat(found, ""))
+def _read_texts(language: str) -> dict[str, str]:
+    table = tomllib.loads((files(__name__) / f"{language}.toml").read_text(encoding="utf-8"))
+    return dict(_flatten(table, ""))
 
 
-def _flat(table: Mapping[str, Any], start: str) -> list[tuple[str, str]]:
-    found: list[tuple[str, str]] = []
+def _flatten(table: Mapping[str, Any], start: str) -> list[tuple[str, str]]:
+    pairs: list[tuple[str, str]] = []
     for key, value in table.items():
-        found += (
-            _flat(value, f"{start}{key}.") if isinstance(value, dict) else [(start + key, value)]
+        pairs += (
+            _flatten(value, f"{start}{key}.") if isinstance(value, dict) else [(start + key, value)]
         )
-    return found
+    return pairs

@@ -18,9 +18,9 @@ class Wording:
 
     translator: Translator
 
-    def number(self, value: Decimal, least: int = 0) -> str:
+    def number(self, value: Decimal, min_decimals: int = 0) -> str:
         """Format a number with all its decimals, and at least `least`."""
-        return self.translator.format_number(value, least)
+        return self.translator.format_number(value, min_decimals)
 
     def money(self, cents: int) -> str:
         """Format an amount in hundredths of the currency."""

@@ -41,7 +41,7 @@ def cancelling_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     ) -> Response[Any]:
         """Ask for confirmation before cancelling an invoice."""
         visit, copy = visit_of(request), await source.copy()
-        words, (name, paper) = visit.words, _document(copy, number)
+        words, (name, paper) = visit.words, _find_document(copy, number)
         text = words(
             "office.cancel.question", paper.member.name, words.writing.money(paper.owed_cents)
         )
@@ -73,7 +73,7 @@ def cancelling_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
                 tag("p", words("office.cancel.next")),
             )
 
-        name, _ = _document(copy, number)
+        name, _ = _find_document(copy, number)
         title = words("office.cancel.title", number)
         workplace.jobs.begin(title, f"{PATH}/{name}", work)
         return to_job()
@@ -81,11 +81,11 @@ def cancelling_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     return [ask_to_cancel, cancel_document]
 
 
-def _document(copy: Copy, number: str) -> tuple[str, Document]:
+def _find_document(copy: Copy, number: str) -> tuple[str, Document]:
     """Return the billing period and the invoice with this number."""
     for issued in copy.documents.values():
         for period, papers in issued:
-            for one in papers.documents:
-                if one.number == number:
-                    return period, one
+            for document in papers.documents:
+                if document.number == number:
+                    return period, document
     raise NotFoundException

@@ -9,9 +9,9 @@ from litestar.concurrency import sync_to_thread
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.community.office.components import button, button_link, counted
+from gridpact.apps.web.community.office.components import button, button_link, format_count
 from gridpact.apps.web.community.office.context import today_of
-from gridpact.apps.web.community.office.drafts import PATH, drafts_of, seen
+from gridpact.apps.web.community.office.drafts import PATH, drafts_of, hash_drafts
 from gridpact.apps.web.community.office.jobs import PageError
 from gridpact.apps.web.community.office.periods import TO_CLOSE, Period, State, periods_of
 from gridpact.apps.web.community.office.progress import to_job
@@ -43,13 +43,13 @@ def closing_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         """List billing periods."""
         visit, copy = visit_of(request), await source.copy()
         words = visit.words
-        found = await sync_to_thread(lambda: list(periods_of(copy, today_of(visit, copy))))
-        rows = (_period_row(words, copy, period) for period in in_spans(found))
+        periods = await sync_to_thread(lambda: list(periods_of(copy, today_of(visit, copy))))
+        rows = (_period_row(words, copy, period) for period in in_spans(periods))
         listed = tag("ul", *rows, class_="tasks")
         return page(
             visit,
             words("office.closing.title"),
-            listed if found else tag("p", words("office.readings.none")),
+            listed if periods else tag("p", words("office.readings.none")),
         )
 
     @post("/closing/{name:str}")
@@ -58,15 +58,17 @@ def closing_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         visit, copy = visit_of(request), await source.copy()
         words, today = visit.words, today_of(visit, copy)
         period = words.writing.period(*copy.office.settings.days_of(name))
-        shown = (await request.form()).get("seen")
+        previewed_digest = (await request.form()).get("seen")
 
         def work(office: Office, key: SigningKey, tell: Callable[[int, int], None]) -> Html:
-            if shown and shown != seen(drafts_of(office, name, today)):
+            if previewed_digest and previewed_digest != hash_drafts(drafts_of(office, name, today)):
                 raise PageError("office.drafts.meanwhile")
-            before = sum(len(one.documents) for one in read_bills(office, name))
+            before = sum(len(bill.documents) for bill in read_bills(office, name))
             pages = close(office, name, key, today, tell)
             number = len(pages) - before or len(pages)  # none are new after an interruption
-            return tag("p", words("office.closing.closed", counted(words, "documents", number)))
+            return tag(
+                "p", words("office.closing.closed", format_count(words, "documents", number))
+            )
 
         address = f"{PATH}/{name}"
         workplace.jobs.begin(words("office.closing.closing", period), address, work)
@@ -85,13 +87,13 @@ def close_button(words: Words, period: Period) -> Html:
 
 def in_spans(periods: Iterable[Period]) -> list[Period]:
     """Merge consecutive periods that wait for readings, since they may span years."""
-    found: list[Period] = []
-    for one in periods:
-        if found and found[-1].state is one.state is State.WAITING:
-            found[-1] = found[-1]._replace(first_day=one.first_day)
+    spans: list[Period] = []
+    for period in periods:
+        if spans and spans[-1].state is period.state is State.WAITING:
+            spans[-1] = spans[-1]._replace(first_day=period.first_day)
         else:
-            found.append(one)
-    return found
+            spans.append(period)
+    return spans
 
 
 def _period_row(words: Words, copy: Copy, period: Period) -> Html:

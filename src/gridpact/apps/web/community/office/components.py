@@ -44,15 +44,15 @@ def hidden(name: str, value: str) -> Html:
     return Html(tag("input", type="hidden", name_=name, value=value).removesuffix("</input>"))
 
 
-def counted(words: Words, key: str, number: int) -> str:
+def format_count(words: Words, key: str, number: int) -> str:
     """Format a count with the singular or plural form of a text."""
     return words(f"office.{key}.{'one' if number == 1 else 'more'}", number)
 
 
-def named(words: Words, names: Sequence[str]) -> str:
+def format_names(words: Words, names: Sequence[str]) -> str:
     """List members by name, or give their number if there are too many."""
     if len(names) > NAMES_MAX:
-        return counted(words, "members_of", len(names))
+        return format_count(words, "members_of", len(names))
     *first, last = names
     return words("office.and", ", ".join(first), last) if first else last
 
@@ -64,13 +64,15 @@ def bullets(texts: Iterable[str], **attributes: str | bool) -> Html:
 
 
 def reasons(
-    words: Words, said: Iterable[Problem | Translatable | str], **attributes: str | bool
+    words: Words, problems: Iterable[Problem | Translatable | str], **attributes: str | bool
 ) -> Html:
     """Render a translated list of the commands' errors or warnings."""
-    return bullets((reason(words, one) for one in said), **attributes)
+    return bullets((reason(words, problem) for problem in problems), **attributes)
 
 
-def told(words: Words, title: str, texts: Sequence[Problem | Translatable | str]) -> Html:
+def render_messages(
+    words: Words, title: str, texts: Sequence[Problem | Translatable | str]
+) -> Html:
     """Render warnings under a heading; empty if there are none."""
     return tag("section", tag("h2", words(title)), reasons(words, texts)) if texts else Html()
 
@@ -114,8 +116,8 @@ def error_text(words: Words, error: Exception) -> Html:
     if isinstance(error, PageError):
         text = words(error.key, *error.values)
         return tag("p", text, class_="problem", role="alert")
-    said = error.problems if isinstance(error, InputError) else str(error).splitlines()
-    parts = tag("p", words("office.reason")), reasons(words, said)
+    problems = error.problems if isinstance(error, InputError) else str(error).splitlines()
+    parts = tag("p", words("office.reason")), reasons(words, problems)
     return tag("div", *parts, class_="problem", role="alert")
 
 

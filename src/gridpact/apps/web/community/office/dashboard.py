@@ -9,7 +9,7 @@ from litestar import Request, Response, get
 from litestar.concurrency import sync_to_thread
 
 from gridpact.apps.web.community.office.close import close_button
-from gridpact.apps.web.community.office.components import button_link, counted, read_only
+from gridpact.apps.web.community.office.components import button_link, format_count, read_only
 from gridpact.apps.web.community.office.context import now_of, today_of
 from gridpact.apps.web.community.office.health import health
 from gridpact.apps.web.community.office.payments import list_unmatched_tasks
@@ -41,7 +41,7 @@ RECENT = 3
 
 def start_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     """Create the dashboard route."""
-    known: dict[object, list[tuple[str, Html]]] = {}
+    cache: dict[object, list[tuple[str, Html]]] = {}
     """Cache of the latest task list, because reading all invoices is slow in a large community."""
 
     @get("/")
@@ -50,30 +50,30 @@ def start_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         visit, copy = visit_of(request), await workplace.source.copy()
         words = visit.words
         job = workplace.jobs.running
-        asked = (
+        cache_key = (
             copy.marks,
             today_of(visit, copy),
             words.language,
             job.title if job else "",
         )
-        if asked not in known:
-            tasks = await sync_to_thread(lambda: list(_tasks(workplace, visit, copy)))
-            known.clear()
-            known[asked] = tasks
-        found = known[asked]
-        rows = (tag("li", tag("p", text), step) for text, step in found)
+        if cache_key not in cache:
+            tasks = await sync_to_thread(lambda: list(_list_tasks(workplace, visit, copy)))
+            cache.clear()
+            cache[cache_key] = tasks
+        open_tasks = cache[cache_key]
+        rows = (tag("li", tag("p", text), step) for text, step in open_tasks)
         return page(
             visit,
             words("office.title"),
             Html() if workplace.jobs.can_write else read_only(words, copy.office.folder.name),
-            tag("ul", *rows, class_="tasks") if found else tag("p", words("office.nothing")),
+            tag("ul", *rows, class_="tasks") if open_tasks else tag("p", words("office.nothing")),
             await sync_to_thread(health, visit, copy),
         )
 
     return [show_start]
 
 
-def _tasks(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
+def _list_tasks(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
     """Yield the description and the button of each pending task."""
     words = visit.words
     if not is_complete(copy.office.settings.sender):
@@ -97,57 +97,59 @@ def _tasks(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tuple[str
             yield text, button_link(words("office.closing.link"), "/office/closing")
     for text in missing(visit, copy):
         yield text, button_link(words("office.readings.send"), "/office/readings")
-    if not any(one.state is State.INTERRUPTED for one in periods):
-        yield from _unsent(visit, copy, periods)
-    yield from _money(visit, copy)
-    waiting = [held for one in copy.members for held in one.member.outside]
-    if number := sum(held.state in {"requested", "awaiting consent"} for held in waiting):
-        text = counted(words, "todo.consent", number)
+    if not any(item.state is State.INTERRUPTED for item in periods):
+        yield from _list_mail_tasks(visit, copy, periods)
+    yield from _list_payment_tasks(visit, copy)
+    waiting = [holding for item in copy.members for holding in item.member.outside]
+    if number := sum(holding.state in {"requested", "awaiting consent"} for holding in waiting):
+        text = format_count(words, "todo.consent", number)
         yield text, button_link(words("office.members.link"), "/office/members")
 
 
-def _unsent(visit: Visit, copy: Copy, periods: Sequence[Period]) -> Iterator[tuple[str, Html]]:
+def _list_mail_tasks(
+    visit: Visit, copy: Copy, periods: Sequence[Period]
+) -> Iterator[tuple[str, Html]]:
     """Yield a task for each recent period with unsent invoices."""
     words = visit.words
-    for period in [one for one in periods if one.papers][:RECENT]:
+    for period in [item for item in periods if item.papers][:RECENT]:
         letters = letters_of(copy.office, period.name)
         papers = by_hand(copy.office, letters)
-        mailed = [one for one in letters if one not in papers]
+        mailed = [item for item in letters if item not in papers]
         name = words.writing.period(period.first_day, period.last_day)
-        for key, some in (("letters", mailed), ("papers", papers)):
-            if number := sum(len(one.documents) for one in some):
-                text = words(f"office.todo.{key}", name, counted(words, "documents", number))
+        for key, group in (("letters", mailed), ("papers", papers)):
+            if number := sum(len(item.documents) for item in group):
+                text = words(f"office.todo.{key}", name, format_count(words, "documents", number))
                 address = f"/office/closing/{period.name}"
                 yield text, button_link(words("office.closing.open"), address)
 
 
-def _money(visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
+def _list_payment_tasks(visit: Visit, copy: Copy) -> Iterator[tuple[str, Html]]:
     """Yield tasks for overdue amounts, pending SEPA files and unmatched bank entries."""
     words, today = visit.words, today_of(visit, copy)
     to_payments = button_link(words("office.payments.link"), "/office/payments")
     late = [
-        one
-        for one in copy.dues
-        if one.cents > 0
-        and one.item.due < today
-        and not (one.sent or one.item.mandate or one.waits_for)
+        due
+        for due in copy.dues
+        if due.cents > 0
+        and due.item.due < today
+        and not (due.sent or due.item.mandate or due.waits_for)
     ]
     if late:
-        money = words.writing.money(sum(one.cents for one in late))
-        members = len({one.item.member.id for one in late})
+        money = words.writing.money(sum(due.cents for due in late))
+        members = len({due.item.member.id for due in late})
         key = "one" if members == 1 else "more"
         text = words(f"office.todo.overdue.{key}", *([members] if members > 1 else []), money)
         yield text, to_payments
     with suppress(InputError):  # the page of payments names what the settings lack
         batches = files_for_bank(copy.office, now_of(visit, copy)).batches
         sums = {
-            name: sum(max(0, sign * one.cents) for one in batches) for name, sign in SIGNS.items()
+            name: sum(max(0, sign * due.cents) for due in batches) for name, sign in SIGNS.items()
         }
         if batches:
-            said = [
+            sentences = [
                 words(f"office.todo.bank.{name}", words.writing.money(cents))
                 for name, cents in sums.items()
                 if cents
             ]
-            yield " ".join(said), to_payments
+            yield " ".join(sentences), to_payments
     yield from list_unmatched_tasks(copy, words)

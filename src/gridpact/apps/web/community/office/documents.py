@@ -52,21 +52,21 @@ def document_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         visit, copy = visit_of(request), await source.copy()
         if name not in copy.plans:  # closing it was refused
             return Redirect(PATH, status_code=303)
-        period = await sync_to_thread(_period, visit, copy, name)
+        period = await sync_to_thread(_find_period, visit, copy, name)
         letters = (
             await sync_to_thread(letters_of, copy.office, name)
             if period.state in {State.ISSUED, State.REPLACING}
             else []
         )
-        return _page(visit, copy, period, letters)
+        return _render_page(visit, copy, period, letters)
 
     @get("/closing/{name:str}/documents.zip")
     async def send_archive(request: Request[Any, Any, Any], name: FromPath[str]) -> Response[bytes]:
         """Send all documents in one file."""
         visit, copy = visit_of(request), await source.copy()
-        period = await sync_to_thread(_period, visit, copy, name)
-        data = await sync_to_thread(_archive, _paths(copy, period))
-        return _file(data, "application/zip", f"{name}.zip")
+        period = await sync_to_thread(_find_period, visit, copy, name)
+        data = await sync_to_thread(_zip_files, _list_paths(copy, period))
+        return _file_response(data, "application/zip", f"{name}.zip")
 
     @get("/closing/{name:str}/print.pdf")
     async def send_pages(
@@ -74,33 +74,33 @@ def document_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     ) -> Response[bytes]:
         """Serve one PDF for printing, with all invoices or only those not sent by e-mail."""
         visit, copy = visit_of(request), await source.copy()
-        period = await sync_to_thread(_period, visit, copy, name)
+        period = await sync_to_thread(_find_period, visit, copy, name)
         numbers = None
         if paper:
             letters = await sync_to_thread(letters_of, copy.office, name)
             papers = by_hand(copy.office, letters)
-            numbers = {document.number for one in papers for document in one.documents}
-        data = await sync_to_thread(_together, _paths(copy, period, numbers))
-        return _file(data, "application/pdf", f"{name}.pdf")
+            numbers = {document.number for bill in papers for document in bill.documents}
+        data = await sync_to_thread(_merge_pdfs, _list_paths(copy, period, numbers))
+        return _file_response(data, "application/pdf", f"{name}.pdf")
 
     return [show_period, send_archive, send_pages]
 
 
-def _period(visit: Visit, copy: Copy, name: str) -> Period:
-    for one in periods_of(copy, today_of(visit, copy)):
-        if one.name == name and one.papers:
-            return one
+def _find_period(visit: Visit, copy: Copy, name: str) -> Period:
+    for period in periods_of(copy, today_of(visit, copy)):
+        if period.name == name and period.papers:
+            return period
     raise NotFoundException
 
 
-def _paths(copy: Copy, period: Period, numbers: set[str] | None = None) -> list[Path]:
+def _list_paths(copy: Copy, period: Period, numbers: set[str] | None = None) -> list[Path]:
     folder = copy.office.folder / DOCUMENTS / period.name
-    found = [paper.number for one in period.papers for paper in one.documents]
-    paths = [folder / f"{one}.pdf" for one in found if numbers is None or one in numbers]
+    all_numbers = [paper.number for item in period.papers for paper in item.documents]
+    paths = [folder / f"{item}.pdf" for item in all_numbers if numbers is None or item in numbers]
     return [path for path in paths if path.exists()]
 
 
-def _archive(paths: Sequence[Path]) -> bytes:
+def _zip_files(paths: Sequence[Path]) -> bytes:
     stream = io.BytesIO()
     with zipfile.ZipFile(stream, "w") as archive:  # PDFs are compressed already
         for path in paths:
@@ -108,7 +108,7 @@ def _archive(paths: Sequence[Path]) -> bytes:
     return stream.getvalue()
 
 
-def _together(paths: Sequence[Path]) -> bytes:
+def _merge_pdfs(paths: Sequence[Path]) -> bytes:
     """Concatenate several PDFs."""
     if not paths:
         raise NotFoundException
@@ -120,16 +120,18 @@ def _together(paths: Sequence[Path]) -> bytes:
     return stream.getvalue()
 
 
-def _file(data: bytes, kind: str, name: str) -> Response[bytes]:
+def _file_response(data: bytes, kind: str, name: str) -> Response[bytes]:
     headers = {"content-disposition": f'attachment; filename="{name}"'}
     return Response(data, media_type=kind, headers=headers)
 
 
-def _page(visit: Visit, copy: Copy, period: Period, letters: Sequence[Letter]) -> Response[Any]:
+def _render_page(
+    visit: Visit, copy: Copy, period: Period, letters: Sequence[Letter]
+) -> Response[Any]:
     words, writing = visit.words, visit.words.writing
     address = f"{PATH}/{period.name}"
-    papers = [paper for one in period.papers for paper in one.documents]
-    cancelled = {one.cancels for one in papers}
+    papers = [paper for item in period.papers for paper in item.documents]
+    cancelled = {item.cancels for item in papers}
     return page(
         visit,
         writing.period(period.first_day, period.last_day),
@@ -141,12 +143,12 @@ def _page(visit: Visit, copy: Copy, period: Period, letters: Sequence[Letter]) -
             " · ",
             tag("a", words("office.documents_zip"), href=f"{address}/documents.zip"),
         ),
-        tag("ul", *(_row(words, one, cancelled) for one in papers), class_="documents"),
+        tag("ul", *(_render_row(words, item, cancelled) for item in papers), class_="documents"),
         way_back(words("office.closing.all"), PATH),
     )
 
 
-def _row(words: Words, paper: Document, cancelled: set[str]) -> Html:
+def _render_row(words: Words, paper: Document, cancelled: set[str]) -> Html:
     """Render an invoice's row, with a cancellation link if it can still be cancelled."""
     writing = words.writing
     kind = words.translator.render(name_kind(paper))

@@ -11,7 +11,13 @@ from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
-from gridpact.apps.web.community.office.components import button, counted, hidden, reasons, way_back
+from gridpact.apps.web.community.office.components import (
+    button,
+    format_count,
+    hidden,
+    reasons,
+    way_back,
+)
 from gridpact.apps.web.community.office.context import today_of
 from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import visit_of
@@ -45,18 +51,21 @@ def draft_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         """List the draft invoices of a period."""
         visit, copy = visit_of(request), await source.copy()
         words, today = visit.words, today_of(visit, copy)
-        found = await sync_to_thread(drafts_of, copy.office, name, today)
+        documents = await sync_to_thread(drafts_of, copy.office, name, today)
         address = f"{PATH}/{name}"
-        rows = (_row(words, one, f"{address}/preview/{n}") for n, one in enumerate(found))
+        rows = (
+            _render_row(words, document, f"{address}/preview/{n}")
+            for n, document in enumerate(documents)
+        )
         title = words.writing.period(*copy.office.settings.days_of(name))
         return page(
             visit,
             words("office.drafts.title", title),
-            _sums(words, found),
+            _render_sums(words, documents),
             reasons(words, find_period_marks(copy.office, copy.members, name).describe()),
             tag("ul", *rows, class_="documents"),
             tag("p", words("office.drafts.note")),
-            button(words("office.drafts.close"), address, hidden("seen", seen(found))),
+            button(words("office.drafts.close"), address, hidden("seen", hash_drafts(documents))),
             way_back(words("office.drafts.later"), PATH),
         )
 
@@ -66,10 +75,10 @@ def draft_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     ) -> Response[bytes]:
         """Serve one draft invoice as a PDF marked as a preview."""
         visit, copy = visit_of(request), await source.copy()
-        found = await sync_to_thread(drafts_of, copy.office, name, today_of(visit, copy))
-        if not 0 <= place < len(found):
+        documents = await sync_to_thread(drafts_of, copy.office, name, today_of(visit, copy))
+        if not 0 <= place < len(documents):
             raise NotFoundException
-        preview = dataclasses.replace(found[place], number="", check_code="")
+        preview = dataclasses.replace(documents[place], number="", check_code="")
         data = await sync_to_thread(write_pdf, preview)
         return Response(data, media_type="application/pdf")
 
@@ -78,25 +87,31 @@ def draft_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 def drafts_of(office: Office, period: str, today: date) -> list[Document]:
     """Return the documents that closing a period would issue."""
-    return [paper for one in drafts(office, period, today) for paper in one.documents]
+    return [paper for bill in drafts(office, period, today) for paper in bill.documents]
 
 
-def seen(found: Sequence[Document]) -> str:
+def hash_drafts(documents: Sequence[Document]) -> str:
     """Return a hash of the members and amounts, to detect changes since the preview."""
-    amounts = [(one.member.id, one.kind, one.replaces, one.due_cents) for one in found]
+    amounts = [
+        (document.member.id, document.kind, document.replaces, document.due_cents)
+        for document in documents
+    ]
     return sha256(msgspec.json.encode(amounts)).hex()
 
 
-def _sums(words: Words, found: Sequence[Document]) -> Html:
+def _render_sums(words: Words, documents: Sequence[Document]) -> Html:
     """Render the totals that members would pay and receive."""
     sums = {"invoice": 0, "self_billed": 0}
-    for one in found:
-        sums[one.kind] += one.due_cents
+    for document in documents:
+        sums[document.kind] += document.due_cents
     pay, get_ = map(words.writing.money, sums.values())
-    return tag("p", words("office.drafts.sums", counted(words, "documents", len(found)), pay, get_))
+    return tag(
+        "p",
+        words("office.drafts.sums", format_count(words, "documents", len(documents)), pay, get_),
+    )
 
 
-def _row(words: Words, paper: Document, address: str) -> Html:
+def _render_row(words: Words, paper: Document, address: str) -> Html:
     return tag(
         "li",
         tag("a", paper.member.name, href=address),

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from litestar import Request, Response, get
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.community.office.components import named, table
+from gridpact.apps.web.community.office.components import format_names, table
 from gridpact.apps.web.community.office.context import today_of
 from gridpact.apps.web.community.office.periods import periods_of
 from gridpact.apps.web.layout import page
@@ -37,31 +37,40 @@ def gain_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     async def show_gains(request: Request[Any, Any, Any]) -> Response[Any]:
         """Show each member's gain in recent periods."""
         visit, copy = visit_of(request), await workplace.source.copy()
-        return await sync_to_thread(_page, visit, copy)
+        return await sync_to_thread(_render_page, visit, copy)
 
     return [show_gains]
 
 
-def _page(visit: Visit, copy: Copy) -> Response[Any]:
+def _render_page(visit: Visit, copy: Copy) -> Response[Any]:
     words, writing = visit.words, visit.words.writing
-    found = [one for one in periods_of(copy, today_of(visit, copy)) if one.papers][:PERIODS_MAX]
-    title = words("office.gains.title")
-    if not found:
-        return page(visit, title, tag("p", words("office.gains.none")))
-    gains = [gains_cents(one.papers) for one in found]
-    names = [writing.period(one.first_day, one.last_day) for one in found]
-    rows = [
-        [_name(words, one), *(_cell(writing, some.get(one.id)) for some in gains)]
-        for one in copy.people.values()
-        if any(one.id in some for some in gains)
+    periods = [item for item in periods_of(copy, today_of(visit, copy)) if item.papers][
+        :PERIODS_MAX
     ]
-    losers = [_name(words, copy.people[each]) for each, cents in gains[0].items() if cents < 0]
+    title = words("office.gains.title")
+    if not periods:
+        return page(visit, title, tag("p", words("office.gains.none")))
+    gains = [gains_cents(item.papers) for item in periods]
+    names = [writing.period(item.first_day, item.last_day) for item in periods]
+    rows = [
+        [
+            _format_name(words, item),
+            *(_render_cell(writing, period_gains.get(item.id)) for period_gains in gains),
+        ]
+        for item in copy.people.values()
+        if any(item.id in period_gains for period_gains in gains)
+    ]
+    losers = [
+        _format_name(words, copy.people[member_id])
+        for member_id, cents in gains[0].items()
+        if cents < 0
+    ]
     together = writing.money(sum(gains[0].values()))
     return page(
         visit,
         title,
         tag("p", words("office.gains.together", names[0], together)),
-        tag("p", words("office.gains.lost", named(words, losers)), class_="problem")
+        tag("p", words("office.gains.lost", format_names(words, losers)), class_="problem")
         if losers
         else tag("p", words("office.gains.all")),
         table(title, [words("office.gains.member"), *names], rows),
@@ -69,7 +78,7 @@ def _page(visit: Visit, copy: Copy) -> Response[Any]:
     )
 
 
-def _name(words: Words, person: Person) -> str:
+def _format_name(words: Words, person: Person) -> str:
     return words("office.gains.former") if person.is_forgotten else person.member.name
 
 
@@ -79,23 +88,23 @@ def gains_cents(issued: Sequence[ClosedBill]) -> dict[str, int]:
     The gain is the amount by which the same energy would otherwise have cost more or earned less.
     Cancelled invoices are excluded.
     """
-    cancelled = {paper.cancels for one in issued for paper in one.documents}
-    found: dict[str, int] = {}
-    for one in issued:
-        for paper in one.documents:
+    cancelled = {paper.cancels for bill in issued for paper in bill.documents}
+    cents_by_member: dict[str, int] = {}
+    for bill in issued:
+        for paper in bill.documents:
             if paper.cancels or paper.number in cancelled:
                 continue
             elsewhere, total = paper.elsewhere_cents, paper.total_cents
             if elsewhere is None and total < 0:  # refunds an earlier excess
                 continue
             gain = (elsewhere or 0) - total
-            found[one.member] = found.get(one.member, 0) + (
+            cents_by_member[bill.member] = cents_by_member.get(bill.member, 0) + (
                 gain if paper.kind == "invoice" else -gain
             )
-    return found
+    return cents_by_member
 
 
-def _cell(writing: Wording, cents: int | None) -> Html:
+def _render_cell(writing: Wording, cents: int | None) -> Html:
     if cents is None:
         return Html()
     return tag("span", writing.money(cents), class_="loss" if cents < 0 else False)

@@ -31,7 +31,7 @@ def health(visit: Visit, copy: Copy) -> Html:
     words = visit.words
     rows = (
         joined(tag("dt", words(f"office.health.{key}")), tag("dd", text, class_=bad and "loss"))
-        for key, text, bad in _facts(visit, copy)
+        for key, text, bad in _list_status_lines(visit, copy)
     )
     command = f"gridpact community backup {copy.office.folder.name} /media/usb"
     return tag(
@@ -42,15 +42,15 @@ def health(visit: Visit, copy: Copy) -> Html:
     )
 
 
-def _facts(visit: Visit, copy: Copy) -> Iterator[tuple[str, str, bool]]:
+def _list_status_lines(visit: Visit, copy: Copy) -> Iterator[tuple[str, str, bool]]:
     """Yield the key, the text and a warning flag of each status line."""
     words, folder, zone = visit.words, copy.office.folder, copy.office.settings.zone
     writing, now = words.writing, now_of(visit, copy)
     if settled := copy.office.open_days():
         yield "settled", writing.day(settled[-1]), False
     if backups := read_list(folder / LAST, Backup):
-        made = backups[-1].made.astimezone(zone)
-        yield "backup", writing.day(made.date()), now - made > timedelta(BACKUP_DAYS)
+        backup_time = backups[-1].made.astimezone(zone)
+        yield "backup", writing.day(backup_time.date()), now - backup_time > timedelta(BACKUP_DAYS)
     else:
         yield "backup", words("office.health.no_backup"), True
     if audits := read_list(folder / FILE, Finding):

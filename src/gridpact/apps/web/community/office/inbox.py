@@ -104,9 +104,9 @@ def inbox_routes(workplace: Workplace) -> list[HTTPRouteHandler]:
     folder = workplace.source.folder
 
     def find_held(digest: str) -> HeldFile:
-        for held in list_held(folder):
-            if held.sha256 == digest:
-                return held
+        for held_file in list_held(folder):
+            if held_file.sha256 == digest:
+                return held_file
         raise NotFoundException
 
     @post("/inbox/{digest:str}")
@@ -135,15 +135,19 @@ def render_held_files(words: Words, folder: Path) -> Html:
     """Render the files that wait for a person, with their reasons; empty if there are none."""
     translator = words.translator
     rows = []
-    for held in list_held(folder):
-        address = f"/office/inbox/{held.sha256}"
-        text = tag("div", tag("h3", held.name), tag("p", translator.render(held.reason.describe())))
+    for held_file in list_held(folder):
+        address = f"/office/inbox/{held_file.sha256}"
+        text = tag(
+            "div",
+            tag("h3", held_file.name),
+            tag("p", translator.render(held_file.reason.describe())),
+        )
         buttons = (
             button(words("office.check"), address),
             button(translator.gettext("Do not import"), f"{address}/reject", quiet=True),
         )
         # A file that could not be opened has no digest, and no button could do anything with it.
-        rows.append(tag("li", text, tag("div", *buttons) if held.sha256 else Html()))
+        rows.append(tag("li", text, tag("div", *buttons) if held_file.sha256 else Html()))
     if not rows:
         return Html()
     title = tag("h2", translator.gettext("Files waiting in the inbox"))

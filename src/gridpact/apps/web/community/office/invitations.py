@@ -52,9 +52,11 @@ def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     ) -> Response[Any]:
         """Create a member's invitation link and show it once."""
         visit, copy = visit_of(request), await source.copy()
-        person = _member(copy, number)
-        name, link = _link(visit, copy, person.id, Role.MEMBER)
-        return _page(visit, person.member.name, name, link, _by_mail(visit, copy, person))
+        person = _find_member(copy, number)
+        name, link = _create_invitation(visit, copy, person.id, Role.MEMBER)
+        return _render_page(
+            visit, person.member.name, name, link, _render_mail_offer(visit, copy, person)
+        )
 
     @post("/members/{number:str}/letter")
     async def invite_by_mail(
@@ -64,10 +66,10 @@ def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         visit, copy = visit_of(request), await source.copy()
         if is_local(visit.address):
             raise PageError("office.invitation.local")
-        words, person = visit.words, _member(copy, number)
+        words, person = visit.words, _find_member(copy, number)
         own = Words(language_for(copy.office.settings.language, "en"), words.country)
         community, days = copy.office.settings.name, INVITED_S // SECONDS_PER_DAY
-        name, link = _link(visit, copy, person.id, Role.MEMBER)
+        name, link = _create_invitation(visit, copy, person.id, Role.MEMBER)
         text = own("office.invitation.letter", person.member.name, link, days, name, community)
         await sync_to_thread(
             send_text,
@@ -88,8 +90,8 @@ def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     ) -> Response[Any]:
         """Create an auditor's invitation link and show it once."""
         visit, copy = visit_of(request), await source.copy()
-        name, link = _link(visit, copy, data.name, Role.AUDITOR)
-        return _page(visit, name, name, link)
+        name, link = _create_invitation(visit, copy, data.name, Role.AUDITOR)
+        return _render_page(visit, name, name, link)
 
     return [invite_member, invite_by_mail, invite_auditor]
 
@@ -97,7 +99,7 @@ def invitation_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 def auditors(visit: Visit) -> Html:
     """Render the list of auditors and a form for an invitation or password reset."""
     words, everyone = visit.words, visit.site.accounts.everyone()
-    names = [one.name for one in everyone if one.role is Role.AUDITOR]
+    names = [account.name for account in everyone if account.role is Role.AUDITOR]
     return tag(
         "section",
         tag("h2", words("office.auditors.title")),
@@ -111,20 +113,20 @@ def auditors(visit: Visit) -> Html:
     )
 
 
-def _member(copy: Copy, number: str) -> Person:
-    found = next((one for one in copy.members if one.id == number), None)
-    if found is None:
+def _find_member(copy: Copy, number: str) -> Person:
+    person = next((candidate for candidate in copy.members if candidate.id == number), None)
+    if person is None:
         raise NotFoundException
-    return found
+    return person
 
 
-def _link(visit: Visit, copy: Copy, name: str, role: Role) -> tuple[str, str]:
+def _create_invitation(visit: Visit, copy: Copy, name: str, role: Role) -> tuple[str, str]:
     """Invite a person; return the name for signing in, and the link."""
-    found, path = invite(visit.site.accounts, copy.members, name, role, visit.site.now_s())
-    return found, f"{visit.address}{path}"
+    account_name, path = invite(visit.site.accounts, copy.members, name, role, visit.site.now_s())
+    return account_name, f"{visit.address}{path}"
 
 
-def _page(visit: Visit, person: str, name: str, link: str, *more: Html) -> Response[Any]:
+def _render_page(visit: Visit, person: str, name: str, link: str, *more: Html) -> Response[Any]:
     words = visit.words
     return page(
         visit,
@@ -140,7 +142,7 @@ def _page(visit: Visit, person: str, name: str, link: str, *more: Html) -> Respo
     )
 
 
-def _by_mail(visit: Visit, copy: Copy, person: Person) -> Html:
+def _render_mail_offer(visit: Visit, copy: Copy, person: Person) -> Html:
     has_mail = copy.office.settings.mail.server and address_of(person.member.party)
     if is_local(visit.address) or not has_mail:
         return Html()

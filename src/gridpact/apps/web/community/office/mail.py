@@ -8,7 +8,7 @@ from litestar import Request, post
 from litestar.params import FromPath, FromQuery
 from litestar.response import Redirect
 
-from gridpact.apps.web.community.office.components import bullets, button, counted
+from gridpact.apps.web.community.office.components import bullets, button, format_count
 from gridpact.apps.web.community.office.context import now_of
 from gridpact.apps.web.community.office.drafts import PATH
 from gridpact.apps.web.community.office.progress import to_job
@@ -44,7 +44,7 @@ def letter_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
         def work(office: Office, _: SigningKey, tell: Callable[[int, int], None]) -> Html:
             letters = letters_of(office, name, [again] if again else [])
-            mailed = [one for one in letters if one.documents and one.address]
+            mailed = [item for item in letters if item.documents and item.address]
             refused, sent = [], 0
             password = workplace.mail_password
             for letter, wrong in (
@@ -56,7 +56,7 @@ def letter_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
                 sent += not wrong
                 tell(sent + len(refused), len(mailed))
             return joined(
-                tag("p", words("office.letters.sent", counted(words, "letters.number", sent))),
+                tag("p", words("office.letters.sent", format_count(words, "letters.number", sent))),
                 bullets(refused, class_="problem"),
             )
 
@@ -72,8 +72,8 @@ def letter_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         def work(office: Office, _: SigningKey, tell: Callable[[int, int], None]) -> Html:
             letters = by_hand(office, letters_of(office, name))
             hand_over(office, name, letters, now)
-            number = sum(len(one.documents) for one in letters)
-            return tag("p", words("office.letters.noted", counted(words, "documents", number)))
+            number = sum(len(item.documents) for item in letters)
+            return tag("p", words("office.letters.noted", format_count(words, "documents", number)))
 
         workplace.jobs.begin(words("office.letters.handed"), f"{PATH}/{name}", work)
         return to_job()
@@ -86,19 +86,19 @@ def sending(words: Words, copy: Copy, letters: Sequence[Letter], address: str) -
     parts, has_mail = [], bool(copy.office.settings.mail.server)
     if not has_mail:
         parts.append(tag("p", words("office.letters.no_server"), class_="note"))
-    elif mailed := sum(bool(one.documents and one.address) for one in letters):
-        text = words("office.letters.send", counted(words, "letters.number", mailed))
+    elif mailed := sum(bool(letter.documents and letter.address) for letter in letters):
+        text = words("office.letters.send", format_count(words, "letters.number", mailed))
         parts.append(button(text, f"{address}/letters"))
     if papers := by_hand(copy.office, letters):
-        number = counted(words, "documents", sum(len(one.documents) for one in papers))
-        names = ", ".join(one.name for one in papers)
+        number = format_count(words, "documents", sum(len(letter.documents) for letter in papers))
+        names = ", ".join(letter.name for letter in papers)
         text = words("office.letters.print", names) if has_mail else ""
         link = tag("a", words("office.letters.paper"), href=f"{address}/print.pdf?paper=true")
         parts.append(tag("p", text or words("office.letters.waiting", number), " ", link))
         parts.append(button(words("office.letters.handed"), f"{address}/handed", quiet=True))
-    for one in letters:
-        for number in one.unanswered:
-            parts.append(tag("p", words("office.letters.unanswered", number, one.name)))
+    for letter in letters:
+        for number in letter.unanswered:
+            parts.append(tag("p", words("office.letters.unanswered", number, letter.name)))
             again = button(words("office.letters.again"), f"{address}/letters?again={number}")
             parts.append(again)
     return joined(*parts) if parts else tag("p", words("office.letters.all"))

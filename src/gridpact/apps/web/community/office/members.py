@@ -9,12 +9,12 @@ from litestar.concurrency import sync_to_thread
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.community.office.changes import corrected
+from gridpact.apps.web.community.office.changes import render_corrections
 from gridpact.apps.web.community.office.components import (
     bullets,
     button,
     reasons,
-    told,
+    render_messages,
     way_back,
 )
 from gridpact.apps.web.community.office.context import today_of
@@ -53,9 +53,9 @@ def member_table_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         """Show the members and the upload form for the member table."""
         visit, copy = visit_of(request), await source.copy()
         words = visit.words
-        accounts = {one.member: one for one in visit.site.accounts.everyone()}
+        accounts = {entry.member: entry for entry in visit.site.accounts.everyone()}
         today = today_of(visit, copy)
-        rows = (_row(words, one, accounts.get(one.id), today) for one in copy.members)
+        rows = (_render_row(words, entry, accounts.get(entry.id), today) for entry in copy.members)
         return page(
             visit,
             words("office.members.title"),
@@ -78,14 +78,14 @@ def member_table_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         """Preview the changes that a member table would make."""
         visit, copy = visit_of(request), await source.copy()
         words, (path, *_) = visit.words, uploads.paths(key)
-        found = await sync_to_thread(update_of, copy.office, path)
-        changes = found.joined or found.changed or found.tasks
+        update = await sync_to_thread(update_of, copy.office, path)
+        changes = update.joined or update.changed or update.tasks
         return page(
             visit,
             words("office.preview"),
-            _what(words, found),
+            _render_update(words, update),
             button(words("office.apply"), f"{PATH}/table/{key}") if changes else Html(),
-            told(words, "office.remarks", found.remarks),
+            render_messages(words, "office.remarks", update.remarks),
             way_back(words("office.others"), PATH),
         )
 
@@ -95,15 +95,15 @@ def member_table_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         words, (path, *_) = visit_of(request).words, uploads.paths(key)
 
         def work(office: Office, own: SigningKey, _: Callable[[int, int], None]) -> Html:
-            found = update_of(office, path)
-            apply_update(office, found, own)
+            update = update_of(office, path)
+            apply_update(office, update, own)
             uploads.remove(key)
             done = (
                 tag("p", words("office.applied"))
-                if found.joined or found.changed or found.tasks
+                if update.joined or update.changed or update.tasks
                 else Html()
             )
-            return joined(done, _what(words, found))
+            return joined(done, _render_update(words, update))
 
         workplace.jobs.begin(words("office.members.applying"), PATH, work)
         return to_job()
@@ -111,60 +111,62 @@ def member_table_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     return [show_members, send_table, preview_table, apply_table]
 
 
-def _row(words: Words, person: Person, account: Account | None, today: date) -> Html:
-    points = [one for one in person.member.points if one.last_day >= today]
-    former = [one for one in person.member.points if one.last_day < today]
+def _render_row(words: Words, person: Person, account: Account | None, today: date) -> Html:
+    points = [holding for holding in person.member.points if holding.last_day >= today]
+    former = [holding for holding in person.member.points if holding.last_day < today]
     number = words.translator.gettext("Member number {number}", number=person.member.party.id)
     key = "again" if account else "invite"
     return tag(
         "li",
         tag("h2", person.member.name),
         button(words(f"office.invitation.{key}"), f"{PATH}/{person.id}/invitation", quiet=True),
-        bullets([number, *(_point(words, one) for one in points)]),
+        bullets([number, *(_render_point(words, holding) for holding in points)]),
         tag(
             "details",
             tag("summary", words("office.members.former")),
-            bullets(_point(words, one) for one in former),
+            bullets(_render_point(words, holding) for holding in former),
         )
         if former
         else Html(),
     )
 
 
-def _point(words: Words, one: Holding) -> Html:
+def _render_point(words: Words, holding: Holding) -> Html:
     """Render a metering point with its state and its start and end dates."""
-    writing, parts = words.writing, [words(f"office.state.{one.state.replace(' ', '_')}")]
-    if one.first_day > FIRST_DATE:
-        parts.append(words("office.members.from", writing.day(one.first_day)))
-    if one.last_day < LAST_DATE:
-        parts.append(words("office.members.to", writing.day(one.last_day)))
-    return joined(tag("code", one.point), " ", tag("span", ", ".join(parts)))
+    writing, parts = words.writing, [words(f"office.state.{holding.state.replace(' ', '_')}")]
+    if holding.first_day > FIRST_DATE:
+        parts.append(words("office.members.from", writing.day(holding.first_day)))
+    if holding.last_day < LAST_DATE:
+        parts.append(words("office.members.to", writing.day(holding.last_day)))
+    return joined(tag("code", holding.point), " ", tag("span", ", ".join(parts)))
 
 
-def _what(words: Words, found: Update) -> Html:
+def _render_update(words: Words, update: Update) -> Html:
     """Render the changes that a member table makes."""
-    if not (found.joined or found.changed):
-        if not found.tasks:
+    if not (update.joined or update.changed):
+        if not update.tasks:
             return tag("p", words("office.members.nothing"))
         text = Message(
-            "Settles {count} day again.", "Settles {count} days again.", count=found.settled_days
+            "Settles {count} day again.", "Settles {count} days again.", count=update.settled_days
         )
-        return joined(tag("p", words.translator.render(text)), corrected(words, found.changes))
+        return joined(
+            tag("p", words.translator.render(text)), render_corrections(words, update.changes)
+        )
     return joined(
         *(
             tag(
                 "section",
                 tag("h2", words(f"office.members.{key}")),
-                reasons(words, map(_line, lines)),
+                reasons(words, map(_split_change, lines)),
             )
-            for key, lines in (("joined", found.joined), ("changed", found.changed))
+            for key, lines in (("joined", update.joined), ("changed", update.changed))
             if lines
         ),
-        corrected(words, found.changes),
+        render_corrections(words, update.changes),
     )
 
 
-def _line(text: str) -> Problem:
+def _split_change(text: str) -> Problem:
     """Split a change description into the member's name and the change."""
     name, _, what = text.partition("; ")
     return Problem(name, what)

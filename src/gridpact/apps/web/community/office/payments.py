@@ -14,7 +14,7 @@ from gridpact.apps.web.community.office.components import (
     bullets,
     button,
     button_link,
-    counted,
+    format_count,
     reasons,
     way_back,
 )
@@ -82,9 +82,9 @@ def payment_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         def work(office: Office, _: SigningKey, tell: Callable[[int, int], None]) -> Html:
             written, left_out = prepare(office, now)
             links = (_bank_link(words, path.name) for path in written)
-            said = "office.payments.written" if written else "office.payments.no_files"
+            message_key = "office.payments.written" if written else "office.payments.no_files"
             return joined(
-                tag("p", words(said)),
+                tag("p", words(message_key)),
                 bullets(links),
                 reasons(words, left_out, class_="problem"),
             )
@@ -164,7 +164,7 @@ def bank_file_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 def list_unmatched_tasks(copy: Copy, words: Words) -> Iterator[tuple[str, Html]]:
     """Yield the number of unmatched bank entries and a link to them, if there are any."""
     if copy.unmatched_count:
-        text = counted(words, "todo.unmatched", copy.unmatched_count)
+        text = format_count(words, "todo.unmatched", copy.unmatched_count)
         yield text, button_link(words("office.payments.book"), ENTRIES)
 
 

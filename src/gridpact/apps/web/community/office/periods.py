@@ -49,28 +49,28 @@ class Period(NamedTuple):
 def periods_of(copy: Copy, today: date) -> Iterator[Period]:
     """Return the periods from the first one with readings to today's, the latest first."""
     office, settings = copy.office, copy.office.settings
-    known = copy.plans
-    firsts = [*days_with_readings(office)[:1], *(settings.days_of(name)[0] for name in known)]
+    plans = copy.plans
+    firsts = [*days_with_readings(office)[:1], *(settings.days_of(name)[0] for name in plans)]
     last_day = today
     while firsts and last_day >= min(firsts):
         name = settings.period(last_day)
         first_day, last_day = settings.days_of(name)
-        papers = known.get(name, [])
-        yield Period(name, first_day, last_day, _state(copy, name, papers, today), papers)
+        papers = plans.get(name, [])
+        yield Period(name, first_day, last_day, _find_state(copy, name, papers, today), papers)
         last_day = first_day - timedelta(days=1)
 
 
-def _state(copy: Copy, name: str, papers: Sequence[ClosedBill], today: date) -> State:
+def _find_state(copy: Copy, name: str, papers: Sequence[ClosedBill], today: date) -> State:
     office = copy.office
     if papers:
-        folder, known = office.folder / DOCUMENTS / name, exclude_forgotten(office, papers)
-        numbers = [paper.number for one in known for paper in one.documents]
-        if any(one.issued_as(name) not in office.entries for one in known) or not all(
+        folder, remaining = office.folder / DOCUMENTS / name, exclude_forgotten(office, papers)
+        numbers = [paper.number for item in remaining for paper in item.documents]
+        if any(item.issued_as(name) not in office.entries for item in remaining) or not all(
             (folder / f"{number}.pdf").exists() for number in numbers
         ):
             return State.INTERRUPTED
-        members = {one.id for one in copy.members}
-        replaces = any(one.member in members for one, _ in list_unreplaced({name: papers}, name))
+        members = {item.id for item in copy.members}
+        replaces = any(item.member in members for item, _ in list_unreplaced({name: papers}, name))
         return State.REPLACING if replaces else State.ISSUED
     if office.settings.days_of(name)[1] >= today:
         return State.RUNNING

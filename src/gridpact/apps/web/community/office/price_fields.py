@@ -88,7 +88,7 @@ def _list_changes(
             yield name, f"{number}"
         else:
             day = _first_day(typed.get("since", ""), unbilled)
-            yield name, _from_day(prices, name, number, day)
+            yield name, _format_price_steps(prices, name, number, day)
 
 
 def _first_day(typed: str, unbilled: date) -> date:
@@ -103,7 +103,7 @@ def _first_day(typed: str, unbilled: date) -> date:
     return day
 
 
-def _from_day(prices: Prices, name: str, value: Decimal, day: date) -> str:
+def _format_price_steps(prices: Prices, name: str, value: Decimal, day: date) -> str:
     """Return a TOML inline table with the earlier price steps and a new one from `day`."""
     steps = list_steps(prices, name)
     before = [step for step in steps if step[0] < day]

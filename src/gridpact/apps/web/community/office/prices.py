@@ -13,7 +13,12 @@ import msgspec
 from litestar import Request, Response, get, post
 from litestar.params import URLEncodedBody
 
-from gridpact.apps.web.community.office.components import button_link, counted, error_text, hidden
+from gridpact.apps.web.community.office.components import (
+    button_link,
+    error_text,
+    format_count,
+    hidden,
+)
 from gridpact.apps.web.community.office.jobs import PageError
 from gridpact.apps.web.community.office.price_fields import (
     FEE,
@@ -72,7 +77,7 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     async def show_settings(request: Request[Any, Any, Any]) -> Response[Any]:
         """Show the prices and the full settings file."""
         visit, copy = visit_of(request), await source.copy()
-        return _page(visit, copy.office, _read_form(source.folder))
+        return _render_page(visit, copy.office, _read_form(source.folder))
 
     @post("/settings")
     async def save_settings(
@@ -84,7 +89,7 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         try:
             _read(source.folder, sent.text)
         except InputError as error:  # show the text again, so that the edits are not lost
-            return _page(visit, copy.office, sent, error)
+            return _render_page(visit, copy.office, sent, error)
         return begin(words, sent)
 
     @post("/settings/prices")
@@ -92,8 +97,8 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         """Replace prices in the settings' file."""
         copy = await source.copy()
         typed = {name: str(value) for name, value in (await request.form()).items()}
-        shown, settings = _read_form(source.folder), read_settings(source.folder / SETTINGS)
-        text = with_prices(shown.text, settings, typed, _find_unbilled_day(copy.office))
+        settings_form, settings = _read_form(source.folder), read_settings(source.folder / SETTINGS)
+        text = with_prices(settings_form.text, settings, typed, _find_unbilled_day(copy.office))
         _read(source.folder, text)
         return begin(visit_of(request).words, SettingsForm(text, typed.get("before", "")))
 
@@ -101,8 +106,8 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     async def save_sender(request: Request[Any, Any, Any]) -> Response[Any]:
         """Replace the community's address, tax number and account."""
         typed = {name: str(value) for name, value in (await request.form()).items()}
-        shown, settings = _read_form(source.folder), read_settings(source.folder / SETTINGS)
-        text = with_sender(shown.text, settings.sender, typed)
+        settings_form, settings = _read_form(source.folder), read_settings(source.folder / SETTINGS)
+        text = with_sender(settings_form.text, settings.sender, typed)
         return begin(visit_of(request).words, SettingsForm(text, typed.get("before", "")))
 
     def begin(words: Words, sent: SettingsForm) -> Response[Any]:
@@ -112,7 +117,7 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
             office.finish(key)
             again = settling(office, read_people(office.folder), repriced_days(office), {}).tasks
             office.write(again, key, tell)
-            days = counted(words, "settings.repriced", len(again)) if again else ""
+            days = format_count(words, "settings.repriced", len(again)) if again else ""
             if after.tariffs == before.tariffs:
                 return tag("p", f"{words('office.settings.saved')} {days}".strip())
             return joined(
@@ -126,20 +131,20 @@ def settings_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
     return [show_settings, save_settings, save_prices, save_sender]
 
 
-def _page(
-    visit: Visit, office: Office, shown: SettingsForm, error: InputError | None = None
+def _render_page(
+    visit: Visit, office: Office, settings_form: SettingsForm, error: InputError | None = None
 ) -> Response[Any]:
     words, settings = visit.words, office.settings
     area = tag(
         "textarea",
         Html("\n"),  # browsers leave out the first line break
-        shown.text,
+        settings_form.text,
         name_="text",
-        rows=f"{shown.text.count(chr(10)) + 2}",
+        rows=f"{settings_form.text.count(chr(10)) + 2}",
         spellcheck="false",
         aria_label=SETTINGS,
     )
-    before = hidden("before", shown.before)
+    before = hidden("before", settings_form.before)
     return page(
         visit,
         words("office.settings.title"),
@@ -154,7 +159,7 @@ def _page(
             before,
         ),
         tag("p", words("office.settings.note"), class_="note"),
-        tag("dl", *_steps(words, settings), class_="prices"),
+        tag("dl", *_render_price_steps(words, settings), class_="prices"),
         tag("h2", words("office.sender.title"), id="sender"),
         form(
             f"{PATH}/sender",
@@ -177,8 +182,8 @@ def _find_unbilled_day(office: Office) -> date | None:
     day = first_unbilled_day(office)
     if day > FIRST_DATE:
         return day
-    settings, known = office.settings, days_with_readings(office)
-    return settings.days_of(settings.period(known[0]))[0] if known else None
+    settings, days = office.settings, days_with_readings(office)
+    return settings.days_of(settings.period(days[0]))[0] if days else None
 
 
 def _propose_day(visit: Visit, office: Office) -> date:
@@ -230,7 +235,7 @@ def _hash(data: bytes) -> str:
     return sha256(data).hex()
 
 
-def _steps(words: Words, settings: Settings) -> Iterator[Html]:
+def _render_price_steps(words: Words, settings: Settings) -> Iterator[Html]:
     """List the prices and fees that change, and each tariff, with their first days."""
     writing, prices = words.writing, settings.prices
     series = [

@@ -46,18 +46,20 @@ def progress_pages(jobs: Jobs) -> list[HTTPRouteHandler]:
         if job is None:
             return Redirect("/office", status_code=303)
         if not await sync_to_thread(job.ended.wait, LATER_S if later else FIRST_S):
-            found = page(visit, job.title, _progress(visit.words, job))
-            found.headers["refresh"] = f"1; url={PATH}?later=true"
-            return found
+            response = page(visit, job.title, _render_progress(visit.words, job))
+            response.headers["refresh"] = f"1; url={PATH}?later=true"
+            return response
         back = button_link(visit.words("office.back"), job.back)
         if job.result is None:
-            return page(visit, visit.words("office.refused"), _failure(visit.words, job), back)
+            return page(
+                visit, visit.words("office.refused"), _render_failure(visit.words, job), back
+            )
         return page(visit, job.title, job.result, back)
 
     return [show_job]
 
 
-def _progress(words: Words, job: Job) -> Html:
+def _render_progress(words: Words, job: Job) -> Html:
     if not job.total:
         return tag("p", words("office.working"), tag("progress"), role="status")
     text = words("office.done_of", job.done, job.total)
@@ -65,7 +67,7 @@ def _progress(words: Words, job: Job) -> Html:
     return tag("p", text, bar, role="status")
 
 
-def _failure(words: Words, job: Job) -> Html:
+def _render_failure(words: Words, job: Job) -> Html:
     if job.error is not None:
         return error_text(words, job.error)
     return tag("p", words("office.bug"), class_="problem", role="alert")

@@ -11,16 +11,16 @@ from litestar.concurrency import sync_to_thread
 from litestar.params import FromPath, FromQuery
 from litestar.response import Redirect
 
-from gridpact.apps.web.community.office.changes import corrected
+from gridpact.apps.web.community.office.changes import render_corrections
 from gridpact.apps.web.community.office.components import (
     bullets,
     button,
     button_link,
-    counted,
-    named,
+    format_count,
+    format_names,
     reasons,
+    render_messages,
     table,
-    told,
     way_back,
 )
 from gridpact.apps.web.community.office.context import today_of
@@ -109,12 +109,12 @@ def reading_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         paths = uploads.paths(key)
         target = _Target(f"{PATH}/{key}", estimates, choice or [])
         try:
-            found = await sync_to_thread(_plan_import, copy.office, paths, target)
+            plan = await sync_to_thread(_plan_import, copy.office, paths, target)
         except AmbiguousFormatError as error:
             return _ask_format(visit, error, target)
-        require_past(found, today_of(visit, copy), paths)
-        what = _what(visit.words, found, copy)
-        return _preview(visit, found, what, target)
+        require_past(plan, today_of(visit, copy), paths)
+        summary = _render_import(visit.words, plan, copy)
+        return _render_preview(visit, plan, summary, target)
 
     @post("/readings/{key:str}")
     async def import_readings(
@@ -128,12 +128,12 @@ def reading_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         copy = await source.copy()
 
         def work(office: Office, own: SigningKey, tell: Callable[[int, int], None]) -> Html:
-            found = _plan_import(office, paths, _Target(f"{PATH}/{key}", estimates, choice or []))
-            office.write(found.tasks, own, tell)
-            keep_findings(office, found)
+            plan = _plan_import(office, paths, _Target(f"{PATH}/{key}", estimates, choice or []))
+            office.write(plan.tasks, own, tell)
+            keep_findings(office, plan)
             uploads.remove(key)
-            done = tag("p", words("office.applied")) if found.tasks else Html()
-            return joined(done, _what(words, found, copy))
+            done = tag("p", words("office.applied")) if plan.tasks else Html()
+            return joined(done, _render_import(words, plan, copy))
 
         workplace.jobs.begin(words("office.readings.importing"), PATH, work)
         return to_job()
@@ -144,11 +144,11 @@ def reading_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 def missing(visit: Visit, copy: Copy) -> Iterator[str]:
     """Describe the days up to yesterday that cannot be settled for lack of readings."""
     words, office = visit.words, copy.office
-    known, yesterday = days_with_readings(office), today_of(visit, copy) - timedelta(days=1)
-    if not known:
+    days, yesterday = days_with_readings(office), today_of(visit, copy) - timedelta(days=1)
+    if not days:
         yield words("office.readings.none")
         return
-    waiting = settling(office, copy.members, days_between(known[0], yesterday), {}).waiting
+    waiting = settling(office, copy.members, days_between(days[0], yesterday), {}).waiting
     yield from lacking(words, waiting, copy, yesterday)
 
 
@@ -160,14 +160,14 @@ def lacking(
     Args:
         until: a range that ends on this day is described as missing since its first day.
     """
-    members = sum(bool(one.member.holdings) for one in copy.members)
+    members = sum(bool(person.member.holdings) for person in copy.members)
     for first, last, names in spans_of(waiting):
         key = "since" if last == until else "lacks"
         days = words.writing.day(first) if last == until else words.writing.period(first, last)
         if len(names) == members:
             yield words(f"office.readings.{key}_all", days)
         else:
-            yield words(f"office.readings.{key}", days, named(words, names))
+            yield words(f"office.readings.{key}", days, format_names(words, names))
 
 
 def _plan_import(office: Office, paths: list[Path], target: _Target) -> Import:
@@ -248,54 +248,56 @@ def _render_amounts(words: Words, comparison: Comparison) -> Html:
     return tag("section", tag("h2", title), table(title, head, rows), note)
 
 
-def _preview(visit: Visit, found: Import, what: Html, target: _Target) -> Response[Any]:
+def _render_preview(visit: Visit, plan: Import, summary: Html, target: _Target) -> Response[Any]:
     words = visit.words
-    outliers = reasons(words, found.comparison.outliers)
-    does = button(words("office.apply"), target.url) if found.tasks else Html()
+    outliers = reasons(words, plan.comparison.outliers)
+    apply_button = button(words("office.apply"), target.url) if plan.tasks else Html()
     other = Html()
-    if found.gaps or (found.waiting and not target.estimates):
+    if plan.gaps or (plan.waiting and not target.estimates):
         address = target._replace(estimates=True).url
         other = tag("p", tag("a", words("office.readings.estimate"), href=address))
     return page(
         visit,
         words("office.preview"),
-        what,
+        summary,
         tag("div", outliers, class_="problem", role="alert") if outliers else Html(),
-        told(words, "office.remarks", found.doubts),
-        _render_amounts(words, found.comparison),
-        does,
+        render_messages(words, "office.remarks", plan.doubts),
+        _render_amounts(words, plan.comparison),
+        apply_button,
         other,
         tag(
             "details",
             tag("summary", words("office.readings.about")),
-            reasons(words, found.about_files),
+            reasons(words, plan.about_files),
         )
-        if found.about_files
+        if plan.about_files
         else Html(),
         way_back(words("office.others"), PATH),
     )
 
 
-def _what(words: Words, found: Import, copy: Copy) -> Html:
+def _render_import(words: Words, plan: Import, copy: Copy) -> Html:
     """Render a summary of an import."""
     gaps = [
-        words("office.readings.gaps", words.writing.period(first, last), named(words, names))
-        for first, last, names in spans_of(found.gaps)
+        words("office.readings.gaps", words.writing.period(first, last), format_names(words, names))
+        for first, last, names in spans_of(plan.gaps)
     ]
-    quality = list(map(words.translator.render, found.quality))
-    if not found.tasks:
-        lacks = lacking(words, found.waiting, copy)
+    quality = list(map(words.translator.render, plan.quality))
+    if not plan.tasks:
+        lacks = lacking(words, plan.waiting, copy)
         nothing = tag("p", words("office.readings.nothing"))
         return joined(nothing, bullets([*gaps, *quality, *lacks]))
     texts = gaps
-    if found.days:
-        span = words.writing.period(found.days[0], found.days[-1])
-        texts.append(words("office.readings.new", counted(words, "days", len(found.days)), span))
-    for first, last, names in spans_of(found.estimated):
-        whose = words("office.readings.all") if first in found.silent else named(words, names)
+    if plan.days:
+        span = words.writing.period(plan.days[0], plan.days[-1])
+        texts.append(
+            words("office.readings.new", format_count(words, "days", len(plan.days)), span)
+        )
+    for first, last, names in spans_of(plan.estimated):
+        whose = words("office.readings.all") if first in plan.silent else format_names(words, names)
         texts.append(words("office.readings.estimated", words.writing.period(first, last), whose))
     texts += quality
-    if found.settled:
-        texts.append(counted(words, "readings.settled", len(found.settled)))
-    texts += lacking(words, found.waiting, copy)
-    return joined(bullets(texts), corrected(words, found.changes))
+    if plan.settled:
+        texts.append(format_count(words, "readings.settled", len(plan.settled)))
+    texts += lacking(words, plan.waiting, copy)
+    return joined(bullets(texts), render_corrections(words, plan.changes))

@@ -43,10 +43,10 @@ def with_sender(text: str, sender: Sender, typed: Mapping[str, str]) -> str:
     Raises:
         PageError: the IBAN is invalid, or the text has no `sender` table.
     """
-    return with_values(text, "sender", _changed(sender, typed))
+    return with_values(text, "sender", _list_changes(sender, typed))
 
 
-def _changed(sender: Sender, typed: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+def _list_changes(sender: Sender, typed: Mapping[str, str]) -> Iterator[tuple[str, str]]:
     from stdnum import iban
 
     for name in NAMES:

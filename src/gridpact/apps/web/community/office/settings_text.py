@@ -24,15 +24,15 @@ def with_values(text: str, table: str, values: Iterable[tuple[str, str]]) -> str
     Raises:
         PageError: the text has no such table.
     """
-    place = re.search(rf"^\[{table}\].*?(?=^\[|\Z)", text, re.MULTILINE | re.DOTALL)
-    if place is None:
+    table_match = re.search(rf"^\[{table}\].*?(?=^\[|\Z)", text, re.MULTILINE | re.DOTALL)
+    if table_match is None:
         raise PageError("office.settings.by_hand", table)
-    found = place[0]
+    section = table_match[0]
     for name, value in values:
         line = re.compile(rf"^({name}\s*=\s*)((?:{_VALUE}) *)", re.MULTILINE)
-        if old := line.search(found):  # what follows stays in its column
+        if old := line.search(section):  # what follows stays in its column
             new = f"{value} ".ljust(len(old[2])) if old[2].endswith(" ") else value
-            found = found[: old.start(2)] + new + found[old.end(2) :]
+            section = section[: old.start(2)] + new + section[old.end(2) :]
         else:
-            found = found.replace("\n", f"\n{name} = {value}\n", 1)
-    return text[: place.start()] + found + text[place.end() :]
+            section = section.replace("\n", f"\n{name} = {value}\n", 1)
+    return text[: table_match.start()] + section + text[table_match.end() :]

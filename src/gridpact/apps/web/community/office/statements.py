@@ -65,7 +65,9 @@ def statement_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         def work(office: Office, key: SigningKey) -> Html:
             report = book(office, uploads.paths(upload), key, today, **answers)
             uploads.remove(upload)
-            return joined(_summarise(words, report), _ask(words, office, report.unmatched))
+            return joined(
+                _summarise(words, report), _render_questions(words, office, report.unmatched)
+            )
 
         return start(words, work)
 
@@ -76,7 +78,10 @@ def statement_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         visit, office = visit_of(request), (await source.copy()).office
         words = visit.words
         body = await sync_to_thread(
-            lambda: joined(_ask(words, office, list_unmatched(office)), _list_booked(words, office))
+            lambda: joined(
+                _render_questions(words, office, list_unmatched(office)),
+                _list_booked(words, office),
+            )
         )
         back = way_back(words("office.payments.link"), PATH)
         return page(visit, words.translator.gettext("Bank entries"), body, back)
@@ -100,7 +105,7 @@ def statement_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
                 "{count} entries were assigned.",
                 count=len(report.changes),
             )
-            return joined(tag("p", text), _ask(words, office, report.unmatched))
+            return joined(tag("p", text), _render_questions(words, office, report.unmatched))
 
         return start(words, work)
 
@@ -112,7 +117,7 @@ def statement_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         def work(office: Office, key: SigningKey) -> Html:
             undo(office, [label], key)
             text = words.translator.gettext("Entry {entry} was undone.", entry=label)
-            return joined(tag("p", text), _ask(words, office, list_unmatched(office)))
+            return joined(tag("p", text), _render_questions(words, office, list_unmatched(office)))
 
         return start(words, work)
 
@@ -150,7 +155,7 @@ def _summarise(words: Words, report: Report) -> Html:
     return tag("p", text)
 
 
-def _ask(words: Words, office: Office, questions: Sequence[Question]) -> Html:
+def _render_questions(words: Words, office: Office, questions: Sequence[Question]) -> Html:
     """Return the form for the first unmatched entries; the others follow when these are decided."""
     if not questions:
         return Html()

@@ -44,7 +44,7 @@ class Uploads:
         Raises:
             PageError: no file was sent, or one is too large.
         """
-        sent = [one for one in (await request.form()).getall("files", []) if _is_file(one)]
+        sent = [upload for upload in (await request.form()).getall("files", []) if _is_file(upload)]
         if not sent:
             raise PageError("office.no_file")
         return await sync_to_thread(self._keep, [(file.filename, file.file) for file in sent])
