@@ -23,12 +23,12 @@ if TYPE_CHECKING:
 
 
 class _Span(NamedTuple):
-    """Days in a row with their intervals."""
+    """Consecutive days and their intervals."""
 
     days: Sequence[date]
     clock: WallClock
     firsts: Sequence[int]
-    """Place of the first interval of each day, and the end of the last."""
+    """Index of each day's first interval, followed by the total number of intervals."""
 
 
 def with_estimates(
@@ -37,58 +37,59 @@ def with_estimates(
     energies: Mapping[tuple[str, date], MarkedEnergy],
     days: Sequence[date],
 ) -> dict[tuple[str, date], MarkedEnergy]:
-    """Fill gaps of new readings, and whole days that metering points lack.
+    """Fill gaps in new readings, and days on which a metering point has no readings.
 
-    What is missing takes the energy of a week or a day before, as `mend` does. Without any it stays
-    as it is, and a day without readings is left out.
+    A missing value is copied from a week or a day earlier, as in `mend`. If neither exists, the gap
+    remains and a day without readings is skipped.
 
     Args:
-        energies: that are about to be written, by member and day.
-        days: in a row; the first one has readings.
+        energies: readings that are about to be written, by member and day.
+        days: consecutive days, of which the first has readings.
+
     Returns:
-        the same with estimates, as far as it differs from the ledger.
+        `energies` with the estimates added, omitting days that equal the ledger's.
     """
-    held = {
-        (one.id, day): energy
-        for one in people
+    available = {
+        (item.id, day): energy
+        for item in people
         for day in days
-        if (energy := energies.get((one.id, day)) or energy_of(office, one.id, day))
+        if (energy := energies.get((item.id, day)) or energy_of(office, item.id, day))
     }
     zone = parse_zone(office.settings.time_zone)
-    slots = list(_slots(held, days, zone))
+    slots = list(_slots(available, days, zone))
     span = _Span(days, wall_clock(slots, zone), [0, *accumulate(map(len, slots))])
-    found = dict(energies)
+    filled = dict(energies)
     for person in people:
-        seen = {
-            (one.point, day): one
+        readings = {
+            (item.point, day): item
             for day in days
-            if (person.id, day) in held
-            for one in held[person.id, day].points
+            if (person.id, day) in available
+            for item in available[person.id, day].points
         }
-        new = {place: one for place, one in seen.items() if (person.id, place[1]) in energies}
+        new = {key: item for key, item in readings.items() if (person.id, key[1]) in energies}
         for holding in person.member.holdings:
-            new |= _estimated(holding, seen, new, span)
+            new |= _estimate_point(holding, readings, new, span)
         for day in {day for _, day in new}:
             before = energy_of(office, person.id, day)
-            known = {one.point: one for one in before.points} if before is not None else {}
-            points = known | {point: one for (point, at), one in new.items() if at == day}
-            if points == known:  # estimated like this before
-                found.pop((person.id, day), None)
+            stored = {item.point: item for item in before.points} if before is not None else {}
+            points = stored | {point: item for (point, at), item in new.items() if at == day}
+            if points == stored:  # the ledger already has these estimates
+                filled.pop((person.id, day), None)
                 continue
             version = before.version + 1 if before is not None else 1
-            found[person.id, day] = MarkedEnergy(
-                version, [one for _, one in sorted(points.items())]
+            filled[person.id, day] = MarkedEnergy(
+                version, [item for _, item in sorted(points.items())]
             )
-    return found
+    return filled
 
 
 def _slots(
-    held: Mapping[tuple[str, date], MarkedEnergy], days: Sequence[date], zone: tzinfo
+    energies: Mapping[tuple[str, date], MarkedEnergy], days: Sequence[date], zone: tzinfo
 ) -> Iterator[tuple[Slot, ...]]:
-    """Cut each day into as many intervals as its readings have, or those of the day before."""
+    """Yield each day's slots, with the interval length of its readings or the previous day's."""
     counts: dict[date, int] = {}
-    for (_, day), energy in held.items():
-        lengths = (len(one.taken_wh or one.given_wh) for one in energy.points)
+    for (_, day), energy in energies.items():
+        lengths = (len(point.taken_wh or point.given_wh) for point in energy.points)
         counts[day] = max(counts.get(day, 0), *lengths, 0)
     length_s = 0
     for day in days:
@@ -97,51 +98,55 @@ def _slots(
         yield slots_of_days(day, 1, zone, length_s)[0]
 
 
-def _estimated(
+def _estimate_point(
     holding: Holding,
-    seen: Mapping[tuple[str, date], MarkedPoint],
+    readings: Mapping[tuple[str, date], MarkedPoint],
     new: Mapping[tuple[str, date], MarkedPoint],
     span: _Span,
 ) -> dict[tuple[str, date], MarkedPoint]:
-    """Return the days of a metering point with something missing that could be estimated.
+    """Estimate a metering point's missing readings and return the days that were filled.
 
     Args:
-        seen: all readings of its member, by metering point and day.
-        new: those of them whose gaps are to be filled.
+        readings: all readings of the point's member, by metering point and day.
+        new: the subset of `readings` whose gaps are to be filled.
     """
     point = point_id(holding.point)
     wh = np.zeros((2, span.firsts[-1]), dtype=np.int64)
     missing = np.ones(span.firsts[-1], dtype=np.bool_)
     wanted = {}
     for day, first, end in zip(span.days, span.firsts, span.firsts[1:], strict=False):
-        one = seen.get((point, day))
-        if one is None:
+        energy = readings.get((point, day))
+        if energy is None:
             if holding.first_day <= day <= holding.last_day:
                 wanted[day] = slice(first, end)
-        elif len(one.taken_wh or one.given_wh) == end - first:
-            for row, column in zip(wh, (one.taken_wh, one.given_wh), strict=True):
+        elif len(energy.taken_wh or energy.given_wh) == end - first:
+            for row, column in zip(wh, (energy.taken_wh, energy.given_wh), strict=True):
                 row[first:end] = column or 0
             missing[first:end] = False
-            # What the grid operator split is billed as it is.
-            if one.estimated and (point, day) in new and not (one.allocated_wh or one.sold_wh):
-                missing[first + np.array(one.estimated)] = True
+            # Readings that the grid operator has allocated are billed unchanged.
+            if (
+                energy.estimated
+                and (point, day) in new
+                and not (energy.allocated_wh or energy.sold_wh)
+            ):
+                missing[first + np.array(energy.estimated)] = True
                 wanted[day] = slice(first, end)
     if not wanted:
         return {}
     taken, given = wh
-    left = mend(taken, np.zeros(len(missing), dtype=np.uint8), missing, span.clock)
+    unfilled = mend(taken, np.zeros(len(missing), dtype=np.uint8), missing, span.clock)
     mend(given, np.zeros(len(missing), dtype=np.uint8), missing, span.clock)
     return {
         (point, day): MarkedPoint(
             point,
-            taken[own].tolist() if holding.takes else [],
-            given[own].tolist() if holding.gives else [],
+            taken[intervals].tolist() if holding.takes else [],
+            given[intervals].tolist() if holding.gives else [],
             [],
             [],
-            missing[own].nonzero()[0].tolist(),
-            seen[point, day].substitute if (point, day) in seen else [],
-            seen[point, day].provisional if (point, day) in seen else [],
+            missing[intervals].nonzero()[0].tolist(),
+            readings[point, day].substitute if (point, day) in readings else [],
+            readings[point, day].provisional if (point, day) in readings else [],
         )
-        for day, own in wanted.items()
-        if (point, day) in seen or not left[own].any()
+        for day, intervals in wanted.items()
+        if (point, day) in readings or not unfilled[intervals].any()
     }

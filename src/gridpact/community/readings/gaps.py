@@ -26,8 +26,8 @@ def days_with_readings(office: Office, new: Iterable[date] = ()) -> list[date]:
     Args:
         new: days of readings that are about to be written.
     """
-    known = {day for _, day in _points_read(office)}.union(office.open_days(), new)
-    return days_between(min(known), max(known)) if known else []
+    days = {day for _, day in _points_read(office)}.union(office.open_days(), new)
+    return days_between(min(days), max(days)) if days else []
 
 
 def silent_days(office: Office, people: Sequence[Person], new: Collection[date] = ()) -> list[date]:
@@ -62,7 +62,7 @@ def in_spans(
     """Describe each span of days that lack readings of the same members.
 
     Args:
-        verbs: for one day and for several.
+        verbs: the singular and plural form of the sentence's verb.
     """
     for first, last, names in spans_of(waiting):
         span = f"{first} to {last}" if last > first else str(first)

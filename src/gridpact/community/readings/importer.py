@@ -56,32 +56,32 @@ class Import(NamedTuple):
     days: list[date]
     """Days with new or changed readings."""
     taken_wh: int
-    """Sum of these readings, as `fed_in_wh`."""
+    """Total consumption in the new or changed readings; `fed_in_wh` is their total feed-in."""
     fed_in_wh: int
     settled: list[date]
     waiting: dict[date, list[str]]
     """Names of members without readings, by day."""
     silent: list[date]
-    """Days between others without any readings."""
+    """Days without any readings that lie between days with readings."""
     estimated: dict[date, list[str]]
-    """Names of members of whom a whole day is estimated, by day."""
+    """Names of members whose readings are estimated for the whole day, by day."""
     marks: Marks
     """Substitute and provisional values on the files' days, as they will be after the import."""
     ignored: dict[date, list[str]]
     """Names of members whose provisional values were ignored in favour of final ones, by day."""
     about_files: list[str | Message]
-    """How the files were read, a line each."""
+    """Notes on how the files were read, one line per note."""
     gaps: dict[date, list[str]]
-    """Names of members whose readings of a day are not taken, as the files lack some."""
+    """Names of members whose readings are skipped because they are incomplete, by day."""
     doubts: list[str | Message]
-    """Remarks on other readings that were not taken, and on metering points that are in doubt."""
+    """Warnings about other skipped readings and about questionable metering points."""
     differences: list[Difference]
-    """Intervals in which the grid operator split otherwise than the community's key."""
+    """Intervals in which the grid operator's allocation differs from the sharing key's."""
     tasks: list[Task]
     operator_points: OperatorPoints | None
-    """Metering points of the grid operator's reports, if files are such."""
+    """Metering points in the grid operator's reports; None for other meter files."""
     changes: list[Correction]
-    """What members get or owe for days that were invoiced."""
+    """Credits and charges that result for days that were already invoiced."""
     comparison: Comparison
     """Each member's new or changed readings beside the usual amount."""
     replaces: bool
@@ -92,15 +92,17 @@ class Import(NamedTuple):
 
     @property
     def left_out(self) -> list[str]:
-        """Write a sentence for all that was not taken or is in doubt."""
+        """Warnings about skipped or questionable readings."""
         gaps = in_spans(self.gaps, ("lacks some", "lack some"))
         skipped = (f"{text}: not taken; add --estimate to fill gaps" for text in gaps)
         return [*map(str, (*self.doubts, *self.comparison.outliers)), *skipped]
 
     @property
     def estimates(self) -> list[str]:
-        """Write a sentence for each span of days that are estimated."""
-        return list(in_spans(self._shortened(self.estimated), ("has estimated", "have estimated")))
+        """One sentence per span of estimated days."""
+        return list(
+            in_spans(self._abbreviate_names(self.estimated), ("has estimated", "have estimated"))
+        )
 
     @property
     def quality(self) -> list[Message]:
@@ -109,15 +111,18 @@ class Import(NamedTuple):
 
     @property
     def waits(self) -> list[str]:
-        """Write a sentence for each span of days that cannot be settled yet."""
-        return list(in_spans(self._shortened(self.waiting)))
+        """One sentence per span of days that cannot be settled yet."""
+        return list(in_spans(self._abbreviate_names(self.waiting)))
 
-    def _shortened(self, names: Mapping[date, list[str]]) -> dict[date, list[str]]:
-        return {day: ["all members"] if day in self.silent else names[day] for day in names}
+    def _abbreviate_names(self, names_by_day: Mapping[date, list[str]]) -> dict[date, list[str]]:
+        return {
+            day: ["all members"] if day in self.silent else names_by_day[day]
+            for day in names_by_day
+        }
 
     @property
     def corrections(self) -> list[str]:
-        """Write a sentence for each change."""
+        """One sentence per correction of invoiced days."""
         return list(map(str, self.changes))
 
 
@@ -138,45 +143,45 @@ def import_of(
     skipped_files, files = describe_skipped(files), listed(files)
     people = read_people(office.folder)
     require_enrolled(office, people)
-    members = [one.member for one in people]
+    members = [item.member for item in people]
     digests = [hash_file(path) for path in files if path.is_file()]
     confirmed = list(load_formats(office.folder).values())
     options = ReadOptions(office.settings.time_zone, form, confirmed)
     readings, formats, about_files, skipped = read_member_readings(files, members, options)
-    left_out: list[str | Message] = [*skipped_files, *skipped]
+    warnings: list[str | Message] = [*skipped_files, *skipped]
     differing: list[Difference] = []
     reported = None
     if readings.stated:
         reported = points_of(readings)
-        left_out.extend(contradictions(reported, members))
+        warnings.extend(contradictions(reported, members))
         zone = parse_zone(office.settings.time_zone)
         differing = list(differences(readings, rules_for(members, office.sharing_key, zone), zone))
     energies, ignored = find_updates(office, people, readings, estimates=estimates)
     ended = {day for day in {day for _, day in energies} if _has_ended(office, day)}
-    if late := {day for day in ended if not _is_known(office, day, energies)}:
+    if late := {day for day in ended if not _matches_settled_sums(office, day, energies)}:
         text = f"from {min(late)} to {max(late)}" if len(late) > 1 else f"of {min(late)}"
-        left_out.append(f"readings {text} come too late: those days can no longer be corrected")
-    energies = {place: energy for place, energy in energies.items() if place[1] not in ended}
+        warnings.append(f"readings {text} come too late: those days can no longer be corrected")
+    energies = {key: energy for key, energy in energies.items() if key[1] not in ended}
     aligned = align_intervals(office, people, energies)
     energies = aligned.imported
     notes: list[str | Message] = [*about_files]
     if aligned.days:
         # If other members' stored readings lose detail, the inbox leaves the file to a person.
-        (left_out if aligned.stored else notes).append(aligned.describe())
+        (warnings if aligned.stored else notes).append(aligned.describe())
     comparison = compare_amounts(members, sum_updates(office, energies), sum_ledger(office))
     energies |= aligned.stored
     silent = silent_days(office, people, {day for _, day in energies})
     if estimates and (span := days_with_readings(office, {day for _, day in energies})):
         filled = with_estimates(office, people, energies, span)
-        energies = {place: one for place, one in filled.items() if not _has_ended(office, place[1])}
-    estimated = _estimated_days(office, people, energies)
+        energies = {key: item for key, item in filled.items() if not _has_ended(office, key[1])}
+    estimated = _find_estimated_days(office, people, energies)
     changed = {day for _, day in energies}
     days = sorted(changed.difference(silent))
     # An interrupted import may have left readings that no settlement has followed.
     settlements = settling(office, people, {*changed, *silent, *unsettled_days(office)}, energies)
     tasks = [*plan_reports(energies), *settlements.tasks]
     taken_wh, fed_in_wh = _sums_wh(
-        office, {place: energy for place, energy in energies.items() if place not in aligned.stored}
+        office, {key: energy for key, energy in energies.items() if key not in aligned.stored}
     )
     return Import(
         days=days,
@@ -189,8 +194,8 @@ def import_of(
         marks=find_marks(office, people, readings.days, energies),
         ignored=ignored,
         about_files=notes,
-        gaps={} if estimates else _gaps(people, readings),
-        doubts=left_out,
+        gaps={} if estimates else _find_gaps(people, readings),
+        doubts=warnings,
         differences=differing,
         tasks=tasks,
         operator_points=reported,
@@ -202,32 +207,32 @@ def import_of(
     )
 
 
-def require_past(found: Import, today: date, files: Sequence[Path]) -> None:
-    """Refuse readings of days to come.
+def require_past(plan: Import, today: date, files: Sequence[Path]) -> None:
+    """Reject readings that are dated after today.
 
     Raises:
-        InputError: there are some.
+        InputError: the import contains a future day.
     """
-    if found.days and found.days[-1] > today:
-        text = f"readings of {found.days[-1]}, which is to come; check the year in the files"
+    if plan.days and plan.days[-1] > today:
+        text = f"readings of {plan.days[-1]}, which is to come; check the year in the files"
         raise InputError([Problem(files[0].name, text)])
 
 
-def differences_file(office: Office, found: Import) -> Path:
-    """Return where the intervals go that the grid operator split otherwise."""
-    return office.folder / "differences" / f"{found.differences[0].start[:10]}.csv"
+def differences_file(office: Office, plan: Import) -> Path:
+    """Return the path of the CSV file that lists differences from the operator's allocation."""
+    return office.folder / "differences" / f"{plan.differences[0].start[:10]}.csv"
 
 
-def keep_findings(office: Office, found: Import) -> list[Path]:
+def keep_findings(office: Office, plan: Import) -> list[Path]:
     """Store the results of an import that are not on the ledger; return the new format files."""
-    if found.differences:
-        path = differences_file(office, found)
+    if plan.differences:
+        path = differences_file(office, plan)
         make_folder(path.parent)
-        write_atomically(path, csv_bytes([Difference._fields, *found.differences]), OWNER_ONLY)
-    if found.operator_points is not None:
-        keep_points(office.folder, found.operator_points)
-    new_formats = remember_formats(office.folder, found.formats)
-    record_imported(office.folder, found.digests)  # last, because the inbox then skips the files
+        write_atomically(path, csv_bytes([Difference._fields, *plan.differences]), OWNER_ONLY)
+    if plan.operator_points is not None:
+        keep_points(office.folder, plan.operator_points)
+    new_formats = remember_formats(office.folder, plan.formats)
+    record_imported(office.folder, plan.digests)  # last, because the inbox then skips the files
     return new_formats
 
 
@@ -240,82 +245,85 @@ def _sums_wh(office: Office, energies: Mapping[tuple[str, date], MarkedEnergy]) 
     """Return the total consumption and feed-in of the new or changed readings."""
     taken_wh = given_wh = 0
     for (member, day), energy in energies.items():
-        held = energy_of(office, member, day)
-        for one in energy.points:
-            if held is None or one not in held.points:
-                taken_wh += sum(one.taken_wh)
-                given_wh += sum(one.given_wh)
+        stored = energy_of(office, member, day)
+        for point in energy.points:
+            if stored is None or point not in stored.points:
+                taken_wh += sum(point.taken_wh)
+                given_wh += sum(point.given_wh)
     return taken_wh, given_wh
 
 
-def _estimated_days(
+def _find_estimated_days(
     office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
 ) -> dict[date, list[str]]:
     """Return, by day, the members with a metering point whose new readings are all estimates."""
-    names, found = {one.id: one.member.name for one in people}, defaultdict(list)
+    names, by_day = {item.id: item.member.name for item in people}, defaultdict(list)
     for (member, day), energy in energies.items():
-        held = energy_of(office, member, day)
+        stored = energy_of(office, member, day)
         if any(
-            len(one.estimated) == len(one.taken_wh or one.given_wh)
-            for one in energy.points
-            if held is None or one not in held.points
+            len(item.estimated) == len(item.taken_wh or item.given_wh)
+            for item in energy.points
+            if stored is None or item not in stored.points
         ):
-            found[day].append(names[member])
-    return dict(found)
+            by_day[day].append(names[member])
+    return dict(by_day)
 
 
-def _is_known(office: Office, day: date, energies: Mapping[tuple[str, date], MarkedEnergy]) -> bool:
-    """Tell whether a day that has ended had these readings, by the sums that the ledger keeps."""
-    known = settled_day(office, day)
-    points = [one for (_, at), energy in energies.items() if at == day for one in energy.points]
-    return known is not None and all(
+def _matches_settled_sums(
+    office: Office, day: date, energies: Mapping[tuple[str, date], MarkedEnergy]
+) -> bool:
+    """Return whether these readings match the ledger's sums for a day that has ended."""
+    settled = settled_day(office, day)
+    points = [point for (_, at), energy in energies.items() if at == day for point in energy.points]
+    return settled is not None and all(
         sums == [sum(wh) for wh in zip([0] * len(sums), *filter(None, columns), strict=False)]
         for sums, columns in (
-            (known.taken_wh, [one.taken_wh for one in points]),
-            (known.given_wh, [one.given_wh for one in points]),
+            (settled.taken_wh, [point.taken_wh for point in points]),
+            (settled.given_wh, [point.given_wh for point in points]),
         )
     )
 
 
-def _gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[str]]:
+def _find_gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[str]]:
     """Return, by day, the members whose readings cover only part of the day."""
     rows = {point_id(point): row for row, point in enumerate(readings.points)}
     ends = [*readings.firsts[1:], len(readings.starts_s)]
-    found = {}
+    by_day = {}
     for day, first, end in zip(readings.days, readings.firsts, ends, strict=True):
         unread = readings.unread[:, first:end]
         is_partial = (unread.max(axis=1) & ~unread.min(axis=1)).tolist()
-        partly = {point for point, row in rows.items() if is_partial[row]}
+        partial_points = {point for point, row in rows.items() if is_partial[row]}
         names = [
-            one.member.name
-            for one in people
+            person.member.name
+            for person in people
             if any(
-                point_id(held.point) in partly and held.first_day <= day <= held.last_day
-                for held in one.member.holdings
+                point_id(holding.point) in partial_points
+                and holding.first_day <= day <= holding.last_day
+                for holding in person.member.holdings
             )
         ]
         if names:
-            found[day] = names
-    return found
+            by_day[day] = names
+    return by_day
 
 
 def unsettled_days(office: Office) -> set[date]:
     """Return the days that were not settled since their readings changed."""
-    found = set()
+    days = set()
     for key, entry in office.entries.items():
         if isinstance(entry.value, DayEnergy):
             _, member, _, text = key.split("/")
             day = date.fromisoformat(text)
             settled = member_day(office, member, day)
             if settled is None or settled.version != entry.value.version:
-                found.add(day)
-    return found
+                days.add(day)
+    return days
 
 
 def _has_ended(office: Office, day: date) -> bool:
-    """Tell whether a day can no longer be corrected."""
-    known = settled_day(office, day)
-    if known is not None:
-        return bool(known.ended)
+    """Return whether a day can no longer be corrected."""
+    settled = settled_day(office, day)
+    if settled is not None:
+        return bool(settled.ended)
     firsts = [office.settings.days_of(period)[0] for period in office.issued_periods()]
     return bool(firsts) and day < min(firsts) - timedelta(office.settings.correction_days)

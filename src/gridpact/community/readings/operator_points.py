@@ -1,6 +1,7 @@
 """Compare the metering points of the grid operator's reports with the member table.
 
-Those of the latest report are kept in the community's folder, for the next member table.
+The points of the latest report are stored in the community's folder, so that the next member table
+can be checked against them.
 """
 
 from __future__ import annotations
@@ -32,54 +33,61 @@ class OperatorPoints(msgspec.Struct, frozen=True):
     first_day: date
     last_day: date
     energy: dict[str, tuple[date, date] | None]
-    """First and last day with energy, by metering point; None without any."""
+    """First and last day with energy, by metering point; None if the point had no energy."""
 
 
 def points_of(readings: Readings) -> OperatorPoints:
     """List a report's metering points."""
     wh = np.add.reduceat(readings.wh[[TAKEN, FED_IN]].sum(axis=0), readings.firsts, axis=1)
-    days = [[readings.days[place] for place in row.nonzero()[0]] for row in wh]
-    spans = [(some[0], some[-1]) if some else None for some in days]
+    days = [[readings.days[index] for index in row.nonzero()[0]] for row in wh]
+    spans = [(point_days[0], point_days[-1]) if point_days else None for point_days in days]
     energy = dict(zip(readings.points, spans, strict=True))
     return OperatorPoints(readings.days[0], readings.days[-1], energy)
 
 
 def latest_points(folder: Path) -> OperatorPoints | None:
-    """Read the metering points of the latest report; None before the first."""
+    """Read the metering points of the latest report; None if no report was imported yet."""
     return next(iter(read_list(folder / POINTS, OperatorPoints)), None)
 
 
 def keep_points(folder: Path, points: OperatorPoints) -> None:
-    """Write a report's metering points, unless those of a later report are there."""
-    known = latest_points(folder)
-    if known is None or known.last_day <= points.last_day:
+    """Store a report's metering points, unless those of a later report are already stored."""
+    stored = latest_points(folder)
+    if stored is None or stored.last_day <= points.last_day:
         write_list(folder / POINTS, [points])
 
 
 def contradictions(reported: OperatorPoints, members: Sequence[Member]) -> Iterator[str]:
-    """Write a sentence for each difference between a report and the member table."""
+    """Describe each difference between a report and the member table."""
     energy = {key_of(point): days for point, days in reported.energy.items()}
     rows: defaultdict[str, list[tuple[str, Holding]]] = defaultdict(list)
     for member in members:
-        for one in member.points:
-            rows[key_of(one.point)].append((f"{member.name}, {one.point}", one))
-    if strange := [point for point in reported.energy if key_of(point) not in rows]:
-        yield f"the grid operator has metering points that no member has: {', '.join(strange)}"
+        for holding in member.points:
+            rows[key_of(holding.point)].append((f"{member.name}, {holding.point}", holding))
+    if unknown := [point for point in reported.energy if key_of(point) not in rows]:
+        yield f"the grid operator has metering points that no member has: {', '.join(unknown)}"
     silent = []
-    for point, held in rows.items():
-        active = [(name, one) for name, one in held if one.takes_part]
+    for point, holdings in rows.items():
+        active = [(name, holding) for name, holding in holdings if holding.takes_part]
         days = energy.get(point)
         if days is None:
-            for name, one in active:
-                if one.first_day <= reported.last_day and one.last_day >= reported.first_day:
+            for name, holding in active:
+                if (
+                    holding.first_day <= reported.last_day
+                    and holding.last_day >= reported.first_day
+                ):
                     silent.append(name)
             continue
         for day in days:
-            if not any(one.first_day <= day <= one.last_day for _, one in active):
-                name, one = held[-1]
-                text: str = one.state
-                if one.takes_part:
-                    text = f"from {one.first_day}" if day < one.first_day else f"to {one.last_day}"
+            if not any(holding.first_day <= day <= holding.last_day for _, holding in active):
+                name, holding = holdings[-1]
+                text: str = holding.state
+                if holding.takes_part:
+                    text = (
+                        f"from {holding.first_day}"
+                        if day < holding.first_day
+                        else f"to {holding.last_day}"
+                    )
                 yield f"{name}: the grid operator has energy of {day}, the member table says {text}"
                 break
     if silent:

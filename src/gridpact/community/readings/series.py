@@ -34,12 +34,13 @@ if TYPE_CHECKING:
 
 
 TABLE_KEYS = ("dynamic", "static", "static-then-dynamic")
-"""Sharing keys that need no more than a member table has."""
+"""Sharing keys that can be computed from the member table alone."""
 
 
 TAKEN, ALLOCATED, FED_IN, SHARED = range(4)
-"""Places of energies in arrays: taken, the part of it that came from the community, fed in, the
-part of it that went there."""
+"""Indices on the first axis of energy arrays: consumption, the part of it supplied by the
+community, feed-in, and the part of it delivered to the community.
+"""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -51,7 +52,7 @@ class Energies:
     wh: IntArray
     """Shape (4, P, D), in the order of `TAKEN` to `SHARED`."""
     unread: NDArray[np.bool_]
-    """Shape (P, D): whether some of the day has no reading of its own."""
+    """Shape (P, D): whether any interval of the day lacks a measured value."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -61,15 +62,15 @@ class Readings:
     points: Sequence[str]
     days: Sequence[date]
     firsts: Sequence[int]
-    """Place of the first interval of each day."""
+    """Index of the first interval of each day."""
     starts_s: IntArray
     """Shape (T,): start of each interval, seconds UTC."""
     wh: IntArray
-    """Shape (4, P, T), in the order of `TAKEN` to `SHARED`; no split where nobody stated it."""
+    """Shape (4, P, T), in the order of `TAKEN` to `SHARED`; allocations only if `stated`."""
     flags: NDArray[np.uint8]
     """Shape (P, T): the `Flag` of each reading, the worse one if a point has two directions."""
     stated: bool = False
-    """Whether the grid operator has split the energy."""
+    """Whether the files contain the grid operator's allocation."""
     unread: NDArray[np.bool_] = field(init=False)
     """Shape (P, T): whether the files have no value, so that the energy is zero or filled in."""
 
@@ -86,17 +87,20 @@ def rules_for(members: Sequence[Member], key: str, zone: tzinfo) -> SharingRules
     if key not in TABLE_KEYS:
         raise InputError([Problem("--key", f"{key!r} is not one of: {', '.join(TABLE_KEYS)}")])
     participations, shares = [], []
-    for one in (holding for member in members for holding in member.holdings):
-        span = midnight_s(one.first_day, zone), midnight_s(one.last_day + timedelta(days=1), zone)
-        participations.append(Participation(one.point, *span, one.percent, QUANTITY_MAX))
-        if one.share_ppm:
-            shares.append(Share(one.point, "", *span, one.share_ppm))
+    for holding in (row for member in members for row in member.holdings):
+        span = (
+            midnight_s(holding.first_day, zone),
+            midnight_s(holding.last_day + timedelta(days=1), zone),
+        )
+        participations.append(Participation(holding.point, *span, holding.percent, QUANTITY_MAX))
+        if holding.share_ppm:
+            shares.append(Share(holding.point, "", *span, holding.share_ppm))
     rules = SharingRules(KEYS[key], MIDDLE, participations, shares)
     problems = rule_problems(rules)
     if KEYS[key] in WITH_SHARES and not shares:
         problems = [f"{key} splits by shares; give the member table a column 'Anteil' or 'share'"]
     if problems:
-        raise InputError([Problem("shares", each) for each in problems])
+        raise InputError([Problem("shares", problem) for problem in problems])
     return rules
 
 
@@ -112,21 +116,21 @@ def split(
     Args:
         starts_s: shape (T,), start of each slot, seconds UTC.
         taken_wh: shape (P, T), like `fed_in_wh` and both results.
+
     Returns:
-        what of the energy that was taken came from the community, and what of the energy that was
-        fed in went there.
+        The consumption supplied by the community, and the feed-in delivered to it.
     """
     community = Community(rules, points)
     allocated, shared = (np.zeros_like(taken_wh) for _ in range(2))
-    seen = zip(starts_s.tolist(), fed_in_wh.T.tolist(), taken_wh.T.tolist(), strict=True)
-    for slot, (start_s, fed_in, taken) in enumerate(seen):
-        found = community.split(start_s, fed_in, taken)
-        allocated[:, slot], shared[:, slot] = found.allocated_wh, found.shared_wh
+    intervals = zip(starts_s.tolist(), fed_in_wh.T.tolist(), taken_wh.T.tolist(), strict=True)
+    for slot, (start_s, fed_in, taken) in enumerate(intervals):
+        allocation = community.split(start_s, fed_in, taken)
+        allocated[:, slot], shared[:, slot] = allocation.allocated_wh, allocation.shared_wh
     return allocated, shared
 
 
 def by_day(readings: Readings, rules: SharingRules) -> Energies:
-    """Add up the intervals of each day, split by rules where no operator stated a split."""
+    """Sum each day's intervals, allocating by `rules` unless the grid operator already did."""
     wh = readings.wh
     if not readings.stated:
         taken, _, fed_in, _ = wh

@@ -38,20 +38,22 @@ def is_community(rules: Rules, name: str) -> bool:
 
 def terms_of(draft: Draft, market: Market) -> SharingRules:
     """Return the market's key and price with the terms of all members."""
-    held = [draft.require(key, Membership) for key in draft.group(f"membership/{market.market}")]
+    memberships = [
+        draft.require(key, Membership) for key in draft.group(f"membership/{market.market}")
+    ]
     rules = sharing_rules(market)
     return SharingRules(
         rules.key,
         rules.price_micro_per_kwh,
-        [one for member in held for one in member.participations],
-        [one for member in held for one in member.shares],
+        [term for member in memberships for term in member.participations],
+        [term for member in memberships for term in member.shares],
     )
 
 
 def set_membership(call: Call, body: SetMembership, _: Membership) -> Verdict:
     """Validate a request for new membership terms. Rejections: UNKNOWN_MARKET."""
-    known = is_community(call.rules, body.market)
-    return Verdict.ACCEPTED if known else Verdict.UNKNOWN_MARKET
+    market_exists = is_community(call.rules, body.market)
+    return Verdict.ACCEPTED if market_exists else Verdict.UNKNOWN_MARKET
 
 
 def apply_membership(claimed: Claimed, body: SetMembership, payload: Membership) -> Verdict:
@@ -73,8 +75,8 @@ def apply_membership(claimed: Claimed, body: SetMembership, payload: Membership)
 
 def set_member_key(call: Call, body: SetMemberKey, _: None) -> Verdict:
     """Validate a request to replace a member's key. Rejections: UNKNOWN_MARKET."""
-    known = is_community(call.rules, body.market)
-    return Verdict.ACCEPTED if known else Verdict.UNKNOWN_MARKET
+    market_exists = is_community(call.rules, body.market)
+    return Verdict.ACCEPTED if market_exists else Verdict.UNKNOWN_MARKET
 
 
 def apply_member_key(claimed: Claimed, body: SetMemberKey, _: None) -> Verdict:
@@ -113,8 +115,8 @@ def report_day(call: Call, body: ReportDay, payload: DayEnergy) -> Verdict:
     if call.draft.get(membership_key(body.participant, body.market), Membership) is None:
         return Verdict.UNKNOWN_PARTY
     key = energy_key(body.participant, body.market, body.day)
-    held = call.draft.get(key, DayEnergy)
-    if payload.version != body.version or (held is not None and held.version >= body.version):
+    stored = call.draft.get(key, DayEnergy)
+    if payload.version != body.version or (stored is not None and stored.version >= body.version):
         return Verdict.VERSION_STALE
     day = call.draft.get(day_key(body.market, body.day), CommunityDay)
     if day is not None and day.ended:

@@ -101,12 +101,16 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     of intervals, DAY_UNBALANCED, BILL_ISSUED, OVERFLOW.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
-    known = draft.get(day_key(body.market, body.day), CommunityDay)
-    if known is not None and known.ended:
+    previous = draft.get(day_key(body.market, body.day), CommunityDay)
+    if previous is not None and previous.ended:
         return Verdict.DAY_ENDED
     energies = _read_by_member(draft, "energy", body.market, body.day, DayEnergy)
-    seen = {one.point: one for held in energies.values() for one in held.points}
-    split = split_day(terms_of(draft, market), body.day, seen, stated=bool(body.stated))
+    readings = {
+        point_energy.point: point_energy
+        for member_energy in energies.values()
+        for point_energy in member_energy.points
+    }
+    split = split_day(terms_of(draft, market), body.day, readings, stated=bool(body.stated))
     if isinstance(split, Verdict):
         return split
     must_balance = rules_version(claimed.rules, draft) >= BALANCED_DAYS_SINCE
@@ -115,15 +119,15 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     before = _read_by_member(draft, "member-day", body.market, body.day, MemberDay)
     after = {}
     for owner in sorted({*energies, *before}):
-        held = energies.get(owner)
+        member_energy = energies.get(owner)
         points = [
-            split.points[one.point]
-            for one in (held.points if held is not None else ())
-            if one.point in split.points
+            split.points[point_energy.point]
+            for point_energy in (member_energy.points if member_energy is not None else ())
+            if point_energy.point in split.points
         ]
         times = before[owner].settled + 1 if owner in before else 1
-        prices = _prices(draft, owner, body)
-        version = held.version if held is not None else 0
+        prices = _read_individual_prices(draft, owner, body)
+        version = member_energy.version if member_energy is not None else 0
         shared = [
             (name, split.intervals[name].allocated_wh, split.intervals[name].sold_wh)
             for name in (point.point for point in points)
@@ -141,12 +145,12 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     timed_key = timed_prices_key(body.market, body.day)
     timed = body.timed if isinstance(body, SettleTimedDay) else None
     timed_before = draft.get(timed_key, TimedPrices)
-    if (settled, timed) == (known, timed_before) and all(
+    if (settled, timed) == (previous, timed_before) and all(
         owner in before and msgspec.structs.replace(before[owner], settled=day.settled) == day
         for owner, day in after.items()
     ):
         return Verdict.ACCEPTED  # nothing has changed since it was settled
-    changes = {owner: _changes(before.get(owner), now) for owner, now in after.items()}
+    changes = {owner: _diff_lines(before.get(owner), now) for owner, now in after.items()}
     if any(
         lines and draft.get(issued_key(owner, body.period), Issued) is not None
         for owner, lines in changes.items()
@@ -193,13 +197,13 @@ def _is_balanced(
 
 
 def split_day(
-    rules: SharingRules, day: str, seen: Mapping[str, PointEnergy], *, stated: bool
+    rules: SharingRules, day: str, readings: Mapping[str, PointEnergy], *, stated: bool
 ) -> Split | Verdict:
     """Split a day's energy among the metering points that take part in it.
 
     Args and returns: as `split_intervals`, with sums in place of intervals.
     """
-    points = split_intervals(rules, day, seen, stated=stated)
+    points = split_intervals(rules, day, readings, stated=stated)
     if isinstance(points, Verdict):
         return points
     taken, given, allocated, _ = zip(*points.values(), strict=True) if points else ((),) * 4
@@ -216,7 +220,7 @@ def split_day(
 
 
 def split_intervals(
-    rules: SharingRules, day: str, seen: Mapping[str, PointEnergy], *, stated: bool
+    rules: SharingRules, day: str, readings: Mapping[str, PointEnergy], *, stated: bool
 ) -> dict[str, Registers] | Verdict:
     """Allocate each interval of a day among the participating metering points.
 
@@ -229,15 +233,21 @@ def split_intervals(
         Energies by metering point, or READINGS_MISSING or RANGE_WRONG if allocation is impossible.
     """
     at_s = midnight_s(day)
-    points = sorted(one.meter for one in rules.participations if one.since_s <= at_s < one.until_s)
-    if any(point not in seen for point in points):
+    points = sorted(
+        participation.meter
+        for participation in rules.participations
+        if participation.since_s <= at_s < participation.until_s
+    )
+    if any(point not in readings for point in points):
         return Verdict.READINGS_MISSING
-    registers = [_registers(seen[point]) for point in points]
+    registers = [_registers(readings[point]) for point in points]
     count = max((len(column) for four in registers for column in four), default=0)
     taken, given, allocated, sold = (
         [four[which] or [0] * count for four in registers] for which in range(4)
     )
-    if any(len(column) != count for each in (taken, given, allocated, sold) for column in each):
+    if any(
+        len(column) != count for register in (taken, given, allocated, sold) for column in register
+    ):
         return Verdict.RANGE_WRONG
     if not stated and count:
         key = Community(rules, points)
@@ -249,8 +259,8 @@ def split_intervals(
     return {point: Registers(*four) for point, four in zip(points, columns, strict=True)}
 
 
-def _registers(seen: PointEnergy) -> Registers:
-    return Registers(seen.taken_wh, seen.given_wh, seen.allocated_wh, seen.sold_wh)
+def _registers(energy: PointEnergy) -> Registers:
+    return Registers(energy.taken_wh, energy.given_wh, energy.allocated_wh, energy.sold_wh)
 
 
 def _read_by_member(
@@ -261,7 +271,7 @@ def _read_by_member(
     return {owner_of(key): draft.require(key, wire_type) for key in keys}
 
 
-def _changes(before: MemberDay | None, now: MemberDay) -> list[BillLine]:
+def _diff_lines(before: MemberDay | None, now: MemberDay) -> list[BillLine]:
     """Return the lines to book: all of a new day, or reversals and replacements of changed ones."""
     if before is None:
         return now.lines
@@ -277,20 +287,23 @@ def _changes(before: MemberDay | None, now: MemberDay) -> list[BillLine]:
     ]
 
 
-def _prices(draft: Draft, owner: str, body: SettleDay) -> dict[str, int]:
+def _read_individual_prices(draft: Draft, owner: str, body: SettleDay) -> dict[str, int]:
     """Return the individual prices of a member's metering points that override the day's price."""
-    held, at_s = draft.get(membership_key(owner, body.market), Membership), midnight_s(body.day)
+    membership, at_s = (
+        draft.get(membership_key(owner, body.market), Membership),
+        midnight_s(body.day),
+    )
     return {
-        one.point: one.price_micro_per_kwh
-        for one in reversed(held.prices if held is not None else ())
-        if one.since_s <= at_s < one.until_s
+        price.point: price.price_micro_per_kwh
+        for price in reversed(membership.prices if membership is not None else ())
+        if price.since_s <= at_s < price.until_s
     }
 
 
 def end_day(call: Call, body: EndDay, _: None) -> Verdict:
     """Validate a request to make a day final. Rejections: UNKNOWN_MARKET."""
-    known = is_community(call.rules, body.market)
-    return Verdict.ACCEPTED if known else Verdict.UNKNOWN_MARKET
+    market_exists = is_community(call.rules, body.market)
+    return Verdict.ACCEPTED if market_exists else Verdict.UNKNOWN_MARKET
 
 
 def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
@@ -303,7 +316,7 @@ def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
     if day is None or day.ended:
         return Verdict.DAY_ENDED
     for what in ("energy", "marks", "member-day"):
-        for held in draft.group(f"{what}/{body.market}/{body.day}"):
-            draft.delete(held)
+        for state_key in draft.group(f"{what}/{body.market}/{body.day}"):
+            draft.delete(state_key)
     draft.put(key, msgspec.structs.replace(day, ended=1))
     return Verdict.ACCEPTED
