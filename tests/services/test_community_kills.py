@@ -1,8 +1,8 @@
-"""Goal: a command that is killed at any moment is run again, and nothing is lost or there twice.
+"""A command that is killed at any moment can be rerun without losing or duplicating anything.
 
-Method: copies of a small community, whose commands are killed at random moments and run again; each
-must end as the same command does that nobody killed. A server that has loaded everything forks the
-commands. `GRIDPACT_KILLS=200 pytest -m slow` on this file kills more often.
+Commands run on copies of a small community, are killed at random moments and are run again. Each
+must reach the same state as an uninterrupted run. The commands are forked from a server that has
+preloaded all modules. `GRIDPACT_KILLS=200 pytest -m slow` on this file kills more often.
 """
 
 from __future__ import annotations
@@ -51,23 +51,23 @@ from gridpact.markets.sharing.days.types import (
 from gridpact.node import audit_ledger
 
 KILLS = int(os.environ.get("GRIDPACT_KILLS", "10"))
-"""Over all commands."""
+"""Total number of kills across all commands."""
 COMMANDS = "members", "import", "close", "pay", "cancel"
-RULED = (Account, Bill, CommunityDay, DayEnergy, DocumentCount, MemberDay)
-"""What the state has of people, without what counts transactions."""
-LOADED = [
+COMPARED_TYPES = (Account, Bill, CommunityDay, DayEnergy, DocumentCount, MemberDay)
+"""Types of the state entries to compare; entries that count transactions are excluded."""
+PRELOADED = [
     "gridpact.community.readings.importer",
     "gridpact.community.preview_pages",
     "facturx",
     "typst",
 ]
-"""What commands would load each time."""
+"""Slow imports that the fork server preloads."""
 FORKS = get_context("forkserver")
 TABLE = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nSun GmbH;{SUN};Erzeugung\n"
 
 
 def run(arguments: list[str]) -> None:
-    """Run a command to its end, in December."""
+    """Run a command to completion, with the clock set to December."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("gridpact.community.clock.today", lambda *_: BOOKED)
         result = CliRunner().invoke(app, ["community", *arguments])
@@ -75,8 +75,8 @@ def run(arguments: list[str]) -> None:
         raise result.exception
 
 
-def in_a_fork(arguments: list[str], killed_after_s: float | None = None) -> float:
-    """Run a command in a process of its own; return how long it lived."""
+def run_forked(arguments: list[str], killed_after_s: float | None = None) -> float:
+    """Run a command in a separate process and return its running time in seconds."""
     process = FORKS.Process(target=run, args=(arguments,))
     process.start()
     start = time.perf_counter()
@@ -87,84 +87,86 @@ def in_a_fork(arguments: list[str], killed_after_s: float | None = None) -> floa
     return time.perf_counter() - start
 
 
-def outcome(folder: Path) -> dict[str, object]:
-    """Return what people see of a community: who used, owes and paid what, and all documents."""
+def read_outcome(folder: Path) -> dict[str, object]:
+    """Return a community's user-visible state: energy, bills, payments, keys and documents."""
     office = Office.open(folder)
     entries = office.entries
-    found: dict[str, object] = {
-        name: entry.value for name, entry in entries.items() if isinstance(entry.value, RULED)
+    state: dict[str, object] = {
+        name: entry.value
+        for name, entry in entries.items()
+        if isinstance(entry.value, COMPARED_TYPES)
     }
     for path in sorted((folder / "documents").glob(f"*/{PLAN}")):
-        for one in msgspec.json.decode(path.read_bytes()):
-            for paper in one["documents"]:
-                paper.pop("check_code")  # of the ledger's last record, which has random salts
-                found[paper["number"]] = paper
-    found["payments"], found["batches"] = payments_of(office), batches_of(office)
-    found["keys"] = [
-        (one.id, one.public_key == entries[party_key(one.id)].value.public_key.hex())
-        for one in read_people(folder)
+        for item in msgspec.json.decode(path.read_bytes()):
+            for paper in item["documents"]:
+                paper.pop("check_code")  # depends on the ledger's random salts
+                state[paper["number"]] = paper
+    state["payments"], state["batches"] = payments_of(office), batches_of(office)
+    state["keys"] = [
+        (item.id, item.public_key == entries[party_key(item.id)].value.public_key.hex())
+        for item in read_people(folder)
     ]
-    found["pages"] = sorted(path.name for path in folder.glob("*/*/*.pdf"))
-    return found
+    state["pages"] = sorted(path.name for path in folder.glob("*/*/*.pdf"))
+    return state
 
 
 @pytest.fixture(scope="module")
 def stages(tmp_path_factory: pytest.TempPathFactory) -> list[tuple[Path, list[str]]]:
-    """The community before each of the commands, and what the command is given after its folder."""
-    FORKS.set_forkserver_preload(["pytest", __name__, *LOADED])
-    place = tmp_path_factory.mktemp("kills")
-    (place / "members.csv").write_text(TABLE, encoding="utf-8")
-    days = [day_file(place, FIRST + timedelta(days=n)).read_text("utf-8") for n in range(DAYS)]
+    """Return a copy of the community before each command, with the command's other arguments."""
+    FORKS.set_forkserver_preload(["pytest", __name__, *PRELOADED])
+    base = tmp_path_factory.mktemp("kills")
+    (base / "members.csv").write_text(TABLE, encoding="utf-8")
+    days = [day_file(base, FIRST + timedelta(days=n)).read_text("utf-8") for n in range(DAYS)]
     rows = [row for text in days for row in text.splitlines()[1:]]
-    month = place / "november.csv"
+    month = base / "november.csv"
     month.write_text("\n".join([days[0].splitlines()[0], *rows]) + "\n", "utf-8")
-    paid = statement(place, ("Ada Moser 2026-0001", "28,80"), ("2026-0002", "-24,00"))
-    folder = place / "c"
+    paid = statement(base, ("Ada Moser 2026-0001", "28,80"), ("2026-0002", "-24,00"))
+    folder = base / "c"
     run(["init", str(folder), "--name", "Sonnfeld", "--unsealed"])
     settings = (folder / SETTINGS).read_text("utf-8")
     (folder / SETTINGS).write_text(with_sender(settings), "utf-8")
-    found = []
+    snapshots = []
     for name, *rest in (
-        ["members", str(place / "members.csv")],
+        ["members", str(base / "members.csv")],
         ["import", str(month)],
         ["close", "2026-11", "--date", str(TODAY)],
         ["pay", str(paid)],
         ["cancel", "2026-0001"],
     ):
-        shutil.copytree(folder, place / name)
-        found.append((place / name, rest))
-        in_a_fork([name, str(folder), *rest])
-    shutil.copytree(folder, place / "end")
-    found.append((place / "end", []))
-    return found
+        shutil.copytree(folder, base / name)
+        snapshots.append((base / name, rest))
+        run_forked([name, str(folder), *rest])
+    shutil.copytree(folder, base / "end")
+    snapshots.append((base / "end", []))
+    return snapshots
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(COMMANDS)), ids=COMMANDS)
-def test_a_killed_command_is_run_again_and_nothing_is_lost_or_twice(
+def test_rerunning_a_killed_command_loses_and_duplicates_nothing(
     stages: list[tuple[Path, list[str]]], number: int
 ) -> None:
     (before, rest), (after, _) = stages[number : number + 2]
-    wanted = outcome(after)
-    whole = before.with_name("whole")
-    shutil.copytree(before, whole)
-    lasts_s = in_a_fork([before.name, str(whole), *rest])
-    assert outcome(whole) == wanted
-    shutil.rmtree(whole)
+    expected = read_outcome(after)
+    uninterrupted = before.with_name("whole")
+    shutil.copytree(before, uninterrupted)
+    duration_s = run_forked([before.name, str(uninterrupted), *rest])
+    assert read_outcome(uninterrupted) == expected
+    shutil.rmtree(uninterrupted)
 
     def kill(moment: float) -> None:
         folder = before.with_name(f"{before.name}-{moment}")
         shutil.copytree(before, folder)
         command = [before.name, str(folder), *rest]
-        in_a_fork(command, lasts_s * moment)
-        in_a_fork(command)
-        assert outcome(folder) == wanted, f"killed after {moment:.0%}"
+        run_forked(command, duration_s * moment)
+        run_forked(command)
+        assert read_outcome(folder) == expected, f"killed after {moment:.0%}"
         assert audit_ledger(folder / LEDGER).ok
         shutil.rmtree(folder)
 
-    chance = random.Random(number)
-    for _ in range(number, KILLS, len(COMMANDS)):  # in turns: threads would lose exit codes
-        kill(chance.random())
+    rng = random.Random(number)
+    for _ in range(number, KILLS, len(COMMANDS)):  # sequential: threads would lose exit codes
+        kill(rng.random())
 
 
 def run_until_rename(arguments: list[str], renames: int) -> None:
@@ -192,16 +194,16 @@ def test_the_inbox_loses_and_doubles_nothing_when_killed_between_its_steps(stage
         process = FORKS.Process(target=run_until_rename, args=(command, renames))
         process.start()
         process.join()
-        in_a_fork(command)
-        assert outcome(folder) == outcome(after)
+        run_forked(command)
+        assert read_outcome(folder) == read_outcome(after)
         assert [path.parent.name for path in folder.glob("inbox/**/*.csv")] == ["imported"]
         if process.exitcode != -signal.SIGKILL:
             break
     assert (process.exitcode, renames >= 2) == (0, True)
 
 
-def with_room(arguments: list[str], room_bytes: int) -> None:
-    """Run a command that can write no file beyond a size, and expect it to say so."""
+def run_with_size_limit(arguments: list[str], room_bytes: int) -> None:
+    """Run a command under a file size limit, and expect it to report the full disk."""
     resource.setrlimit(resource.RLIMIT_FSIZE, (room_bytes, resource.RLIM_INFINITY))
     with pytest.raises((InputError, StoreError), match=r"room|full|disk|large"):
         run(arguments)
@@ -211,7 +213,7 @@ def with_room(arguments: list[str], room_bytes: int) -> None:
 @pytest.mark.parametrize(
     ("name", "room_bytes"), [("import", 4_000), ("close", 0), ("close", 10_000), ("close", 30_000)]
 )
-def test_a_full_disk_is_named_and_the_rest_follows_when_there_is_room(
+def test_a_full_disk_is_reported_and_a_rerun_completes_the_command(
     stages: list[tuple[Path, list[str]]], name: str, room_bytes: int
 ) -> None:
     number = COMMANDS.index(name)
@@ -219,9 +221,9 @@ def test_a_full_disk_is_named_and_the_rest_follows_when_there_is_room(
     folder = before.with_name(f"{name}-full-{room_bytes}")
     shutil.copytree(before, folder)
     command = [name, str(folder), *rest]
-    process = FORKS.Process(target=with_room, args=(command, room_bytes))
+    process = FORKS.Process(target=run_with_size_limit, args=(command, room_bytes))
     process.start()
     process.join()
     assert process.exitcode == 0
-    in_a_fork(command)
-    assert outcome(folder) == outcome(after)
+    run_forked(command)
+    assert read_outcome(folder) == read_outcome(after)

@@ -1,4 +1,4 @@
-"""The first steps of a member, in a real browser, on what the office's first steps leave behind."""
+"""Follow the member tutorial in a browser, on the community that the office tutorial creates."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ PAGE = "tutorials/first-steps-for-members.md"
 
 @pytest.fixture
 def sonnfeld(tmp_path: Path, quick_keys: None) -> Path:
-    """The community of the office's first steps, with Ada invited."""
+    """Create the community by following the office tutorial."""
     follow("tutorials/first-invoices.md", tmp_path, runner(tmp_path))
     return tmp_path / "sonnfeld"
 
@@ -37,11 +37,11 @@ def phone(browser: Browser) -> Iterator[Page]:
     context.close()
 
 
-def do(phone: Page, said: Iterable[tuple[str, str, str]], code: str = "") -> None:
-    """Press, fill in and see what a section says; the check code differs each time."""
-    for label, text, seen in said:
-        if seen:
-            phone.get_by_text(seen).first.wait_for()
+def perform_steps(phone: Page, actions: Iterable[tuple[str, str, str]], code: str = "") -> None:
+    """Perform a section's steps; `code` replaces the check code, which differs in each run."""
+    for label, text, expected in actions:
+        if expected:
+            phone.get_by_text(expected).first.wait_for()
         elif text:
             phone.get_by_label(label).fill(code or text)
         else:
@@ -56,13 +56,13 @@ def test_a_member_sees_its_energy_and_checks_its_invoice(sonnfeld: Path, phone: 
     site = community_site(sonnfeld)
     with serving(site) as served:
         phone.goto(served.address + re.findall(r"/invitation/\S+", invited)[0])
-        do(phone, steps(PAGE, "See yesterday"))
-        do(phone, steps(PAGE, "Check your invoice"), code)
+        perform_steps(phone, steps(PAGE, "See yesterday"))
+        perform_steps(phone, steps(PAGE, "Check your invoice"), code)
     site.accounts.close()
 
 
 def test_a_guest_sells_above_a_price_in_the_demo(tmp_path: Path, phone: Page) -> None:
-    """In a village with every fifth home, which is as good for this and sooner at 8 o'clock."""
+    """The village keeps only PV owners and every fifth household, so it reaches 08:00 sooner."""
     clocks: Clocks = asyncio.Queue()
 
     def clock_at(start_s: int) -> SteppedClock:
@@ -70,13 +70,15 @@ def test_a_guest_sells_above_a_price_in_the_demo(tmp_path: Path, phone: Page) ->
         return clock
 
     village = demo_scenario()
-    homes = [one for place, one in enumerate(village.members) if one.pv_column or place % 5 == 0]
+    homes = [
+        member for index, member in enumerate(village.members) if member.pv_column or index % 5 == 0
+    ]
     site = live_site(tmp_path, replace(village, members=homes), clock_at, 8)
     with serving(site) as served:
         phone.goto(served.address)
-        *doing, (_, _, seen) = steps(PAGE, "Sell above a price")
-        do(phone, doing)
+        *actions, (_, _, expected) = steps(PAGE, "Sell above a price")
+        perform_steps(phone, actions)
         clock = served.call(clocks.get())
         served.call(clock.go_to(clock.now_s + 3600))
-        phone.get_by_text(seen).first.wait_for()
+        phone.get_by_text(expected).first.wait_for()
     site.accounts.close()

@@ -1,4 +1,4 @@
-"""What the office does on a phone, in a real browser: import a file, close the month."""
+"""Browser test of the office pages at phone size: import a meter file and close the month."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ NOON_S = int(datetime.combine(TODAY, time(12), UTC).timestamp())
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    """Of a community without readings, made before the browser starts."""
+    """Create a community without readings, before the browser starts."""
     return new_office(tmp_path).folder
 
 
 @pytest.fixture
 def november(tmp_path: Path) -> Path:
-    """One file with the whole month."""
+    """Write one meter file that covers the whole month."""
     days = [day_file(tmp_path, FIRST + timedelta(n)).read_text("utf-8") for n in range(DAYS)]
     head = days[0].splitlines(keepends=True)[0]
     path = tmp_path / "november.csv"
@@ -41,8 +41,8 @@ def phone(folder: Path, browser: Browser) -> Page:
     context.close()
 
 
-def fits(page: Page) -> bool:
-    """Whether nothing is wider than the phone."""
+def fits_screen(page: Page) -> bool:
+    """Return whether the page needs no horizontal scrolling."""
     return page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
@@ -58,15 +58,15 @@ def test_a_month_is_billed_on_a_phone(folder: Path, november: Path, phone: Page)
         phone.get_by_role("button", name="Check").press("Enter")  # without a mouse
         assert "New readings for 30 days: November 2026" in phone.inner_text("main")
         phone.get_by_role("button", name="Apply").click()
-        phone.get_by_role("link", name="Continue").click()  # once that has ended
+        phone.get_by_role("link", name="Continue").click()  # appears when the import has finished
         phone.get_by_role("link", name="Overview").click()
         phone.get_by_role("link", name="Preview").click()
         assert "members pay €28.80" in phone.inner_text("main")
-        assert fits(phone)
+        assert fits_screen(phone)
         phone.get_by_role("button", name="Close").click()
         phone.get_by_role("link", name="Continue").click()
         assert "Invoice 2026-0001" in phone.inner_text("main")
-        assert fits(phone)
+        assert fits_screen(phone)
         phone.context.clear_cookies()
         ada = site.accounts.invited(site.accounts.invite("ada", Role.MEMBER, "m1", NOON_S), NOON_S)
         token = site.accounts.begin_session(ada, NOON_S)

@@ -1,4 +1,4 @@
-"""What members do on a phone, in a real browser: see their energy, check a bill, set a price."""
+"""Browser tests of the member pages at phone size: view energy, check a bill and set a price."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ HOUR_S = 3600
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Of a community that has billed November."""
+    """Create a community that has billed November."""
     office = new_office(tmp_path_factory.mktemp("served"))
     month(office)
     close(office, "2026-11", unlock(office.folder / KEY), TODAY)
@@ -32,7 +32,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def scenario(tmp_path: Path):
-    """Four homes, made before the browser starts."""
+    """Create a scenario of four households, before the browser starts."""
     return scenario_in(tmp_path)
 
 
@@ -43,8 +43,8 @@ def phone(scenario, folder, browser: Browser) -> Page:
     context.close()
 
 
-def fits(page: Page) -> bool:
-    """Whether nothing is wider than the phone."""
+def fits_screen(page: Page) -> bool:
+    """Return whether the page needs no horizontal scrolling."""
     return page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
@@ -59,14 +59,14 @@ def test_an_invited_member_sees_its_energy_and_checks_its_bill(folder: Path, pho
         phone.wait_for_url("**/me")
         assert "came from the community: 33% of what you used." in phone.inner_text("main")
         assert phone.get_by_role("img", name="Energy taken upwards").is_visible()
-        assert fits(phone)
+        assert fits_screen(phone)
         phone.get_by_role("link", name="Check", exact=True).click()
         phone.locator("#drop.filled").wait_for()
         phone.locator("#code").fill(code)
         phone.keyboard.press("Enter")
-        said = phone.inner_text("#result:not([hidden])")
-        assert "The energy on this document is right" in said
-        assert fits(phone)
+        result_text = phone.inner_text("#result:not([hidden])")
+        assert "The energy on this document is right" in result_text
+        assert fits_screen(phone)
     site.accounts.close()
 
 
@@ -84,6 +84,6 @@ def test_a_guest_sets_a_price_and_sees_it_trade(tmp_path: Path, scenario, phone:
         phone.get_by_label("Sell above").fill("12.5")
         phone.get_by_role("button", name="Save").click()
         served.call(clocks[0].go_to(clocks[0].now_s + 5 * HOUR_S))
-        phone.get_by_text("from 12.5 cents").first.wait_for()  # without a click
-        assert fits(phone)
+        phone.get_by_text("from 12.5 cents").first.wait_for()  # the page updates itself
+        assert fits_screen(phone)
     site.accounts.close()

@@ -1,4 +1,4 @@
-"""Signing in with a passkey, in a real browser whose device is simulated."""
+"""Browser test of passkey sign-in with a virtual authenticator."""
 
 from __future__ import annotations
 
@@ -46,22 +46,22 @@ def test_a_member_signs_in_with_a_passkey(folder: Path, browser: Browser) -> Non
         phone.get_by_role("button", name="Sign out", exact=True).click()
 
         phone.goto(f"{address}/sign-in?back=%2Faccount")
-        with phone.expect_request("**/sign-in/passkey?back=%2Faccount") as sent:
+        with phone.expect_request("**/sign-in/passkey?back=%2Faccount") as sign_in_request:
             phone.get_by_role("button", name="Sign in with a passkey").click()
         phone.wait_for_url("**/account")
-        again = {"data": sent.value.post_data_json, "headers": {"origin": address}}
-        assert phone.request.post(sent.value.url, **again).status == 403
+        replay = {"data": sign_in_request.value.post_data_json, "headers": {"origin": address}}
+        assert phone.request.post(sign_in_request.value.url, **replay).status == 403
         (passkey,) = passkeys_of(site.accounts.file, site.accounts.everyone()[0].id)
         assert passkey.uses > 1
 
         changed = {**device, "isUserVerified": False}
-        tools.send("WebAuthn.setUserVerified", changed)  # somebody else's finger
+        tools.send("WebAuthn.setUserVerified", changed)  # user verification now fails
         phone.get_by_role("button", name="Sign out", exact=True).click()
         phone.goto(f"{address}/sign-in")
         phone.get_by_role("button", name="Sign in with a passkey").click()
         phone.get_by_text("That did not work.").wait_for()
 
-        phone.goto(f"{served.address}/sign-in")  # an address without a name
+        phone.goto(f"{served.address}/sign-in")  # passkeys need a host name
         assert not phone.get_by_role("button", name="Sign in with a passkey").is_visible()
     phone.context.close()
     site.accounts.close()
