@@ -42,7 +42,7 @@ def consumption_wh(folder, day=DAY):
 def test_the_preview_shows_outliers_first(own, tmp_path):
     with clicking(own) as client:
         text = words_of(send_files(client, PATH, day_file(tmp_path, DAY, sun=20)))
-    assert "Sun GmbH (!) 160.0 16.0 Ada Moser 24.0 24.0" in text
+    assert "Ada Moser 24.0 24.0 Member Feed-in Usual Sun GmbH (!) 160.0 16.0" in text
     assert text.index("check the readings") < text.index("Apply")
     assert consumption_wh(own) is None
 

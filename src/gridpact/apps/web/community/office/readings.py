@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import date, timedelta
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import urlencode
 
@@ -220,32 +221,31 @@ def _render_amounts(words: Words, comparison: Comparison) -> Html:
         return Html()
     translator = words.translator
     title, usual = translator.gettext("Energy per member in kWh"), translator.gettext("Usual")
-    head = (
-        translator.gettext("Member"),
-        translator.gettext("Consumption"),
-        usual,
-        translator.gettext("Feed-in"),
-        usual,
-    )
+    amounts = sorted(comparison.amounts, key=lambda amount: not amount.outlier)
 
-    def format_pair(energy_wh: int, usual_wh: int | None) -> list[str]:
-        if not energy_wh and not usual_wh:
-            return ["", ""]
-        return [
-            "\N{EN DASH}" if wh is None else translator.format_fraction(wh, WH_PER_KWH, 1)
-            for wh in (energy_wh, usual_wh)
-        ]
+    def format_kwh(energy_wh: int | None) -> str:
+        if energy_wh is None:
+            return "\N{EN DASH}"
+        return translator.format_fraction(energy_wh, WH_PER_KWH, 1)
 
-    rows = (
-        [
-            tag("strong", f"{amount.member} (!)") if amount.outlier else amount.member,
-            *format_pair(amount.consumption_wh, amount.usual_consumption_wh),
-            *format_pair(amount.feed_in_wh, amount.usual_feed_in_wh),
+    # Each direction has a table of its own, because five columns do not fit a phone.
+    tables = []
+    for direction, select in (
+        (translator.gettext("Consumption"), attrgetter("consumption_wh", "usual_consumption_wh")),
+        (translator.gettext("Feed-in"), attrgetter("feed_in_wh", "usual_feed_in_wh")),
+    ):
+        rows = [
+            [
+                tag("strong", f"{amount.member} (!)") if amount.outlier else amount.member,
+                *map(format_kwh, select(amount)),
+            ]
+            for amount in amounts
+            if any(select(amount))
         ]
-        for amount in sorted(comparison.amounts, key=lambda amount: not amount.outlier)
-    )
+        if rows:
+            tables.append(table(direction, (translator.gettext("Member"), direction, usual), rows))
     note = tag("p", translator.render(comparison.note), class_="note") if comparison.note else ""
-    return tag("section", tag("h2", title), table(title, head, rows), note)
+    return tag("section", tag("h2", title), *tables, note)
 
 
 def _render_preview(visit: Visit, plan: Import, summary: Html, target: _Target) -> Response[Any]:
