@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 ACROSS_VALUE = "value"
 """Name of the column that holds the cells of a file with one column per interval."""
-_CLOCK = re.compile(r"\d\d?:\d\d")
+_CLOCK = re.compile(r"\d\d?:\d\d(?::00)?(?: ?[AP]M)?", re.IGNORECASE)
 _DURATION = re.compile(r"(?:PT)?(\d{1,4}) ?(M|MIN|H)?", re.ASCII | re.IGNORECASE)
 _NUMBERED_S = (3600, 1800, 900, 600, 300, 60)
 
@@ -78,6 +78,19 @@ def read_times(
     return rows, labels, lambda length_s: replace(rules, interval_s=length_s or rules.interval_s)
 
 
+def read_column_clocks(columns: Sequence[str], *, is_end: bool) -> list[str]:
+    """Return the first time of day in each column's name. A day ends at 24:00."""
+    clocks = [match[0] for name in columns if (match := _CLOCK.search(name))]
+    if is_end and clocks and is_midnight(clocks[-1]):
+        clocks[-1] = "24:00"
+    return clocks
+
+
+def is_midnight(clock: str) -> bool:
+    """Test whether a time of day is 00:00 or 12:00 AM."""
+    return re.fullmatch(r"0?0:00(:00)?|12:00(:00)? ?AM", clock, re.IGNORECASE) is not None
+
+
 def _read_across(
     rows: Rows, date_column: str, columns: Sequence[str], rules: TimeRules, file: str
 ) -> tuple[Rows, TextColumn, TimeRules]:
@@ -87,12 +100,10 @@ def _read_across(
     # The columns must suffice for the longest day, so other days leave some cells empty.
     filled = np.flatnonzero(rows.text(ACROSS_VALUE).test(bool))
     rows, positions = rows.take(filled), positions[filled]
-    clocks = [match[0] for name in columns if (match := _CLOCK.search(name))]
+    clocks = read_column_clocks(columns, is_end=rules.label is IntervalLabel.END)
     if len(clocks) < len(columns):
         numbers = TextColumn([str(number + 1) for number in range(len(columns))], positions)
         return rows, *_read_numbered(rows.text(date_column), numbers, rules, file)
-    if rules.label is IntervalLabel.END and clocks[-1] in {"0:00", "00:00"}:
-        clocks[-1] = "24:00"
     labels = rows.text(date_column).join(TextColumn(clocks, positions), join_date_and_clock)
     return rows, labels, rules
 

@@ -34,6 +34,7 @@ _QUOTED_LINES_MAX = 1_000
 """Number of lines by which a block grows to close a quoted field; after that the quote is stray."""
 _SEPARATOR_LINE = re.compile(r'"?sep=', re.IGNORECASE)
 """Start of the first line with which Excel declares the delimiter."""
+_NOTES = re.compile(r"(?:notes?|comments?|remarks?|bemerkung(?:en)?|kommentar)", re.IGNORECASE)
 
 _MalformedRows = list[tuple[int, int]]
 """Line number and number of fields of each row that does not fit the header."""
@@ -192,9 +193,16 @@ class CsvTable(Table):
         """Parse a block with malformed rows or with line breaks in quoted fields, row by row."""
         reader = csv.reader(io.StringIO(block.decode()), delimiter=self.delimiter)
         width, rows, line = len(self.header), [], first_line
+        # Some senders omit the last field where it is an empty note. In any other file, a short
+        # row is damaged.
+        omits_notes = _NOTES.fullmatch(self.header[-1]) and (
+            2 * sum(len(row) == width - 1 for row in self.sample) > len(self.sample)
+        )
         try:
             for row in reader:
-                if len(row) >= width and not any(row[width:]):
+                if omits_notes and len(row) == width - 1:
+                    rows.append((line, *row, ""))
+                elif len(row) >= width and not any(row[width:]):
                     rows.append((line, *row[:width]))
                 elif any(map(str.strip, row)):
                     malformed.append((line, len(row)))

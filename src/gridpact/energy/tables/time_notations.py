@@ -29,7 +29,7 @@ _SPAN_END = " [-\u2013] .*"
 """The second half of a label that gives both ends of its interval."""
 TIMESTAMP = re.compile(
     r"(?:(?P<year>(?:19|2[01])\d\d)(?P<sign>[-./]?)(?P<month>\d\d?)(?P=sign)(?P<day>\d\d?)"
-    r"|(?P<first>\d\d?)(?P<between>[-./ ])(?P<middle>\d\d?|[A-Za-z]{3,9})(?P=between)"
+    r"|(?P<first>\d\d?)(?P<between>\. |[-./ ])(?P<middle>\d\d?|[A-Za-z]{3,9})(?P=between)"
     r"(?P<last>\d{4}|\d\d))"
     rf"(?:(?:T|,? +){TIME_OF_DAY}(?: ?(?P<meridiem>[AaPp])\.?[Mm]\.?)?)?"
     r"(?: ?(?P<utc>Z|UTC)| ?(?P<offset_sign>[+-])(?P<hours>\d\d):?(?P<minutes>\d\d))?"
@@ -152,7 +152,7 @@ class LabelParser:
             )
             if second_text.isdecimal():
                 day, month = first, int(second_text)
-                if self.month_first and match["between"] != ".":
+                if self.month_first and "." not in match["between"]:
                     day, month = month, day
             else:
                 name = second_text.lower()[:3]

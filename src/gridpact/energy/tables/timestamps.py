@@ -101,7 +101,7 @@ def month_first(labels: Iterable[str] | pl.Series) -> bool | None:
     pairs = set()
     for label in dates.unique().to_list():
         match = TIMESTAMP.fullmatch(label)
-        if match and match["first"] and match["between"] != "." and match["middle"].isdecimal():
+        if match and match["first"] and "." not in match["between"] and match["middle"].isdecimal():
             pairs.add((int(match["first"]), int(match["middle"]), expand_year(match["last"])))
     if not pairs or any(first > 12 for first, _, _ in pairs):
         return False

@@ -99,6 +99,12 @@ def test_file_is_parsed_once_and_each_caller_learns_of_malformed_rows(tmp_path):
     assert str(problems.problems()[0]).startswith("meter.csv:6: has 1 fields, the header has 2")
 
 
+@pytest.mark.parametrize(("last", "malformed"), [("Notes", []), ("Export", [2, 3])])
+def test_only_an_empty_note_may_be_omitted_from_a_row(tmp_path, last, malformed):
+    table = open_text(tmp_path, f"At;Use;{last}\n1.6.2024;1\n2.6.2024;2\n3.6.2024;3;4\n")
+    assert table.rows(["Use"], ProblemLog("meter.csv"))[1] == malformed
+
+
 def test_only_columns_that_repeat_their_values_are_encoded(tmp_path, monkeypatch):
     monkeypatch.setattr(encoded, "_DISTINCT_TEXTS_MAX", 5)
     table = open_text(tmp_path, "At;Total\n" + "".join(f"3.6.2024;{n}\n" for n in range(10)))

@@ -317,12 +317,11 @@ def test_kwh_under_a_heading_of_wh_are_asked_about(tmp_path: Path) -> None:
     assert sums(run_survey(tmp_path, file, unit="kwh"))["huber"][0] == kwh(home)
 
 
-def test_a_row_for_each_day_is_named(tmp_path: Path) -> None:
+def test_a_row_for_each_day_is_read(tmp_path: Path) -> None:
     file = tmp_path / "days.csv"
     clocks = [f"{hour:02}:00-{hour:02}:59" for hour in range(24)]
-    file.write_text(";".join(["Giorno", *clocks]) + "\n01/06/2025" + ";0,2" * 24 + "\n")
-    with pytest.raises(InputError, match="has a row for each day"):
-        run_survey(tmp_path, file)
+    file.write_text(";".join(["Giorno", *clocks]) + "\n13/06/2025" + ";0,25" * 24 + "\n")
+    assert list(sums(run_survey(tmp_path, file)).values()) == [("6.0 kWh", "0.0 kWh")]
 
 
 def test_readings_at_odd_times_are_named(tmp_path: Path) -> None:

@@ -31,6 +31,8 @@ SAMPLE_SIZE = 4_000
 NIGHT_HOURS = (22, 23, 0, 1, 2, 3)
 NIGHT_SHARE_MAX = 0.002
 """Share of its energy that a PV plant's meter can count at night."""
+NIGHT_SHARE_DOUBTFUL = 0.02
+"""Share up to which a curve may still be a PV plant's, as in a northern summer."""
 Trend = Literal["varying", "constant", "register", "mostly_rising"]
 
 
@@ -57,6 +59,8 @@ class Channel:
     is_solar: bool
     """Whether the positive values, or the increases of a register, occur only by day."""
     is_solar_below_zero: bool
+    may_be_solar: bool
+    """Whether so little occurs at night that consumption must not be assumed."""
     # The remaining fields are the decisions, which `roles` and `units` make.
     owner: str = ""
     role: Role | None = None
@@ -86,14 +90,16 @@ def local_hours(instants_s: IntArray, zone: tzinfo) -> IntArray:
     return np.array(local, dtype=np.int64)[index]
 
 
-def is_solar(hours: IntArray, energies: FloatArray | IntArray) -> bool:
+def is_solar(
+    hours: IntArray, energies: FloatArray | IntArray, night_share: float = NIGHT_SHARE_MAX
+) -> bool:
     """Test whether a curve that covers the night has nearly all of its energy by day."""
     if not energies.any():
         return False
     by_hour = np.bincount(hours, weights=energies, minlength=24)
     covers_night = np.bincount(hours, minlength=24)[list(NIGHT_HOURS)].all()
     night, noon, total = by_hour[list(NIGHT_HOURS)].sum(), by_hour[9:17].sum(), by_hour.sum()
-    return bool(covers_night and total > 0 and night <= NIGHT_SHARE_MAX * total < noon - total / 2)
+    return bool(covers_night and total > 0 and night <= night_share * total < noon - total / 2)
 
 
 def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]:
@@ -118,7 +124,8 @@ def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]
             steps[np.diff(meters[rows], prepend=-1) != 0] = 0
             text = " ".join([column, *where.values()])
             trend = _find_trend(values, steps, text, several_meters=bool(np.ptp(meters[rows])))
-            energies = steps if trend == "register" else values
+            energies = (steps if trend == "register" else values).clip(min=0)
+            row_hours = hours[axis.rows[rows]]
             parts = [column] if len(layout.values) > 1 or not varying else []
             channels.append(
                 Channel(
@@ -132,8 +139,9 @@ def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]
                     negative=float(-values.clip(max=0).sum()),
                     rise=float(steps.clip(min=0).sum()),
                     readings=len(rows),
-                    is_solar=is_solar(hours[axis.rows[rows]], energies.clip(min=0)),
-                    is_solar_below_zero=is_solar(hours[axis.rows[rows]], -values.clip(max=0)),
+                    is_solar=is_solar(row_hours, energies),
+                    is_solar_below_zero=is_solar(row_hours, -values.clip(max=0)),
+                    may_be_solar=is_solar(row_hours, energies, NIGHT_SHARE_DOUBTFUL),
                 )
             )
     return channels

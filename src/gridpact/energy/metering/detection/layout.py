@@ -33,8 +33,8 @@ COLUMN_KEYS = ("meter_column", "quality_column", "value_column", "import_column"
 NUMBER = re.compile(
     r"[+-]?[.,]?\d[\d.,' \u00a0\u202f\u2019]*([eE][+-]?\d+)?( ?[kK]?[wW][hH]?)?", re.ASCII
 )
-_FALSE = frozenset({"false", "falsch", "no", "nein"})
-_TRUE = frozenset({"true", "wahr", "yes", "ja", "1", "x"})
+_FALSE = frozenset({"false", "falsch", "no", "nein", "n"})
+_TRUE = frozenset({"true", "wahr", "yes", "y", "ja", "1", "x"})
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -10,6 +10,8 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.detection import redundancy, roles
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.channels import read_channels
+from gridpact.energy.metering.detection.day_rows import UnpivotedTable, has_day_rows
+from gridpact.energy.metering.detection.daylight_saving import choose_clock
 from gridpact.energy.metering.detection.grouping import list_name_patterns
 from gridpact.energy.metering.detection.layout import find_layout, find_quality_codes
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
@@ -51,6 +53,9 @@ def propose(table: Table, options: ReadOptions) -> FormatProfile:
         AmbiguousFormatError: several interpretations are plausible.
         InputError: none is.
     """
+    if has_day_rows(table):
+        unpivoted = UnpivotedTable(table)
+        return unpivoted.pivot_profile(propose(unpivoted, options))
     try:
         return _analyse(table, options).profile
     except UndecidedError as question:
@@ -105,6 +110,7 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     redundancy.discard_parts(channels)
     redundancy.discard_power_beside_energy(channels)
     redundancy.resolve_registers(channels, axis.interval_s, settings)
+    redundancy.discard_solar_sums(channels)
     needs_file_name = roles.find_directions(table, channels, options)
     redundancy.discard_sums(channels, options)
     roles.check_owners(table, channels, options)
@@ -112,7 +118,7 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
     used = roles.in_use(channels)
     if not used:
         raise reject(table, f"no column holds energy; its columns: {', '.join(table.header)}")
-    infer_units(channels, axis.interval_s, settings)
+    infer_units(table, channels, axis.interval_s, settings)
     registers = all(channel.is_register for channel in used)
     # The profile must not fit a later file whose title or name states another direction or unit.
     titles = [cell for cell in table.preamble if words.role_in(cell) or words.units_in(cell)]
@@ -123,9 +129,10 @@ def _analyse(table: Table, options: ReadOptions) -> _Proposal:
         and any(not channel.owner and not words.units_in(channel.text) for channel in used)
     )
     files = list_name_patterns(table.path) if is_generic else ()
+    time = choose_time_format(table, axis, settings, options.time_zone, registers=registers)
     profile = FormatProfile(
         sender=SENDER,
-        time=choose_time_format(table, axis, settings, options.time_zone, registers=registers),
+        time=choose_clock(time, axis, [channel.column for channel in used], options.time_zone),
         columns=(
             *(_write_rule(table, layout, channel) for channel in channels),
             *(ColumnRule(name, Role.UNUSED, reason=why) for name, why in layout.unused.items()),

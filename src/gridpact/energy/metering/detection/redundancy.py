@@ -147,6 +147,13 @@ def discard_power_beside_energy(channels: Sequence[Channel]) -> None:
                 channel.discard("power beside energy")
 
 
+def discard_solar_sums(channels: Sequence[Channel]) -> None:
+    """Discard sums among curves whose direction will be asked, or the answer would add them."""
+    doubtful = [c for c in channels if c.may_be_solar and (c.role is None or c.is_chosen)]
+    for group in by_owner(doubtful).values():
+        _discard_sum(group, group, parts_min=1)
+
+
 def discard_sums(channels: Sequence[Channel], options: ReadOptions) -> None:
     """Discard channels that are the sum of others, of one owner or of all.
 

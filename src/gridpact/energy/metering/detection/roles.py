@@ -78,8 +78,8 @@ def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions
             channel.role, channel.is_chosen = chosen, True
         elif any(text in words.OTHER_QUANTITY for text in names):
             channel.discard("not active energy")
-        elif _is_identifier(channel) and len(channels) > 1:
-            channel.discard("the same number in every row")
+        elif len(channels) > 1 and (reason := _describe_identifier(channel)):
+            channel.discard(reason)
     for channel in in_use(channels):
         # A word of a direction can also be part of a name, such as Plantner.
         if options.meter_of and not channel.owner and not layout.meter:
@@ -96,11 +96,17 @@ def _column_settings(settings: Mapping[str, str]) -> dict[str, Role]:
     return roles
 
 
-def _is_identifier(channel: Channel) -> bool:
+def _describe_identifier(channel: Channel) -> str:
+    """Return why a channel's numbers identify a meter or a row, or "" if they may be energy."""
     mean = channel.positive / channel.readings
     is_energy = bool(words.role_in(channel.column) or words.units_in(channel.column))
     is_energy = is_energy or channel.column in words.ENERGY or channel.column in words.TARIFF
-    return channel.trend == "constant" and mean >= 10_000 and mean.is_integer() and not is_energy
+    if is_energy:
+        return ""
+    if channel.trend == "constant" and mean >= 10_000 and mean.is_integer():
+        return "the same number in every row"
+    counts_rows = channel.trend == "register" and channel.rise == channel.readings - 1
+    return "a row number" if counts_rows and channel.text not in words.REGISTER else ""
 
 
 def find_directions(table: Table, channels: Sequence[Channel], options: ReadOptions) -> bool:
@@ -136,7 +142,9 @@ def find_directions(table: Table, channels: Sequence[Channel], options: ReadOpti
     doubtful = [
         channel
         for channel in in_use(channels)
-        if channel.is_solar and not channel.is_chosen and channel.role in {None, Role.LOAD}
+        if not channel.is_chosen
+        and (channel.may_be_solar if channel.role is None else channel.is_solar)
+        and channel.role in {None, Role.LOAD}
     ]
     if doubtful and not can_defer:
         raise ask_role(

@@ -36,7 +36,7 @@ _START = Words(r"\b(?:from|start\w*|begin\w*|von|ab|van|fra|från|d[eé]but|desd
 _END = Words(r"\b(?:to|until|end(?:e|ing|datum|zeit|time|uhrzeit)?|bis|tot|till?|fine?|hasta)\b")
 _UTC = Words(r"\b(?:utc|gmt)\b(?! ?[+-])")
 _MIDNIGHT = re.compile(r"\b00:00(:00)?$")
-_OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC)|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
+OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC)|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
 _INTERVALS_PER_DAY = {24: 3600, 25: 3600, 48: 1800, 50: 1800, 96: 900, 100: 900}
 """Length of the interval by the highest number of a day. One day a year has 25 hours."""
 
@@ -90,10 +90,16 @@ def find_time_columns(table: Table) -> tuple[str, ...]:
     """
     # A customer number such as 20240613 can look like a date, so dates with separators win.
     dates = _columns_where(table, _is_date) or _columns_where(table, timestamps.looks_like_a_time)
-    clocks = _columns_where(table, _is_clock)
+    clocks = _columns_where(table, is_clock)
     # A date of download or the like is the same in every row, so it comes last.
     varying = sorted(dates, key=lambda name: len(set(sample_cells(table, name))) == 1)
     timed = [name for name in varying if any(":" in cell for cell in sample_cells(table, name))]
+    days = [name for name in dates if name not in timed]
+    if timed and days and clocks:
+        # The time of a revision or a download changes less often than the intervals do.
+        stamps, times = (len(set(sample_cells(table, name))) for name in (timed[0], clocks[0]))
+        if stamps < times:
+            return days[0], clocks[0]
     if timed and not (clocks and all(map(_MIDNIGHT.search, sample_cells(table, timed[0])))):
         return (timed[0],)
     if dates:
@@ -114,14 +120,14 @@ def find_time_columns(table: Table) -> tuple[str, ...]:
 
 def list_time_columns(table: Table) -> list[str]:
     """Return all columns with dates or times of day."""
-    return _columns_where(table, lambda cell: _is_date(cell) or _is_clock(cell))
+    return _columns_where(table, lambda cell: _is_date(cell) or is_clock(cell))
 
 
 def _is_date(cell: str) -> bool:
     return not cell.isdecimal() and timestamps.looks_like_a_time(cell)
 
 
-def _is_clock(cell: str) -> bool:
+def is_clock(cell: str) -> bool:
     """Test for a time of day or a span of two. A number such as 0.25 is neither."""
     return ":" in cell and timestamps.looks_like_a_clock(re.split(r" ?[-\u2013] ?\d\d?:", cell)[0])
 
@@ -135,9 +141,6 @@ def read_time_axis(table: Table, settings: Mapping[str, str], user_zone: str) ->
     """
     import polars as pl
 
-    if sum(map(_is_clock, table.header)) >= 24:
-        message = "has a row for each day; allowed: a row for each interval, with its time"
-        raise reject(table, message)
     columns = _chosen_columns(table, settings) or find_time_columns(table)
     # The reader reports malformed rows when it applies the profile.
     data = load_rows(table, table.header, columns[0], ProblemLog(table.name))
@@ -234,7 +237,7 @@ def _find_interval(table: Table, instants_s: IntArray, labels: Sequence[str], he
 def choose_time_format(
     table: Table, axis: TimeAxis, settings: Mapping[str, str], user_zone: str, *, registers: bool
 ) -> TimeFormat:
-    """Decide whether timestamps are starts or ends, and which clock they follow.
+    """Decide whether timestamps are starts or ends.
 
     Args:
         registers: whether all values are register readings, which are taken at an instant.
@@ -253,8 +256,7 @@ def choose_time_format(
             f"the times in {axis.columns[-1]!r} can be the start or the end of each interval",
             {"start times": {"label": "start"}, "end times": {"label": "end"}},
         )
-    zone = axis.zone or _find_standard_time(axis, user_zone)
-    return TimeFormat(axis.columns, axis.kind, label, zone, axis.dates)
+    return TimeFormat(axis.columns, axis.kind, label, axis.zone, axis.dates)
 
 
 def find_stated_label(table: Table, columns: Sequence[str]) -> Label | None:
@@ -299,7 +301,7 @@ def _infer_label(axis: TimeAxis, user_zone: tzinfo) -> Label | None:
     if any(re.search(r"[ T]24:00", label) for label in axis.labels):
         return "end"
     clock = timestamps.Clock(UTC, IntervalLabel.END, 0, month_first=axis.dates == "month_first")
-    wall_s = clock.times(pl.Series([_OFFSET.sub("", label) for label in axis.labels]))
+    wall_s = clock.times(pl.Series([OFFSET.sub("", label) for label in axis.labels]))
     wall_s = wall_s[wall_s >= 0]
     local_s = [_wall_seconds(int(axis.instants_s[index]), user_zone) for index in (0, -1)]
     step_s = axis.interval_s
@@ -316,44 +318,3 @@ def _infer_label(axis: TimeAxis, user_zone: tzinfo) -> Label | None:
 
 def _wall_seconds(instant_s: int, zone: tzinfo) -> int:
     return int(datetime.fromtimestamp(instant_s, zone).replace(tzinfo=UTC).timestamp())
-
-
-def _find_standard_time(axis: TimeAxis, user_zone: str) -> str:
-    """Return the offset of standard time if the file ignores a clock change, and "" otherwise."""
-    import polars as pl
-
-    if axis.kind != "timestamp" or any(map(_OFFSET.search, axis.labels[:3])):
-        return ""
-    zone = parse_zone(user_zone)
-    labels = pl.Series(axis.labels, dtype=pl.String)
-    month_first = axis.dates == "month_first"
-    near_change = timestamps.Clock(zone, IntervalLabel.START, 0, month_first=month_first)
-    wall_s = timestamps.Clock(UTC, IntervalLabel.START, 0, month_first=month_first).times(labels)
-    skipped = repeated = once = 0
-    counts = np.bincount(axis.rows[axis.rows >= 0])
-    for naive_s in wall_s[(near_change.times(labels) < 0) & (wall_s >= 0)].tolist():
-        instants_s = timestamps.wall_instants(naive_s, zone)
-        skipped += not instants_s
-        if len(instants_s) == 2:
-            rows = counts[np.searchsorted(axis.instants_s, instants_s[0])]
-            repeated += rows > np.median(counts)
-            once += rows <= np.median(counts)
-    # An end label may name the first skipped time, so one of them proves nothing.
-    is_continuous = skipped >= max(1, 3600 // axis.interval_s) and not repeated
-    if not is_continuous and (repeated or not once):
-        return ""
-    year = datetime.fromtimestamp(int(axis.instants_s[0]), zone).year
-    offset = min(
-        (datetime(year, month, 1, tzinfo=zone) for month in (1, 7)),
-        key=lambda moment: moment.replace(tzinfo=UTC) - moment,
-    ).strftime("%z")
-    standard = f"{offset[:3]}:{offset[3:]}"
-    if is_continuous:
-        return standard
-    raise UndecidedError(
-        "the hour that repeats when the clocks go back occurs only once",
-        {
-            "standard time all year": {"time_zone": standard},
-            "local time, with one hour missing": {"time_zone": user_zone},
-        },
-    )

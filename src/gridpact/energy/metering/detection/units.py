@@ -45,7 +45,9 @@ def read_units(table: Table, channels: Sequence[Channel], settings: Mapping[str,
             channel.trend = "varying"  # Power cannot be a register, however steadily it rises.
 
 
-def infer_units(channels: Sequence[Channel], interval_s: int, settings: Mapping[str, str]) -> None:
+def infer_units(
+    table: Table, channels: Sequence[Channel], interval_s: int, settings: Mapping[str, str]
+) -> None:
     """Check the stated units, and set that of every other channel in use.
 
     Raises:
@@ -58,7 +60,8 @@ def infer_units(channels: Sequence[Channel], interval_s: int, settings: Mapping[
     unknown = [channel for channel in used if channel.unit is None]
     for is_power in (False, True):
         group = [c for c in unknown if (c.text in words.POWER and not c.is_register) == is_power]
-        unit = _infer_unit(group, interval_s, is_power=is_power) if group else None
+        named = words.units_in(table.path.stem)
+        unit = _infer_unit(group, interval_s, named, is_power=is_power) if group else None
         for channel in group:
             channel.unit = unit
 
@@ -67,20 +70,29 @@ def _ask_unit(question: str, *units: words.Unit) -> UndecidedError:
     return UndecidedError(question, {_SYMBOLS[unit]: {"unit": unit} for unit in units})
 
 
+def _are_whole(channels: Sequence[Channel]) -> bool:
+    return all((np.nan_to_num(channel.sample) % 1 == 0).all() for channel in channels)
+
+
 def _check_stated_units(channels: Sequence[Channel], interval_s: int) -> None:
     """Ask if the stated unit is off by a factor of 1000 for every channel."""
     active = [channel for channel in channels if channel.amount]
     units = {channel.unit for channel in active}
     daily = [daily_amount(channel, interval_s) for channel in active]
-    is_whole = all((np.nan_to_num(channel.sample) % 1 == 0).all() for channel in active)
     if units == {"wh"} and max(daily) < LEAST_WH_A_DAY:
         raise _ask_unit(f"{list_names(active)} is too small for Wh", "kwh", "wh")
-    if units == {"kwh"} and is_whole and min(daily) >= HOUSEHOLD_WH_A_DAY[0]:
+    if units == {"kwh"} and _are_whole(active) and min(daily) >= HOUSEHOLD_WH_A_DAY[0]:
         raise _ask_unit(f"{list_names(active)} is too large for a household's kWh", "wh", "kwh")
 
 
-def _infer_unit(channels: Sequence[Channel], interval_s: int, *, is_power: bool) -> words.Unit:
-    """Return the only unit in which the typical channel has a household's energy."""
+def _infer_unit(
+    channels: Sequence[Channel], interval_s: int, named: set[words.Unit], *, is_power: bool
+) -> words.Unit:
+    """Return the only unit in which the typical channel has a household's energy.
+
+    Args:
+        named: the units in the file's name, which can contradict but not decide.
+    """
     active = [channel for channel in channels if channel.amount]
     # Consumption varies far less between households than generation does.
     typical = [channel for channel in active if channel.role not in OUTGOING] or active
@@ -96,6 +108,9 @@ def _infer_unit(channels: Sequence[Channel], interval_s: int, *, is_power: bool)
     daily = median(daily_amount(channel, interval_s) for channel in typical)
     low, high = HOUSEHOLD_WH_A_DAY
     fitting = [unit for unit in candidates if low <= daily * wh_per_unit(unit, interval_s) < high]
+    # A business uses as many kWh as a household uses Wh, and meters rarely count parts of a Wh.
+    if ({"wh", "w"} & set(fitting) and not _are_whole(typical)) or named - set(fitting):
+        fitting = []
     if len(fitting) != 1 or fitting[0] not in candidates[:2]:
         question = f"the unit of {list_names(channels)} is not stated"
         raise _ask_unit(question, *(fitting if len(fitting) > 1 else candidates))

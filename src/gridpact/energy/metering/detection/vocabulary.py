@@ -83,6 +83,7 @@ OTHER_QUANTITY = Words(
     r"|réacti|indu[ck]ti|[ck]apa[cz]it|\b[3-8]\.(?:8|9|29)\.\d|(?<!\w)[qr][+-](?!\w)|co2|\bgas\b"
     r"|\bm3\b|m³|\bsoc\b|cos ?phi|frequen|forecast|prognose|post.?code|\bplz\b|\bmaxim|spitze"
     r"|\b(?:max|min)\b\W*(?:k?w\b|power|leistung|demand|$)(?<=.{5})|interval|\bdauer|duration"
+    r"|w ?/ ?m[²2]|\bm/s\b|km/h|\bhpa\b|\bdegrees\b|strahlung|radiation|irradian|humidity|rainfall"
     r"|^(?:hora|hour|stunde|year|jahr|month|monat|week|woche|weekday|minutes?)$"
 )
 """Numbers that are not active electrical energy."""

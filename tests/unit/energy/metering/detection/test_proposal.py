@@ -103,6 +103,15 @@ CLEAR = {
         },
         IMPORT,
     ),
+    "weather and a row number": (
+        {
+            "Zeile": range(COUNT),
+            "Verbrauch (kWh)": kwh(HOME),
+            "Globalstrahlung [W/m²]": SUN,
+            "Wind (m/s)": kwh(OTHER),
+        },
+        LOAD,
+    ),
     "tariffs that alternate": (
         {
             "levering_normaal": only(HOME, by_day=True),
@@ -259,6 +268,101 @@ def test_a_clock_change_shows_whether_a_file_keeps_standard_time(tmp_path, first
         settings = {"time_zone": "+01:00"}
     data = read(path, settings)
     assert data.series[0].energy_wh[data.starts_s >= start_s][:COUNT].tolist() == HOME
+
+
+def write_spring_days(folder, energies_wh, label):
+    """Write two days of 96 rows, of which the second has the hour that the clocks skip."""
+    first = datetime(2024, 3, 30) + timedelta(minutes=15 * (label == "Ende"))  # noqa: DTZ001
+    stamps = [f"{first + timedelta(minutes=15 * i):%d.%m.%Y %H:%M}" for i in range(COUNT)]
+    return write(folder, {label: stamps, "Einspeisung kWh": kwh(energies_wh)})
+
+
+@pytest.mark.parametrize("label", ["Beginn", "Ende"])
+@pytest.mark.parametrize("padding", [None, 0])
+def test_rows_without_energy_in_the_skipped_hour_mean_local_time(tmp_path, padding, label):
+    data = read(write_spring_days(tmp_path, [*HOME[:104], *[padding] * 4, *HOME[108:]], label))
+    assert data.series[0].energy_wh.tolist() == HOME[:104] + HOME[108:]
+
+
+@pytest.mark.parametrize(("zone", "delay"), [(ZONE, 0), ("+01:00", 4)])
+def test_a_night_without_energy_does_not_show_the_clock(tmp_path, zone, delay):
+    path = write_spring_days(tmp_path, SUN, "Beginn")
+    with pytest.raises(AmbiguousFormatError, match="the night has no energy"):
+        read(path)
+    energies_wh = read(path, {"time_zone": zone}).series[0].energy_wh
+    assert energies_wh[124 + delay :][:36].tolist() == SUN[128:164]
+
+
+def test_a_profile_with_standard_time_can_be_stored(tmp_path):
+    profile = read(write_spring_days(tmp_path, HOME, "Beginn")).formats[0].profile
+    (tmp_path / "format.toml").write_text(dump_profile(profile), encoding="utf-8")
+    assert load_profile(tmp_path / "format.toml").time.zone == "+01:00"
+
+
+def test_one_mislabelled_hour_does_not_mean_standard_time(tmp_path):
+    stamps = [f"2024-03-31 {hour:02}:00" for hour in range(24) if hour != 3]
+    with pytest.raises(InputError, match="02:00 does not exist"):
+        read(write(tmp_path, {"Beginn": stamps, "kWh": kwh(HOME[:23])}))
+
+
+def test_dates_with_spaces_after_the_dots_have_the_day_first(tmp_path):
+    stamps = [stamp.replace(". 06.", ". 6.") for stamp in times(form="%d. %m. %Y %H:%M:%S")]
+    data = read(write(tmp_path, {"Čas": stamps, "kWh": kwh(HOME)}))
+    assert (data.days[0], data.series[0].energy_wh.tolist()) == (MIDNIGHT.date(), HOME)
+
+
+@pytest.mark.parametrize(
+    ("first", "form"), [(0, "%H:%M"), (1, "%H:%M"), (0, "%I:%M %p"), (1, "%I:%M %p")]
+)
+def test_a_row_for_each_day_is_split_by_direction(tmp_path, first, form):
+    days = [HOME[:96], HOME[96:], SUN[:96], SUN[96:]]
+    columns = {
+        "Type": ["Import kWh"] * 2 + ["Export kWh"] * 2,
+        "Date": ["13.06.2024", "14.06.2024"] * 2,
+        "Estimated?": ["N", "Y", "N", "N"],
+        "Max": kwh(map(max, days)),
+        "Total": kwh(map(sum, days)),
+    }
+    columns |= dict(zip(times(first, form), map(kwh, zip(*days, strict=True)), strict=False))
+    path = write(tmp_path, columns)
+    data = read(path)
+    assert {s.role: s.energy_wh.tolist() for s in data.series} == {"import": HOME, "export": SUN}
+    assert data.series[0].flags.tolist() == [Flag.MEASURED] * 96 + [Flag.SUBSTITUTE] * 96
+    assert fits(data.formats[0].profile, open_table(path))
+
+
+def test_a_day_that_does_not_begin_at_midnight_is_rejected(tmp_path):
+    columns = {"Date": ["13.06.2024"]} | dict.fromkeys(times(24, "%H:%M"), "0,1")
+    with pytest.raises(InputError, match="do not span a calendar day"):
+        read(write(tmp_path, columns))
+
+
+@pytest.mark.parametrize(
+    ("name", "values"),
+    [("data.csv", [f"{wh},4" for wh in HOME]), ("data_in_kWh.csv", HOME)],
+)
+def test_the_kwh_of_a_business_are_not_taken_for_wh(tmp_path, name, values):
+    with pytest.raises(AmbiguousFormatError, match="--set unit=kwh"):
+        read(write(tmp_path, {"Zeit": times(), "Energie": values}, name))
+
+
+def test_a_little_energy_at_night_does_not_make_a_plant_a_consumer(tmp_path):
+    curve = [wh + 5 for wh in SUN]
+    columns = {"Zeit": times(), "Energie kWh": kwh(curve), "Summe kWh": kwh(curve)}
+    with pytest.raises(AmbiguousFormatError, match="like a PV plant") as caught:
+        read(write(tmp_path, columns))
+    assert caught.value.interpretations[0].export_wh == sum(curve)
+
+
+def test_the_time_of_a_revision_is_not_the_time_of_the_interval(tmp_path):
+    columns = {
+        "Revised": [f"{day} 06:18:33" for day in times(96, "%d.%m.%Y")],
+        "Date": times(form="%d.%m.%Y"),
+        "Start": times(form="%H:%M"),
+        "kWh": kwh(HOME),
+    }
+    data = read(write(tmp_path, columns))
+    assert (data.days[0], data.series[0].energy_wh.tolist()) == (MIDNIGHT.date(), HOME)
 
 
 def test_a_long_file_is_split_by_meter_direction_and_unit(tmp_path):

@@ -1,0 +1,82 @@
+"""Tables with a row for each day and a column for each interval, as detection sees them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from gridpact.core.errors import shown
+from gridpact.energy.metering.detection import vocabulary as words
+from gridpact.energy.metering.detection.questions import reject
+from gridpact.energy.metering.detection.time_axis import find_time_columns, is_clock
+from gridpact.energy.metering.profile import ColumnRule, Role
+from gridpact.energy.metering.profile_times import ACROSS_VALUE, is_midnight, read_column_clocks
+from gridpact.energy.metering.rows import load_rows
+from gridpact.energy.tables.frame_table import FrameTable
+from gridpact.energy.tables.problems import ProblemLog
+
+if TYPE_CHECKING:
+    from gridpact.energy.metering.profile import FormatProfile
+    from gridpact.energy.tables.table import Table
+
+_CLOCK_COLUMNS = "*:*"
+_STATISTIC = words.Words(r"^(?:min|max|average|mean)")
+
+
+def has_day_rows(table: Table) -> bool:
+    """Test whether the header names the intervals of a whole day."""
+    return sum(map(is_clock, table.header)) >= 24
+
+
+class UnpivotedTable(FrameTable):
+    """The same readings with a row for each interval, so that the usual rules apply to them.
+
+    Raises:
+        InputError: the columns are not the intervals from midnight to midnight.
+    """
+
+    def __init__(self, table: Table) -> None:
+        import polars as pl
+
+        intervals = [name for name in table.header if ":" in name]
+        if odd := [name for name in intervals if not is_clock(name)]:
+            raise reject(table, f"has a row for each day, but {shown(odd[0])} is not a time of day")
+        self._statistics = [n for n in table.header if n in _STATISTIC or n in words.TOTAL]
+        self._date = find_time_columns(table)[0]
+        names = [name for name in table.header if name not in self._statistics]
+        # The reader reports malformed rows when it applies the profile.
+        rows = load_rows(table, names, self._date, ProblemLog(table.name))
+        is_end = not is_midnight(read_column_clocks(intervals, is_end=False)[0])
+        clocks = read_column_clocks(intervals, is_end=is_end)
+        if is_end and clocks[-1] != "24:00":
+            raise reject(table, "has a row for each day, but its times do not span a calendar day")
+        columns = dict(rows.unpivot(intervals, ACROSS_VALUE).columns)
+        columns["interval end" if is_end else "interval start"] = pl.Series(
+            clocks * len(rows.lines)
+        )
+        super().__init__(table.path, pl.DataFrame(columns))
+        self.name, self.preamble = table.name, table.preamble
+
+    def pivot_profile(self, profile: FormatProfile) -> FormatProfile:
+        """Convert a profile of this table into one of the original table.
+
+        Raises:
+            InputError: the profile finds energy outside the intervals' columns.
+        """
+        for rule in profile.columns:
+            if rule.name != ACROSS_VALUE and rule.role is not Role.UNUSED:
+                raise reject(
+                    self, f"has a row for each day, but {shown(rule.name)} is not a time of day"
+                )
+        rules = [
+            replace(rule, name=_CLOCK_COLUMNS) if rule.name == ACROSS_VALUE else rule
+            for rule in profile.columns
+        ]
+        rules += [ColumnRule(n, Role.UNUSED, reason="a daily figure") for n in self._statistics]
+        return replace(
+            profile,
+            time=replace(profile.time, columns=(self._date,), kind="across"),
+            columns=tuple(rules),
+            recognise=replace(profile.recognise, columns=(self._date, _CLOCK_COLUMNS)),
+        )

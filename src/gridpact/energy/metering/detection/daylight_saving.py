@@ -1,0 +1,100 @@
+"""Detection of how a file's local timestamps pass the daylight-saving changes."""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+import numpy as np
+from msgspec.structs import replace
+
+from gridpact.core.model import IntervalLabel
+from gridpact.energy.metering.detection.questions import UndecidedError
+from gridpact.energy.metering.detection.time_axis import OFFSET
+from gridpact.energy.tables import timestamps
+from gridpact.energy.tables.calendar import parse_zone
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from datetime import tzinfo
+
+    from gridpact.core.quantize import IntArray
+    from gridpact.energy.metering.detection.time_axis import TimeAxis
+    from gridpact.energy.metering.profile import TimeFormat
+
+_NONZERO = re.compile("[1-9]")
+
+
+def choose_clock(
+    time: TimeFormat, axis: TimeAxis, value_columns: Sequence[str], user_zone: str
+) -> TimeFormat:
+    """Return the time format with the clock that the file follows.
+
+    A file with rows for the hour that the clocks skip either keeps standard time, or has local
+    time and pads that day to 24 hours. Only energy in that hour proves standard time.
+
+    Raises:
+        UndecidedError: the file does not show which clock it follows.
+    """
+    import polars as pl
+
+    if axis.kind != "timestamp" or any(map(OFFSET.search, axis.labels[:3])):
+        return time
+    zone = parse_zone(axis.zone or user_zone)
+    labels = pl.Series(axis.labels, dtype=pl.String)
+    month_first = axis.dates == "month_first"
+    wall_s = timestamps.Clock(UTC, IntervalLabel.END, 0, month_first=month_first).times(labels)
+    local = timestamps.Clock(zone, IntervalLabel.END, axis.interval_s, month_first=month_first)
+    near_change = (local.times(labels) < 0) & (wall_s >= 0)
+    if not near_change.any():
+        return time
+    starts_s = wall_s - (axis.interval_s if time.label == "end" else 0)
+    codes = axis.data.labels(axis.columns).codes
+    has_energy = np.zeros(len(labels), dtype=np.bool_)
+    for name in value_columns:
+        has_energy[codes[axis.data.text(name).test(_NONZERO.search)]] = True
+    skipped, repeated = _find_changed_hours(wall_s[near_change], zone)
+    rows = [np.count_nonzero(wall_s[codes] == naive_s) for naive_s in repeated]
+    if max(rows, default=0) > np.median(np.bincount(codes)):
+        return time
+    skipped_starts, _ = _find_changed_hours(starts_s[near_change], zone)
+    # An end label may name the first skipped time, so one of them proves nothing.
+    if min(len(skipped), len(skipped_starts)) >= max(1, 3600 // axis.interval_s):
+        is_skipped = np.isin(starts_s, skipped_starts)
+        if starts_s[is_skipped].max() + axis.interval_s not in starts_s:
+            return time  # The next hour may be mislabelled, which the reader reports.
+        if has_energy[is_skipped].any():
+            return replace(time, zone=axis.zone or _format_standard_offset(axis, zone))
+        before_s = starts_s[is_skipped].min() - axis.interval_s
+        if axis.zone or has_energy[starts_s == before_s].any():
+            return replace(time, fixed_day=True)
+        question = "the hour that the clocks skip has rows, but the night has no energy"
+        local_time = "local time, with 24 hours every day"
+    elif repeated and not axis.zone:
+        question = "the hour that repeats when the clocks go back occurs only once"
+        local_time = "local time, with one hour missing"
+    else:
+        return time
+    raise UndecidedError(
+        question,
+        {
+            "standard time all year": {"time_zone": _format_standard_offset(axis, zone)},
+            local_time: {"time_zone": user_zone},
+        },
+    )
+
+
+def _find_changed_hours(wall_s: IntArray, zone: tzinfo) -> tuple[list[int], list[int]]:
+    """Return the wall-clock times that the zone skips, and those that it repeats."""
+    counts = {naive_s: len(timestamps.wall_instants(naive_s, zone)) for naive_s in wall_s.tolist()}
+    return [t for t in counts if counts[t] == 0], [t for t in counts if counts[t] == 2]
+
+
+def _format_standard_offset(axis: TimeAxis, zone: tzinfo) -> str:
+    year = datetime.fromtimestamp(int(axis.instants_s[0]), zone).year
+    offset = min(
+        (datetime(year, month, 1, tzinfo=zone) for month in (1, 7)),
+        key=lambda moment: moment.replace(tzinfo=UTC) - moment,
+    ).strftime("%z")
+    return f"{offset[:3]}:{offset[3:]}"
