@@ -41,6 +41,7 @@ EXPORT = Words(
 )
 IMPORT = Words(
     r"import|bezug|bezogen|soutir|from.?grid|entnahme|entnommen|afname|offtake|preliev|prelev"
+    r"|purchased"
     r"|\btaken\b|\blevering|uttag|pobran|pobór|\b1\.(?:8|9|29)\.\d+|\ba\+(?!\w)|(?<!\w)\+a\b"
 )
 TWO_SIDED = Words(r"lieferung|geliefert|abgabe|delivered|received")
@@ -56,7 +57,8 @@ GENERATION = Words(r"pv|solar|photovol|gener(?!al)|plant|roof")
 NET = Words(r"\bnet(?:to)?\b|saldo|\bgrid\b|balance")
 TARIFF = Words(
     r"\b(?:[ht]t|nt|lt|h[pc]|t[1-4]|day|night|tag|dag|nacht|jour|nuit|low|high|laag|hoog|normaal"
-    r"|normal|dal|piek|(?:off.?)?peak|tari\w* ?\d|[12]\.8\.[1-9]|(?:l|phase ?)[123])\b"
+    r"|normal|dal|piek|(?:(?:super.?)?off.?|on.?|mid.?)?peak|tari\w* ?\d|[12]\.8\.[1-9]"
+    r"|(?:l|phase ?)[123])\b"
     r"|(?:hoch|nieder|einheits)tarif|(?:heures? )?(?:pleines?|creuses?)\b"
 )
 """Tariffs and phases, whose registers add up to the meter's energy."""

@@ -112,6 +112,14 @@ CLEAR = {
         },
         LOAD,
     ),
+    "peak tariffs": (
+        {"On Peak (kWh)": kwh(REST), "Super Off Peak (kWh)": kwh(SHARE)},
+        IMPORT,
+    ),
+    "purchased beside gross consumption": (
+        {"Consumption": kwh(BOTH), "Purchased": kwh(HOME), "FeedIn": kwh(SUN)},
+        PROSUMER,
+    ),
     "tariffs that alternate": (
         {
             "levering_normaal": only(HOME, by_day=True),
