@@ -55,7 +55,8 @@ def choose(channels: Iterable[Channel], role: Role | None) -> dict[str, str]:
 
 
 def ask_role(question: str, channels: Sequence[Channel], *roles: Role) -> UndecidedError:
-    """Return the question which of some roles the channels have."""
+    """Return the question which role the channels have, with the likeliest `roles` first."""
+    roles += (Role.IMPORT, Role.EXPORT, Role.UNUSED)
     return UndecidedError(
         f"{list_names(channels)} {question}", {_ANSWERS[r]: choose(channels, r) for r in roles}
     )
@@ -106,7 +107,7 @@ def _describe_identifier(channel: Channel) -> str:
     if channel.trend == "constant" and mean >= 10_000 and mean.is_integer():
         return "the same number in every row"
     counts_rows = channel.trend == "register" and channel.rise == channel.readings - 1
-    return "a row number" if counts_rows and channel.text not in words.REGISTER else ""
+    return "a row number" if counts_rows else ""
 
 
 def find_directions(table: Table, channels: Sequence[Channel], options: ReadOptions) -> bool:
@@ -254,11 +255,13 @@ def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions
         and (is_one_meter or (has_units and not _is_described(channel)))
     ]
     if unknown:
+        opposite = Role.IMPORT if all(c.role in OUTGOING for c in unknown) else Role.EXPORT
         raise UndecidedError(
             f"the meaning of {list_names(unknown)} is unknown",
             {
                 "not to be counted": choose(unknown, Role.UNUSED),
                 "the energy of another meter": choose(unknown, None),
+                _ANSWERS[opposite]: choose(unknown, opposite),
             },
         )
 

@@ -109,7 +109,8 @@ def _infer_unit(
     low, high = HOUSEHOLD_WH_A_DAY
     fitting = [unit for unit in candidates if low <= daily * wh_per_unit(unit, interval_s) < high]
     # A business uses as many kWh as a household uses Wh, and meters rarely count parts of a Wh.
-    if ({"wh", "w"} & set(fitting) and not _are_whole(typical)) or named - set(fitting):
+    has_fractions = {"wh", "w"} & set(fitting) and not _are_whole(typical)
+    if has_fractions or (named and named.isdisjoint(fitting)):
         fitting = []
     if len(fitting) != 1 or fitting[0] not in candidates[:2]:
         question = f"the unit of {list_names(channels)} is not stated"

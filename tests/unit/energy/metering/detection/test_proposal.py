@@ -113,11 +113,11 @@ CLEAR = {
         LOAD,
     ),
     "peak tariffs": (
-        {"On Peak (kWh)": kwh(REST), "Super Off Peak (kWh)": kwh(SHARE)},
-        IMPORT,
+        {"On Peak (kWh)": kwh(HOME), "Super Off Peak (kWh)": kwh(OTHER)},
+        {"/import": sum(BOTH)},
     ),
     "purchased beside gross consumption": (
-        {"Consumption": kwh(BOTH), "Purchased": kwh(HOME), "FeedIn": kwh(SUN)},
+        {"Consumption kWh": kwh(BOTH), "Purchased kWh": kwh(HOME), "FeedIn kWh": kwh(SUN)},
         PROSUMER,
     ),
     "tariffs that alternate": (
