@@ -53,7 +53,11 @@ SharingKey = Annotated[
 ]
 FileForm = Annotated[
     list[str] | None,
-    typer.Option("--set", metavar="KEY=VALUE", help="What the files do not tell: unit=wh."),
+    typer.Option(
+        "--set",
+        metavar="KEY=VALUE",
+        help="Format detail that the files do not state, such as unit=wh.",
+    ),
 ]
 DRY_RUN = "a dry run: nothing is written"
 
@@ -163,7 +167,7 @@ def import_(
     files: Annotated[list[Path], typer.Argument(help="Meter files, or their folder.")],
     estimate: Annotated[
         bool,
-        typer.Option("--estimate", help="Let gaps and missing days count as the week before."),
+        typer.Option("--estimate", help="Fill gaps and missing days from the week before."),
     ] = False,
     settings: FileForm = None,
     passphrase_file: Passphrase = None,

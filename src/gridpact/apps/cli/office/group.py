@@ -87,30 +87,34 @@ def try_(
         list[str] | None,
         typer.Option(
             metavar="[TARIFF=]AMOUNT",
-            help="Per kWh from the community, for all or for a tariff; what new communities "
-            "begin with when left out.",
+            help="Price per kWh from the community, for all members or for one tariff. "
+            "Default: that of a new community.",
         ),
     ] = None,
     delivered: Annotated[
         str,
-        typer.Option(metavar="AMOUNT", help="Per kWh delivered to it; as --price when left out."),
+        typer.Option(metavar="AMOUNT", help="Price per kWh that producers get. Default: --price."),
     ] = "",
-    retail: Annotated[str, typer.Option(metavar="AMOUNT", help="Own suppliers' price.")] = "0.32",
-    feed_in: Annotated[str, typer.Option(metavar="AMOUNT", help="What the grid pays.")] = "0.08",
+    retail: Annotated[
+        str, typer.Option(metavar="AMOUNT", help="Suppliers' price per kWh.")
+    ] = "0.32",
+    feed_in: Annotated[
+        str, typer.Option(metavar="AMOUNT", help="Feed-in tariff per kWh.")
+    ] = "0.08",
     network_fee: Annotated[
         str,
-        typer.Option(metavar="AMOUNT", help="What the grid costs for energy from the community."),
+        typer.Option(metavar="AMOUNT", help="Network fee per kWh of shared energy."),
     ] = "0.05",
     fee: Annotated[
-        str, typer.Option(metavar="AMOUNT", help="Of each member that takes part, per month.")
+        str, typer.Option(metavar="AMOUNT", help="Monthly fee of each participating member.")
     ] = "0",
     key: SharingKey = "dynamic",
-    name: Annotated[str, typer.Option(help="The community's, for the pages.")] = "",
+    name: Annotated[str, typer.Option(help="Name of the community on the pages.")] = "",
     language: Annotated[
         Language | None,
         typer.Option(help="Language of the pages. Default: the member table's."),
     ] = None,
-    time_zone: Annotated[str, typer.Option(help="Of the community.")] = "Europe/Vienna",
+    time_zone: Annotated[str, typer.Option(help="Time zone of the community.")] = "Europe/Vienna",
     settings: FileForm = None,
     as_json: Json = False,
     tax_profile: Annotated[

@@ -33,13 +33,19 @@ def init(
         typer.Option("--from", metavar="FILES...", help="Your meter files, or their folder."),
     ] = None,
     time_zone: Annotated[
-        str, typer.Option(help="Of the community, with --from.")
+        str, typer.Option(help="Time zone of the community; used with --from.")
     ] = "Europe/Berlin",
     settings: Annotated[
         list[str] | None,
-        typer.Option("--set", metavar="KEY=VALUE", help="What the files do not tell: unit=wh."),
+        typer.Option(
+            "--set",
+            metavar="KEY=VALUE",
+            help="Format detail that the files do not state, such as unit=wh.",
+        ),
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="One JSON object on stdout.")] = False,
+    as_json: Annotated[
+        bool, typer.Option("--json", help="Print one JSON object on stdout.")
+    ] = False,
 ) -> None:
     """Write a scenario that runs as it is: on your meter files, or on example data.
 
