@@ -162,7 +162,8 @@ def import_of(
         text = f"from {min(late)} to {max(late)}" if len(late) > 1 else f"of {min(late)}"
         warnings.append(f"readings {text} come too late: those days can no longer be corrected")
     energies = {key: energy for key, energy in energies.items() if key[1] not in ended}
-    aligned = align_intervals(office, people, energies)
+    unsettled = unsettled_days(office)
+    aligned = align_intervals(office, people, energies, unsettled)
     energies = aligned.imported
     notes: list[str | Message] = [*about_files]
     if aligned.days:
@@ -178,7 +179,7 @@ def import_of(
     changed = {day for _, day in energies}
     days = sorted(changed.difference(silent))
     # An interrupted import may have left readings that no settlement has followed.
-    settlements = settling(office, people, {*changed, *silent, *unsettled_days(office)}, energies)
+    settlements = settling(office, people, {*changed, *silent, *unsettled}, energies)
     tasks = [*plan_reports(energies), *settlements.tasks]
     taken_wh, fed_in_wh = _sums_wh(
         office, {key: energy for key, energy in energies.items() if key not in aligned.stored}

@@ -15,7 +15,7 @@ from gridpact.core.text.translation import Message
 from gridpact.markets.sharing.days.types import MarkedEnergy, MarkedPoint
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.membership.types import Person
@@ -48,15 +48,21 @@ class AlignedReadings(NamedTuple):
 
 
 def align_intervals(
-    office: Office, people: Sequence[Person], energies: Mapping[tuple[str, date], MarkedEnergy]
+    office: Office,
+    people: Sequence[Person],
+    energies: Mapping[tuple[str, date], MarkedEnergy],
+    unsettled: Iterable[date],
 ) -> AlignedReadings:
     """Add up new and stored readings to the longest interval of each day.
+
+    Args:
+        unsettled: further days to align, because version 0.1 stored mixed intervals.
 
     Raises:
         InputError: that interval is longer than an hour.
     """
     result = AlignedReadings(dict(energies), {}, [])
-    for day in sorted({day for _, day in energies}):
+    for day in sorted({day for _, day in energies}.union(unsettled)):
         before = {person.id: energy_of(office, person.id, day) for person in people}
         latest = {
             member: energy

@@ -9,8 +9,13 @@ from tests.support.community_folder import ADA, FIRST, SUN, bill, new_office, ta
 
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.terms import point_id
+from gridpact.community.office import KEY
 from gridpact.community.readings.importer import import_of
+from gridpact.community.readings.updates import plan_report
 from gridpact.core.errors import InputError
+from gridpact.markets.sharing.days.types import MarkedEnergy, MarkedPoint
+from gridpact.node.signer.keyfile import unlock
 
 
 def write_file(folder, point, word, minutes, energy_kwh):
@@ -61,3 +66,13 @@ def test_daily_readings_beside_quarter_hours_are_rejected(tmp_path, files, toget
     paths = [files["days"], files["quarters"]] if together else [files["days"]]
     with pytest.raises(InputError, match="in quarter-hours or hours"):
         import_of(office, paths, {}, estimates=False)
+
+
+def test_a_day_that_was_stored_with_mixed_intervals_is_settled_by_the_next_import(tmp_path, files):
+    office = new_office(tmp_path)
+    take(office, files["quarters"])
+    ada, _ = (person.id for person in read_people(office.folder))
+    hours = MarkedEnergy(1, [MarkedPoint(point_id(ADA), [1000] * 24, [], [], [], [], [], [])])
+    office.write([plan_report(ada, FIRST, hours)], unlock(office.folder / KEY))
+    assert take(office, files["quarters"]) == [FIRST]
+    assert bill(office, ada).total_nano == -120_000_000
