@@ -108,5 +108,6 @@ def _add_up(point: MarkedPoint, count: int) -> MarkedPoint:
         {index // size for index in indices}
         for indices in (point.estimated, point.substitute, point.provisional)
     )
-    marks = sorted(estimated), sorted(substitute - provisional), sorted(provisional)
-    return MarkedPoint(point.point, taken, given, allocated, sold, *marks)
+    # The ledger allows one mark per interval. Provisional wins, since closing waits for those.
+    marks = estimated - provisional, substitute - estimated - provisional, provisional
+    return MarkedPoint(point.point, taken, given, allocated, sold, *map(sorted, marks))

@@ -76,3 +76,13 @@ def test_a_day_that_was_stored_with_mixed_intervals_is_settled_by_the_next_impor
     office.write([plan_report(ada, FIRST, hours)], unlock(office.folder / KEY))
     assert take(office, files["quarters"]) == [FIRST]
     assert bill(office, ada).total_nano == -120_000_000
+
+
+def test_an_hour_takes_the_least_reliable_mark_of_its_quarters(tmp_path, files):
+    office = new_office(tmp_path)
+    _, sun = (person.id for person in read_people(office.folder))
+    marked = MarkedPoint(point_id(SUN), [], [5] * 96, [], [], [0, 4], [1, 5, 8], [2])
+    office.write([plan_report(sun, FIRST, MarkedEnergy(1, [marked]))], unlock(office.folder / KEY))
+    take(office, files["hours"])
+    (point,) = energy_of(office, sun, FIRST).points
+    assert (point.provisional, point.estimated, point.substitute) == ([0], [1], [2])
