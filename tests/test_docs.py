@@ -185,7 +185,7 @@ def test_a_master_chain_of_ones_own(
     (paying,) = examples("how-to/python.md", "## Sending a transaction")
     exec(paying, {})  # noqa: S102 - the page's own; makes a block
     anchoring = ("anchor", "out/demo", "--to", "master/ledger", "--party", "talheim")
-    assert "registered" in call(*anchoring, "--key", "talheim.key").out
+    assert "the registration takes effect" in call(*anchoring, "--key", "talheim.key").out
     capsys.readouterr()
     for _ in range(2):
         exec(moving, {})  # noqa: S102 - the page's own

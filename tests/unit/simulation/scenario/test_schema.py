@@ -105,7 +105,8 @@ def test_examples_are_valid() -> None:
     scenarios = [
         path
         for path in files
-        if path.name not in {"meter.toml", "pyproject.toml"} and path.parent.name != "tax-profiles"
+        if path.name not in {"meter.toml", "pyproject.toml"}
+        and path.parent.name not in {"tax-profiles", "formats"}
     ]
     texts = (
         {path.name: path.read_text("utf-8") for path in scenarios} | SCENARIOS | {"small": SMALL}

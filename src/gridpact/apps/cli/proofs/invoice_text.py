@@ -140,7 +140,7 @@ def _parse_amount(text: str) -> Decimal:
 def _format_first_day(period: str) -> str:
     """Return the first day of a billing period as documents write it.
 
-    >>> _format_first_day("2026-11"), _beginning("2026-q4"), _beginning("2026")
+    >>> _format_first_day("2026-11"), _format_first_day("2026-q4"), _format_first_day("2026")
     ('20261101', '20261001', '20260101')
     """
     match = re.fullmatch(r"(\d{4})(?:-(q?)(\d\d?))?", period, re.ASCII)
