@@ -10,6 +10,7 @@ import numpy as np
 from msgspec.structs import replace
 
 from gridpact.core.model import IntervalLabel
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.detection.time_axis import OFFSET
 from gridpact.energy.tables import timestamps
@@ -65,7 +66,18 @@ def choose_clock(
         if starts_s[is_skipped].max() + axis.interval_s not in starts_s:
             return time  # The next hour may be mislabelled, which the reader reports.
         if has_energy[is_skipped].any():
-            return replace(time, zone=axis.zone or _format_standard_offset(axis, zone))
+            offset = _format_standard_offset(axis, zone)
+            # UTC has no clock changes either. Whole days on the file's clock suggest the local one.
+            if (
+                axis.zone
+                or offset == "+00:00"
+                or starts_s[wall_s >= 0].min() % SECONDS_PER_DAY == 0
+            ):
+                return replace(time, zone=axis.zone or offset)
+            raise UndecidedError(
+                "the times ignore the clock change, and do not begin at midnight",
+                {"standard time all year": {"time_zone": offset}, "UTC": {"time_zone": "UTC"}},
+            )
         before_s = starts_s[is_skipped].min() - axis.interval_s
         if axis.zone or has_energy[starts_s == before_s].any():
             return replace(time, fixed_day=True)

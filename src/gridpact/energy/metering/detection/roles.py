@@ -25,6 +25,10 @@ NAMES_SHOWN = 3
 _ANSWERS = {
     Role.IMPORT: "energy drawn from the grid",
     Role.EXPORT: "energy fed into the grid",
+    Role.LOAD: "consumption behind the meter",
+    Role.GENERATION: "generation behind the meter",
+    Role.ALLOCATED: "energy allocated from the community",
+    Role.SURPLUS: "surplus that the community did not use",
     Role.NET: "import where positive and export where negative",
     Role.UNUSED: "not to be counted",
 }

@@ -420,3 +420,26 @@ def test_a_stored_proposal_fits_only_files_with_the_same_evidence(tmp_path):
     assert not fits(by_title, table("b.csv", "Bezug\n"))
     assert not fits(by_title, table("b.csv", "Einspeisung\n", Lea=kwh(HOME)))
     assert not fits(store(table("ada_prod.csv")), table("ada_conso.csv"))
+
+
+def test_a_flat_load_with_one_step_up_is_not_a_register(tmp_path):
+    flat = [300] * 96 + [310] * 96
+    columns = {"Zeit": times(), "Ada Bezug (kWh)": kwh(HOME), "Ben Bezug (kWh)": kwh(flat)}
+    write(tmp_path, columns)
+    data = read_with_gaps([tmp_path / "data.csv"], ReadOptions(ZONE))
+    assert [int(series.energy_wh.sum()) for series in data.series] == [sum(HOME), sum(flat)]
+
+
+def test_times_without_a_clock_change_that_begin_in_the_afternoon_may_be_utc(tmp_path):
+    start = datetime(2024, 3, 30, 15)  # noqa: DTZ001 - a wall clock
+    labels = [f"{start + timedelta(minutes=15 * i):%Y-%m-%d %H:%M}" for i in range(COUNT)]
+    write(tmp_path, {"Beginn": labels, "Bezug (kWh)": kwh(HOME)})
+    with pytest.raises(AmbiguousFormatError, match=r"(?s)time_zone=\+01:00.*time_zone=UTC"):
+        read_with_gaps([tmp_path / "data.csv"], ReadOptions(ZONE))
+
+
+def test_a_daily_counter_of_generation_leads_to_a_question(tmp_path):
+    counter = [sum(SUN[i - i % 96 : i + 1]) for i in range(COUNT)]
+    write(tmp_path, {"Zeit": times(), "Bezug (kWh)": kwh(HOME), "PV (kWh)": kwh(counter)})
+    with pytest.raises(AmbiguousFormatError, match="generation behind the meter"):
+        read_with_gaps([tmp_path / "data.csv"], ReadOptions(ZONE))
