@@ -90,7 +90,9 @@ class Part:
     @property
     def source(self) -> Path:
         """The file, with the sheet in its name if nothing else names the meter."""
-        sheet = "" if self.info.meter else self.file.removeprefix(self.path.name)
+        if self.info.meter:
+            return self.path
+        sheet = self.file.removeprefix(self.path.name)
         return self.path.with_name(f"{self.path.stem}{sheet.replace('/', ' ')}{self.path.suffix}")
 
 

@@ -27,10 +27,11 @@ def register_in(numbers: FloatArray) -> int | None:
     """
     if len(numbers) < RISING_ROWS:
         return None
-    steps = np.diff(numbers)
-    falls = np.flatnonzero(steps < 0)
-    highest = steps.max()
-    if highest <= 0 or len(falls) > 1 or numbers.max() <= 10 * highest:
+    steps = numbers[1:] - numbers[:-1]
+    if np.count_nonzero(steps < 0) > 1:
+        return None
+    falls, highest = np.flatnonzero(steps < 0), steps.max()
+    if highest <= 0 or numbers.max() <= 10 * highest:
         return None
     if not len(falls):
         return 0

@@ -82,7 +82,7 @@ def sum_intervals(
     if sign:
         amounts = np.maximum(amounts * sign, 0)
     size = len(bins_s) - 1
-    per_bin = int(np.diff(bins_s).max(initial=0)) // interval_s + 1
+    per_bin = int((bins_s[1:] - bins_s[:-1]).max(initial=0)) // interval_s + 1
     if int(amounts.max(initial=0)) * per_bin * factor.numerator + factor.denominator >= 2**62:
         amounts = amounts.astype(object)  # the sums could overflow 64 bits
     flags = np.zeros(size, dtype=np.uint8)

@@ -130,8 +130,10 @@ class CsvTable(Table):
                 part = self._parse_regular(block, first_line)
                 if part is None:
                     part = self._parse_irregular(block, first_line, malformed)
-                types = types if parts else choose_types(part)
-                parts.append(part.cast(types))  # type: ignore[arg-type]
+                # Encoding saves memory, which a file of a single block does not need.
+                if not parts and len(block) >= BLOCK_CHARACTERS:
+                    types = choose_types(part)
+                parts.append(part.cast(types) if types else part)  # type: ignore[arg-type]
                 first_line += block.count(b"\n")
                 if len(malformed) >= STOP_AFTER:  # Reporting them will reject the file.
                     break

@@ -6,6 +6,7 @@ import re
 from collections import defaultdict
 from dataclasses import dataclass
 from itertools import combinations, pairwise, takewhile
+from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -60,14 +61,14 @@ class Grouping(NamedTuple):
     notes: list[str]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(frozen=True, eq=False)
 class _File:
     path: Path
     curves: dict[tuple[str, Role], Curve]
     first_s: int
     last_s: int
 
-    @property
+    @cached_property
     def meters(self) -> set[str]:
         return {meter for meter, _ in self.curves}
 

@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 
 SCALE_RATIO_MAX = 10
 """Factor by which the typical values of two days may differ. Another unit makes it 1,000."""
+ROW_STEP = 4
+"""Every fourth row gives the scale as well as all do."""
 _POSITIVE = re.compile(r"(?=.*[1-9])\d+(?:[.,]\d+)?")
 
 
@@ -43,5 +45,5 @@ def is_repetition(first: Table, later: Table) -> bool:
 
 def _estimate_scale(table: Table) -> float:
     """Return the median of the distinct positive numbers in the first rows, or 0 without any."""
-    cells = filter(_POSITIVE.fullmatch, set().union(*table.sample))
+    cells = filter(_POSITIVE.fullmatch, set().union(*table.sample[::ROW_STEP]))
     return median([float(cell.replace(",", ".")) for cell in cells] or [0.0])

@@ -27,7 +27,8 @@ class Words:
 
     def remove(self, text: str) -> str:
         """Remove every word that contains a match."""
-        return self._whole_words.sub(" ", _separate(text))
+        # The search is much faster than the substitution, which backtracks within each word.
+        return self._whole_words.sub(" ", _separate(text)) if text in self else _separate(text)
 
 
 def _separate(text: str) -> str:
