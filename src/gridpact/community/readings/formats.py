@@ -46,7 +46,7 @@ def remember_formats(folder: Path, formats: Sequence[FileFormat]) -> list[Path]:
     for file_format in formats:
         profile = file_format.profile
         if profile == previous:
-            continue  # The daily files of a month share one profile.
+            continue  # Files of one sender mostly have the same profile.
         previous = profile
         # A profile without a signature would claim the files of other senders.
         if file_format.basis in {"bundled", "confirmed"} or not profile.recognise.columns:

@@ -8,13 +8,15 @@ from datetime import datetime
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
+import numpy as np
+
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.adapters.dispatch import open_meter_tables
 from gridpact.energy.metering.catalogue import recognise
 from gridpact.energy.metering.channels import UNIT_NAMES
 from gridpact.energy.metering.detection.proposal import SENDER, propose
-from gridpact.energy.metering.detection.repetition import is_repetition, is_reusable
+from gridpact.energy.metering.detection.repetition import join_tables, names_its_meters
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.merging import Part, SeriesMerger
 from gridpact.energy.metering.meter_file import MeterFile
@@ -29,6 +31,7 @@ from gridpact.energy.metering.settings import (
 from gridpact.energy.metering.types import (
     AmbiguousFormatError,
     FileFormat,
+    Flag,
     MeterData,
 )
 from gridpact.energy.tables.calendar import days_between, edges_s, parse_zone, slots_of_days
@@ -90,20 +93,26 @@ def read_with_gaps(files: Sequence[Path], options: ReadOptions) -> MeterData:
     """Read files as `read_meter_files` does, but flag every gap as missing."""
     policy = read_policy(options.settings)
     delimiter = DELIMITERS.get(options.settings.get("delimiter", ""))
-    placed: list[_PlacedTable] = []
+    tables: list[Table] = []
     problems: list[Problem] = []
     for path in dict.fromkeys(files):
         try:
-            for table in open_meter_tables(path, delimiter):
-                repeated = _place_like(placed[-1], table, options, policy) if placed else None
-                placed.append(
-                    repeated or _place(table, _choose_profile(table, options), options, policy)
-                )
+            tables += open_meter_tables(path, delimiter)
+        except InputError as error:
+            problems += error.problems
+    if tables and not problems and (data := _read_joined(tables, options, policy)):
+        return data
+    placed: list[_PlacedTable] = []
+    while tables:  # Only `placed` may keep a table, so that `_assemble` can release its rows.
+        try:
+            choice = _choose_profile(tables[0], options)
+            placed.append(_place(tables[0], choice, options, policy))
         except AmbiguousFormatError:
             if not problems:
                 raise
         except InputError as error:
             problems += error.problems
+        del tables[0]
     if problems or not placed:
         problems += [problem for table in placed for problem in table.problems.problems()]
         raise InputError(problems or [Problem("files", "no meter file was given")])
@@ -120,26 +129,26 @@ def _choose_profile(table: Table, options: ReadOptions) -> _Choice:
     return _Choice(profile, known[1] if profile == known[0] else "chosen")
 
 
-def _place_like(
-    previous: _PlacedTable, table: Table, options: ReadOptions, policy: DataPolicy
-) -> _PlacedTable | None:
-    """Place a table with the profile detected for the previous one, or return None if in doubt."""
-    choice = previous.choice
-    if not (
-        choice.is_proposed
-        and is_reusable(previous.table, choice.profile)
-        and is_repetition(previous.table, table)
-    ):
+def _read_joined(
+    tables: Sequence[Table], options: ReadOptions, policy: DataPolicy
+) -> MeterData | None:
+    """Read tables as one if they continue each other without a fault, and otherwise return None."""
+    joined = join_tables(tables)
+    if joined is None or "duplicates" in options.settings:
         return None
     try:
-        placed = _place(table, choice, options, policy)
+        choice = _choose_profile(joined, options)
+        if not names_its_meters(choice.profile):
+            return None
+        data = _assemble([_place(joined, choice, options, policy)], options, policy)
     except InputError:
+        return None  # Reading the files one by one names the file and line of each fault.
+    # A file whose times are labelled differently from the others leaves a slot without readings.
+    is_missing = np.all([series.flags == Flag.MISSING for series in data.series], axis=0)
+    read_slots = np.flatnonzero(~is_missing)
+    if not len(read_slots) or is_missing[read_slots[0] : read_slots[-1]].any():
         return None
-    # Other time labels or a clock change show as a span that does not follow on with equal length.
-    before, after = previous.files[0], placed.files[0]
-    follows = (after.start_s, after.end_s) == (before.end_s, 2 * before.end_s - before.start_s)
-    is_regular = after.interval_s == before.interval_s and not placed.problems.count
-    return placed if follows and is_regular else None
+    return data
 
 
 def _share_standard_time(

@@ -107,6 +107,7 @@ def test_only_an_empty_note_may_be_omitted_from_a_row(tmp_path, last, malformed)
 
 def test_only_columns_that_repeat_their_values_are_encoded(tmp_path, monkeypatch):
     monkeypatch.setattr(encoded, "_DISTINCT_TEXTS_MAX", 5)
+    monkeypatch.setattr("gridpact.energy.tables.csv_table.BLOCK_CHARACTERS", 100)
     table = open_text(tmp_path, "At;Total\n" + "".join(f"3.6.2024;{n}\n" for n in range(10)))
     frame, _ = table.compact_rows(table.header, ProblemLog(""))
     assert [dtype.base_type() for dtype in frame.dtypes[1:]] == [pl.Categorical, pl.String]

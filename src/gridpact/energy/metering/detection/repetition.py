@@ -1,4 +1,8 @@
-"""Recognition of files that repeat a detected format, such as the daily files of a month."""
+"""Files that continue each other in one format, such as the daily files of a month.
+
+Reading them as one table avoids the fixed cost of each file and column, and gives detection the
+evidence of all days.
+"""
 
 from __future__ import annotations
 
@@ -6,44 +10,70 @@ import re
 from statistics import median
 from typing import TYPE_CHECKING
 
+import polars as pl
+
 from gridpact.energy.metering.profile import Role
+from gridpact.energy.tables.csv_table import BLOCK_CHARACTERS, CsvTable
+from gridpact.energy.tables.table import Table
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from gridpact.energy.metering.profile import FormatProfile
-    from gridpact.energy.tables.table import Table
+    from gridpact.energy.tables.problems import ProblemLog
 
 SCALE_RATIO_MAX = 10
-"""Factor by which the typical values of two days may differ. Another unit makes it 1,000."""
-ROW_STEP = 4
-"""Every fourth row gives the scale as well as all do."""
+"""Factor by which the typical values of two files may differ. Another unit makes it 1,000."""
+TOTAL_BYTES_MAX = 8 * BLOCK_CHARACTERS
+"""Size up to which files are joined. Larger ones gain nothing, and need less memory one by one."""
 _POSITIVE = re.compile(r"(?=.*[1-9])\d+(?:[.,]\d+)?")
 
 
-def is_reusable(table: Table, profile: FormatProfile) -> bool:
-    """Test whether a detected profile can serve for later files with the same header.
+class JoinedTable(Table):
+    """The rows of several tables with the same header. Its line numbers do not identify a file."""
 
-    Every column must hold the interval energy of a meter that it names. Decisions about sums,
-    parts, registers and file names rest on one file's evidence, and are made anew for each file.
+    def __init__(self, tables: Sequence[Table]) -> None:
+        vars(self).update(vars(tables[0]))  # The header and the sample are the first table's.
+        self.name = f"{tables[0].name} and {len(tables) - 1} more"
+        self._tables = tables
+
+    def compact_rows(
+        self, columns: Sequence[str], problems: ProblemLog
+    ) -> tuple[pl.DataFrame, list[int]]:
+        """Return columns of all tables, one table after the other."""
+        parts = [table.compact_rows(columns, problems) for table in self._tables]
+        frame = pl.concat([frame for frame, _ in parts], rechunk=True)
+        return frame, [line for _, malformed in parts for line in malformed]
+
+
+def join_tables(tables: Sequence[Table]) -> Table | None:
+    """Join small CSV files that have the same header and values of the same order of magnitude."""
+    first, sizes = tables[0], [table.path.stat().st_size for table in tables]
+    if len(tables) < 2 or max(sizes) >= BLOCK_CHARACTERS or sum(sizes) > TOTAL_BYTES_MAX:
+        return None
+    if not all(
+        isinstance(table, CsvTable)
+        and not table.points
+        and (table.header, table.preamble) == (first.header, first.preamble)
+        for table in tables
+    ):
+        return None
+    scales = [_estimate_scale(table) for table in tables]
+    return JoinedTable(tables) if max(scales) < SCALE_RATIO_MAX * min(scales) else None
+
+
+def names_its_meters(profile: FormatProfile) -> bool:
+    """Test whether every column holds the interval energy of a meter that it names itself.
+
+    Otherwise a file's name or its first reading may matter, which joining would lose.
     """
-    return (
-        not profile.recognise.files
-        and len(profile.time.columns) + len(profile.columns) == len(table.header)
-        and all(
-            rule.meter and not rule.where and rule.values == "interval" for rule in profile.columns
-        )
-        and not any(rule.role in {Role.UNUSED, Role.NET} for rule in profile.columns)
+    used = [rule for rule in profile.columns if rule.role is not Role.UNUSED]
+    return not profile.recognise.files and all(
+        rule.meter and rule.values == "interval" for rule in used
     )
 
 
-def is_repetition(first: Table, later: Table) -> bool:
-    """Test whether two tables have the same header and values of the same order of magnitude."""
-    if (first.header, first.preamble) != (later.header, later.preamble):
-        return False
-    low, high = sorted(map(_estimate_scale, (first, later)))
-    return high < SCALE_RATIO_MAX * low
-
-
 def _estimate_scale(table: Table) -> float:
-    """Return the median of the distinct positive numbers in the first rows, or 0 without any."""
-    cells = filter(_POSITIVE.fullmatch, set().union(*table.sample[::ROW_STEP]))
+    """Return the median of the distinct positive numbers in some first rows, or 0 without any."""
+    cells = filter(_POSITIVE.fullmatch, set().union(*table.sample[::4]))
     return median([float(cell.replace(",", ".")) for cell in cells] or [0.0])

@@ -1,10 +1,11 @@
-"""Daily files share one detection, unless a file is written differently from the one before."""
+"""Daily files are read as one table, unless one of them is faulty or written differently."""
 
 import random
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from gridpact.core.errors import InputError
 from gridpact.energy.metering.catalogue import dump_profile, load_profile
 from gridpact.energy.metering.reader import read_meter_files
 from gridpact.energy.metering.types import AmbiguousFormatError, Flag, ReadOptions
@@ -26,10 +27,12 @@ def write_day(folder, day, *, divisor=1000, shift_minutes=0):
     return path, [ada for ada, _ in rows]
 
 
-def test_files_of_consecutive_days_are_detected_once(tmp_path):
+def test_files_of_consecutive_days_are_read_as_one(tmp_path):
     files, energies = zip(*(write_day(tmp_path, f"2025-01-0{d}") for d in (1, 2, 3)), strict=True)
     data = read_meter_files(files, OPTIONS)
-    assert len({id(file.profile) for file in data.formats}) == 1
+    assert [file.description.split(":")[0] for file in data.formats] == [
+        "2025-01-01.csv and 2 more"
+    ]
     assert data.series[0].energy_wh.tolist() == [wh for day in energies for wh in day]
 
 
@@ -69,3 +72,10 @@ def test_a_confirmed_unit_does_not_spread_to_another_file_with_a_generic_header(
     assert later.basis == "confirmed"
     with pytest.raises(AmbiguousFormatError, match="unit=wh"):
         read_meter_files(write("emil_2025-01.csv", 100), options)
+
+
+def test_a_fault_in_one_of_several_daily_files_is_named_with_its_file_and_line(tmp_path):
+    files = [write_day(tmp_path, f"2025-01-0{day}")[0] for day in (1, 2, 3)]
+    files[1].write_text(files[1].read_text().replace("00:30;", "00:30;x"))
+    with pytest.raises(InputError, match=r"^2025-01-02\.csv:4: "):
+        read_meter_files(files, OPTIONS)
