@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 SAMPLE_SIZE = 4_000
 """Number of readings at which channels are compared. It bounds the memory of wide files."""
-REGISTER_RISES_MIN = 3
+REGISTER_STEPS_MIN = 4
 NIGHT_HOURS = (22, 23, 0, 1, 2, 3)
 NIGHT_SHARE_MAX = 0.002
 """Share of its energy that a PV plant's meter can count at night."""
@@ -125,11 +125,11 @@ def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]
             steps[np.diff(meters[rows], prepend=-1) != 0] = 0
             text = " ".join([column, *where.values()])
             trend = _find_trend(values, steps, text, several_meters=bool(np.ptp(meters[rows])))
-            # A flat load with one step up looks like a register that hardly moves. It is taken
+            # A flat load with a few steps looks like a register that hardly moves. It is taken
             # for one only if its name or the other columns suggest that, as a constant column is.
-            is_flat = np.count_nonzero(steps) < REGISTER_RISES_MIN and text not in words.REGISTER
-            if trend == "register" and is_flat and len(layout.values) > 1:
-                trend = "constant"
+            is_flat = np.count_nonzero(steps) < REGISTER_STEPS_MIN and text not in words.REGISTER
+            if trend in {"register", "mostly_rising"} and is_flat and len(layout.values) > 1:
+                trend = "constant" if trend == "register" else "varying"
             energies = (steps if trend == "register" else values).clip(min=0)
             row_hours = hours[axis.rows[rows]]
             parts = [column] if len(layout.values) > 1 or not varying else []

@@ -422,8 +422,11 @@ def test_a_stored_proposal_fits_only_files_with_the_same_evidence(tmp_path):
     assert not fits(store(table("ada_prod.csv")), table("ada_conso.csv"))
 
 
-def test_a_flat_load_with_one_step_up_is_not_a_register(tmp_path):
-    flat = [300] * 96 + [310] * 96
+@pytest.mark.parametrize(
+    "levels", [(300, 300, 310), (300, 310, 100)], ids=["rise", "rise and fall"]
+)
+def test_a_flat_load_with_a_few_steps_is_not_a_register(tmp_path, levels):
+    flat = [wh for wh in levels for _ in range(64)]
     columns = {"Zeit": times(), "Ada Bezug (kWh)": kwh(HOME), "Ben Bezug (kWh)": kwh(flat)}
     write(tmp_path, columns)
     data = read_with_gaps([tmp_path / "data.csv"], ReadOptions(ZONE))
