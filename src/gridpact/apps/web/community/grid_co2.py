@@ -34,7 +34,8 @@ def _format_mass(words: Words, mass_ug: int) -> str:
     """Format a mass in grams, or from 1 kg upwards in kilograms with one decimal.
 
     >>> from gridpact.apps.web.words import Words
-    >>> _format_mass(Words("en", "AT"), 780_400_000), _mass(Words("en", "AT"), 1_250_000_000_000)
+    >>> words = Words("en", "AT")
+    >>> _format_mass(words, 780_400_000), _format_mass(words, 1_250_000_000_000)
     ('780\N{NO-BREAK SPACE}g', '1,250\N{NO-BREAK SPACE}kg')
     """
     mass_g = floor_divide(mass_ug + UG_PER_G // 2, UG_PER_G)

@@ -54,9 +54,9 @@ class _Template(NamedTuple):
     translation: str
 
 
-def reason(words: Words, cause: Problem | Translatable | str) -> str:
+def reason(words: Words, said: Problem | Translatable | str) -> str:
     """Translate a message; if it has no translation, mark it up as English."""
-    problem = cause if isinstance(cause, Problem) else Problem("", cause)
+    problem = said if isinstance(said, Problem) else Problem("", said)
     english = ": ".join(filter(None, (problem.where, problem.message)))
     if words.language == SOURCE_LANGUAGE:
         return english
