@@ -7,8 +7,10 @@ import pytest
 
 from gridpact.core.errors import InputError
 from gridpact.energy.metering.catalogue import dump_profile, load_profile
+from gridpact.energy.metering.detection.repetition import join_tables
 from gridpact.energy.metering.reader import read_meter_files
 from gridpact.energy.metering.types import AmbiguousFormatError, Flag, ReadOptions
+from gridpact.energy.tables.reader import open_table
 
 OPTIONS = ReadOptions("Europe/Vienna")
 HEADER = "time;Ada Bezug;Ben Bezug"
@@ -79,3 +81,29 @@ def test_a_fault_in_one_of_several_daily_files_is_named_with_its_file_and_line(t
     files[1].write_text(files[1].read_text().replace("00:30;", "00:30;x"))
     with pytest.raises(InputError, match=r"^2025-01-02\.csv:4: "):
         read_meter_files(files, OPTIONS)
+
+
+def test_tables_whose_values_differ_a_thousandfold_are_not_joined(tmp_path):
+    first, second, in_wh = (
+        open_table(write_day(tmp_path, f"2025-01-0{day}", divisor=divisor)[0])
+        for day, divisor in ((1, 1000), (2, 1000), (3, 1))
+    )
+    assert join_tables([first, second]) is not None
+    assert join_tables([first, second, in_wh]) is None
+
+
+def test_end_labels_before_a_missing_day_are_not_read_as_start_labels(tmp_path):
+    days = [
+        write_day(tmp_path, f"2025-01-0{day}", shift_minutes=shift)
+        for day, shift in ((1, 0), (2, 15), (4, 0))
+    ]
+    data = read_meter_files([path for path, _ in days], OPTIONS)
+    assert data.series[0].energy_wh[96:192].tolist() == days[1][1]
+
+
+def test_standard_time_also_holds_for_daily_files_that_name_no_meter(tmp_path):
+    days = [write_day(tmp_path, day) for day in ("2025-03-29", "2025-03-30", "2025-03-31")]
+    for path, _ in days:
+        path.write_text(path.read_text().replace(HEADER, "time;Bezug (kWh);Einspeisung (kWh)"))
+    data = read_meter_files([path for path, _ in days], OPTIONS)
+    assert [file.profile.time.zone for file in data.formats] == ["+01:00"] * 3
