@@ -194,59 +194,59 @@ def import_(
 
     output = JsonOutput(command, as_json)
     office = open_office(folder, command)
-    found = read_with_questions(
+    plan = read_with_questions(
         lambda keys: import_of(office, files, keys, estimates=estimate),
         profile_keys(settings or []),
     )
-    require_past(found, clock.today(office.settings), files)
-    for line in found.about_files:
+    require_past(plan, clock.today(office.settings), files)
+    for line in plan.about_files:
         typer.echo(line)
-    print_amounts(found.comparison)
-    for line in (*found.left_out, *map(str, found.quality)):
+    print_amounts(plan.comparison)
+    for line in (*plan.left_out, *map(str, plan.quality)):
         typer.echo(f"! {line}")
-    for line in (*found.corrections, *found.estimates, *found.waits):
+    for line in (*plan.corrections, *plan.estimates, *plan.waits):
         typer.echo(line)
-    if found.waits and not estimate:
+    if plan.waits and not estimate:
         typer.echo("import what is missing, or add --estimate to take the week before instead")
-    if found.differences:
-        readings = counted(len(found.differences), "reading")
+    if plan.differences:
+        readings = counted(len(plan.differences), "reading")
         typer.echo(
             f"! billed as the grid operator split it; key {office.sharing_key} splits {readings} "
-            f"otherwise: {differences_file(office, found)}"
+            f"otherwise: {differences_file(office, plan)}"
         )
-    if not found.tasks:
+    if not plan.tasks:
         typer.echo("nothing new")
     elif not dry_run:
-        if found.comparison.outliers:
+        if plan.comparison.outliers:
             _confirm_outliers()
         with progress_bar("import", quiet=False) as show:
-            office.write(found.tasks, open_key(office, passphrase_file), show)
+            office.write(plan.tasks, open_key(office, passphrase_file), show)
     if not dry_run:
-        for path in keep_findings(office, found):
+        for path in keep_findings(office, plan):
             undo = command_line("formats", folder, "--forget", path.stem)
             typer.echo(f"this format is now confirmed for later files; to undo that: `{undo}`")
-    if found.days:
-        sums = energy_text(found.taken_wh), energy_text(found.fed_in_wh)
+    if plan.days:
+        sums = energy_text(plan.taken_wh), energy_text(plan.fed_in_wh)
         typer.echo("members took {} and fed in {}".format(*sums))
-    span = f", {found.days[0]} to {found.days[-1]}" if found.days else ""
-    days = counted(len(found.days), "day")
-    typer.echo(f"{days} with new readings{span}; {len(found.settled)} settled")
+    span = f", {plan.days[0]} to {plan.days[-1]}" if plan.days else ""
+    days = counted(len(plan.days), "day")
+    typer.echo(f"{days} with new readings{span}; {len(plan.settled)} settled")
     if dry_run:
         typer.echo(DRY_RUN)
     output.print(
         dry_run=dry_run,
-        days=found.days,
-        settled=found.settled,
-        consumption_wh=found.taken_wh,
-        feed_in_wh=found.fed_in_wh,
-        differences=len(found.differences),
-        warnings=found.left_out,
-        corrections=found.corrections,
-        estimates=found.estimates,
-        waiting=found.waits,
-        quality=list(map(str, found.quality)),
-        amounts=[amount._asdict() for amount in found.comparison.amounts],
-        outliers=list(map(str, found.comparison.outliers)),
+        days=plan.days,
+        settled=plan.settled,
+        consumption_wh=plan.taken_wh,
+        feed_in_wh=plan.fed_in_wh,
+        differences=len(plan.differences),
+        warnings=plan.left_out,
+        corrections=plan.corrections,
+        estimates=plan.estimates,
+        waiting=plan.waits,
+        quality=list(map(str, plan.quality)),
+        amounts=[amount._asdict() for amount in plan.comparison.amounts],
+        outliers=list(map(str, plan.comparison.outliers)),
     )
 
 

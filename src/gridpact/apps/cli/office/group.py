@@ -154,24 +154,24 @@ def try_(
         time_zone=time_zone,
         profile=profile,
     )
-    found = read_with_questions(lambda keys: read(form=keys), profile_keys(settings or []))
+    result = read_with_questions(lambda keys: read(form=keys), profile_keys(settings or []))
     with written_aside(out) as aside:
-        names = write_pages(found, aside)
+        names = write_pages(result, aside)
     if as_json:
-        print_json(_summary(found, out, names))
+        print_json(_summary(result, out, names))
     else:
-        _print(found, out, names)
+        _print(result, out, names)
 
 
 def _price(option: str, text: str, profile: TaxProfile) -> int:
     from gridpact.community.membership.cells import parse_price
 
-    found = parse_price(text, profile=profile)
-    if found is None:
+    result = parse_price(text, profile=profile)
+    if result is None:
         allowed = f"{profile.currency} per kWh, such as 0.12, or cents, such as 12ct"
         message = f"{text!r} is no price; allowed: {allowed}"
         raise InputError([Problem(option, message)])
-    return found
+    return result
 
 
 def _fee(text: str, profile: TaxProfile) -> int:
@@ -196,24 +196,24 @@ def _check(out: Path) -> None:
         raise InputError([Problem("--out", message)])
 
 
-def _print(found: Preview, out: Path, names: list[str]) -> None:
+def _print(result: Preview, out: Path, names: list[str]) -> None:
     """Print the findings and remarks of a preview, its sums, and the path of its first page."""
     from gridpact.community.invoicing.types import NANO_PER_CENT
     from gridpact.core.text.amounts import counted, money_with_code
 
-    for line in found.findings:
+    for line in result.findings:
         typer.echo(line)
-    print_amounts(found.comparison)
-    for remark in found.remarks:
+    print_amounts(result.comparison)
+    for remark in result.remarks:
         typer.echo(f"! {remark}")
-    gains, kept = [one.gain_cents for one in found.outcomes], found.kept_cents
-    owed = map(sum, zip(*(one.owed_cents for one in found.outcomes), strict=True))
+    gains, kept = [one.gain_cents for one in result.outcomes], result.kept_cents
+    owed = map(sum, zip(*(one.owed_cents for one in result.outcomes), strict=True))
     gained, more, pays, gets = (
-        money_with_code(cents * NANO_PER_CENT, found.translator.currency)
+        money_with_code(cents * NANO_PER_CENT, result.translator.currency)
         for cents in (sum(gains), abs(kept), *owed)
     )
     members = f"{sum(gain > 0 for gain in gains)} of {counted(len(gains), 'member')}"
-    typer.echo(f"{found.days[0]} to {found.days[-1]}: {members} gain, all together {gained}")
+    typer.echo(f"{result.days[0]} to {result.days[-1]}: {members} gain, all together {gained}")
     typer.echo(f"they pay {pays} and get {gets}")
     if kept:
         typer.echo(
@@ -222,17 +222,17 @@ def _print(found: Preview, out: Path, names: list[str]) -> None:
     typer.echo(f"begin with {out / names[0]}")
 
 
-def _summary(found: Preview, out: Path, names: list[str]) -> dict[str, Any]:
+def _summary(result: Preview, out: Path, names: list[str]) -> dict[str, Any]:
     """Return a preview as JSON has it, with exact amounts."""
     return {
         "folder": str(out),
         "pages": names,
-        "first_day": str(found.days[0]),
-        "last_day": str(found.days[-1]),
-        "gain_nano": sum(one.gain_nano for one in found.outcomes),
-        "differences": len(found.differences),
-        "remarks": found.remarks,
-        "amounts": [amount._asdict() for amount in found.comparison.amounts],
+        "first_day": str(result.days[0]),
+        "last_day": str(result.days[-1]),
+        "gain_nano": sum(one.gain_nano for one in result.outcomes),
+        "differences": len(result.differences),
+        "remarks": result.remarks,
+        "amounts": [amount._asdict() for amount in result.comparison.amounts],
         "members": [
             {
                 "member": one.member.name,
@@ -244,6 +244,6 @@ def _summary(found: Preview, out: Path, names: list[str]) -> dict[str, Any]:
                 "gets_cents": one.owed_cents[1],
                 "gain_nano": one.gain_nano,
             }
-            for one in found.outcomes
+            for one in result.outcomes
         ],
     }
