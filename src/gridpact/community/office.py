@@ -9,7 +9,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -159,6 +159,7 @@ class Office:
     """The ledger's identifier in signatures."""
     genesis_rules: int = RULES_VERSION
     """Version of the rules with which the ledger started."""
+    genesis: Genesis = field(init=False)
 
     @classmethod
     def open(cls, folder: Path) -> Office:
@@ -178,6 +179,16 @@ class Office:
         if problems := [Problem(SETTINGS, text) for text in errors]:
             raise InputError(problems)
         return office
+
+    @property
+    def is_trading(self) -> bool:
+        """Whether members trade in a market instead of sharing energy by a key."""
+        return self.settings.is_trading
+
+    @property
+    def market(self) -> Market:
+        """The community's market, as the genesis file defines it."""
+        return self.genesis.markets[0]
 
     @property
     def public_key(self) -> bytes:
@@ -214,7 +225,17 @@ class Office:
             check_against_ledger(self.folder, store, self.entries)
             self.genesis_hash = genesis_hash(store.genesis)
             self.genesis_rules = store.genesis.app_version
-            key = sharing_rules(store.genesis.markets[0]).key
+            self.genesis = store.genesis
+        if self.settings.market != self.market.mechanism:
+            text = Message(
+                "the settings name the market {wanted}, but the ledger was created for {actual}; "
+                "change them back",
+                wanted=self.settings.market,
+                actual=self.market.mechanism,
+            )
+            raise InputError([Problem(SETTINGS, text)])
+        if not self.is_trading:
+            key = sharing_rules(self.market).key
             self.sharing_key = next(name for name, each in KEYS.items() if each == key)
 
     def value(self, key: str, wire_type: type[WireType]) -> WireType | None:

@@ -38,6 +38,8 @@ if TYPE_CHECKING:
 
 PROFILE_FILE = "tax-profile.toml"
 """Name under which a new community keeps its own tax profile."""
+SHARING = "sharing"
+"""The default market, in which members do not trade."""
 CO2_MAX = 2000
 """Grams per kWh, more than any power station causes."""
 
@@ -86,6 +88,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     name: str
     """The community's name on invoices and SEPA files."""
     prices: Prices
+    market: str = SHARING
+    """Name of the market, which is fixed at founding. Releases before trading reject this key."""
     sender: Sender = Sender()
     mail: Mail = Mail()
     country: Annotated[str, Meta(pattern="^[A-Z]{2}$")] = "AT"
@@ -120,6 +124,11 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     fees: dict[str, Fee] = {}
     tax_profile: TaxProfile | None = None
     """The community's own profile, read from the file that the settings name."""
+
+    @property
+    def is_trading(self) -> bool:
+        """Whether members trade in a market instead of sharing energy by a key."""
+        return self.market != SHARING
 
     @property
     def tax(self) -> TaxProfile:

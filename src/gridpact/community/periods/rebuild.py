@@ -65,6 +65,7 @@ def rebuild_period(folder: Path, period: str, issue_date: date) -> Path:
         ignore = shutil.ignore_patterns(LEDGER, DOCUMENTS, PAYMENTS, "*.sqlite*")
         copy = shutil.copytree(folder, Path(scratch, "office"), ignore=ignore)
         office = Office(copy, settings, dict(store.entries()))
+        office.genesis = store.genesis
         bills = list(_rebuild(store, office, BillLines(store, office, closed), period, issue_date))
     bills.sort(key=lambda bill: bill.first_number)
     write_list(path, bills)

@@ -1,0 +1,51 @@
+"""The key with which a node signs its duties: phases, tariffs, readings, carbon and certificates.
+
+Each node has a party of its own for them, so that it never shares a nonce with the office or with
+another node.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Party, Role
+from gridpact.node.client.submission import Author
+from gridpact.node.signer.keyfile import unlock_with
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+
+    from gridpact.ledger.kernel import Entry
+
+DUTY_KEY = "duty-key.json"
+DUTY_ROLES = (
+    Role.VALIDATOR
+    | Role.OPERATOR
+    | Role.PRICE_AUTHORITY
+    | Role.METERING_OPERATOR
+    | Role.GRID_COMPANY
+    | Role.ISSUER
+)
+"""Roles of a node that can run a market alone."""
+
+
+def has_duties(folder: Path) -> bool:
+    """Return whether a node's folder has a key for duties."""
+    return (folder / DUTY_KEY).is_file()
+
+
+def open_duty_author(folder: Path, entries: Mapping[str, Entry]) -> Author:
+    """Unlock a folder's duty key, and return it with the party that has it on the ledger.
+
+    Raises:
+        InputError: the key cannot be read, or no party has it.
+    """
+    key = unlock_with(folder / DUTY_KEY)
+    for name, entry in entries.items():
+        party = entry.value
+        if isinstance(party, Party) and party.public_key == key.public:
+            return Author(name.removeprefix("party/"), key.sign)
+    text = f"no party of this ledger has the key {key.public.hex()}; restore the file from a backup"
+    raise InputError([Problem(str(folder / DUTY_KEY), text)])
