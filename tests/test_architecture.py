@@ -28,6 +28,7 @@ LAYERS = (
     "energy",
     "ledger",
     "node",
+    "operations",
     "simulation",
     "markets",
     "community",

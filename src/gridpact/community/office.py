@@ -36,7 +36,8 @@ from gridpact.ledger.rules.keys import CLOCK, RULES, RulesInForce, claim_key, pa
 from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
 from gridpact.markets.sharing.days.types import CommunityDay
 from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingKey, SharingRules, sharing_rules
-from gridpact.node.client.submission import Author, Written, send
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Author, Written
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.signer.keyfile import SigningKey, new_key, public_key

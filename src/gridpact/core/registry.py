@@ -44,6 +44,10 @@ class Listing(NamedTuple):
     timed: bool = False
     """Whether matching depends on the arrival order. On a ledger, that order is set by gate and
     then by lottery, because senders could profit from a false timestamp."""
+    solver: str = ""
+    """The operator's duty that supplies solver results: a `gridpact.operations.duty.Duty`."""
+    agent: str = ""
+    """Builder of a real member's `gridpact.operations.duty.Agent` from its instructions."""
 
 
 _BOOK_PLAYERS = "gridpact.markets.order_book.agents.households:OrderBookPlayers"

@@ -57,7 +57,8 @@ from gridpact.markets.sharing.days.types import (
     energy_key,
 )
 from gridpact.node import audit_ledger
-from gridpact.node.client.submission import Author, Written, send
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Author, Written
 from gridpact.node.signer.keyfile import unlock
 
 

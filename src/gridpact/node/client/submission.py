@@ -3,52 +3,28 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple
 
 from nacl.bindings import crypto_sign
-from nacl.utils import random
 
-from gridpact.core.codec import Wire, sha256
 from gridpact.core.errors import InputError, Problem, invariant
 from gridpact.core.model import Clock, Party, Phase, Verdict
 from gridpact.ledger.kernel import Entry
-from gridpact.ledger.kernel.envelope import SALT_BYTES, envelope_signed_by, sealed_payload
 from gridpact.ledger.rules.keys import CLOCK, party_key
 from gridpact.ledger.rules.transactions import Kind, MovePhase
 from gridpact.node.client.keys import SimulatedKeys
+from gridpact.node.client.submitter import Author, Submitter, Written
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
-from gridpact.node.engine.port import EnginePort
 from gridpact.node.privacy.erasure import final_slot
 from gridpact.node.rpc import RemoteEngine, door_path
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.signer.keyfile import SIGNATURE_BYTES, SigningKey
 from gridpact.node.storage.store import LedgerStore
 
-NEVER_S = 2**40
-"""Expiry time of submitted transactions, which is effectively never."""
 ANSWER_S = 30
 """Timeout for connecting to a validator."""
-
-
-@dataclass(frozen=True, slots=True)
-class Author:
-    """A party and its signing function."""
-
-    party: str
-    sign: Callable[[bytes], bytes]
-
-
-class Written(NamedTuple):
-    """An unsigned transaction and its author."""
-
-    author: Author
-    kind: Kind
-    body: Wire
-    payload: Wire | None
 
 
 def author_of(entries: Mapping[str, Entry], party: str, key: SigningKey) -> Author:
@@ -104,7 +80,7 @@ def send(ledger: Path, written: Sequence[Written]) -> list[Verdict]:
     async def deliver() -> list[Verdict]:
         engine = await _engine_of(ledger)
         try:
-            return await _send(engine, written)
+            return [outcome.verdict for outcome in await Submitter(engine).submit(written)]
         finally:
             await engine.close()
 
@@ -126,39 +102,6 @@ async def _engine_of(ledger: Path) -> RemoteEngine | EmbeddedEngine:
         text = f"the engine {engine} makes its blocks; name the folder of a validator that runs"
         raise InputError([Problem(str(ledger), text)])
     return await EmbeddedEngine.start(store)
-
-
-async def _send(engine: EnginePort, written: Sequence[Written]) -> list[Verdict]:
-    authors = sorted({transaction.author.party for transaction in written})
-    parties = await engine.values([party_key(party) for party in authors])
-    nonces = {
-        party: value.nonce
-        for party, value in zip(authors, parties, strict=True)
-        if isinstance(value, Party)
-    }
-    signed = []
-    for author, kind, body, payload in written:
-        nonces[author.party] += 1
-        sealed = b"" if payload is None else sealed_payload(random(SALT_BYTES), payload)
-        envelope = envelope_signed_by(
-            author.sign,
-            genesis_hash=engine.genesis_hash,
-            sender=author.party,
-            nonce=nonces[author.party],
-            kind=int(kind),
-            expiry_s=NEVER_S,
-            body=body,
-            sealed=sealed,
-        )
-        signed.append((envelope, sealed))
-    taken = await asyncio.gather(*(engine.submit(*item) for item in signed))
-    ids = [sha256(envelope) for envelope, _ in signed]
-    waiting = [key for key, verdict in zip(ids, taken, strict=True) if verdict == Verdict.ACCEPTED]
-    receipts = dict(zip(waiting, await engine.receipts(waiting), strict=True))
-    return [
-        Verdict(receipts[key].verdict) if key in receipts else verdict
-        for key, verdict in zip(ids, taken, strict=True)
-    ]
 
 
 def barrier(entries: Mapping[str, Entry], operator: Author) -> Written:

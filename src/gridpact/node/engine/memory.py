@@ -56,6 +56,11 @@ class MemoryEngine:
         """Genesis hash, which identifies the chain."""
         return self._application.genesis_hash
 
+    @property
+    def application(self) -> Application:
+        """The in-memory application."""
+        return self._application
+
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
         """Execute a transaction immediately, or return the verdict that rejects it."""
         application = self._application

@@ -123,6 +123,25 @@ class LedgerTables:
                 except CodecError as error:
                     raise StoreError(f"{self.folder}: state row {key!r}: {error}") from error
 
+    def encoded_value(self, key: str) -> bytes | None:
+        """Return the canonical bytes of one state value, public or private, or None."""
+        encoded: bytes | None = self._value(
+            "SELECT value FROM state WHERE key = ?1 UNION ALL "
+            "SELECT value FROM private_state WHERE key = ?1",
+            key,
+        )
+        return encoded
+
+    def keys_with_prefix(self, prefix: str) -> list[str]:
+        """Return the state keys that start with a prefix, sorted."""
+        rows = self._rows(
+            "SELECT key FROM state WHERE key BETWEEN ?1 AND ?2 UNION ALL "
+            "SELECT key FROM private_state WHERE key BETWEEN ?1 AND ?2 ORDER BY key",
+            prefix,
+            prefix + "\x7f",  # sorts after every character of a key
+        )
+        return [key for (key,) in rows]
+
     def state_rows(self, state: str = "state") -> dict[str, tuple[str, bytes, bytes]]:
         """Return the undecoded state rows by key as (table, salt, value), for auditing.
 

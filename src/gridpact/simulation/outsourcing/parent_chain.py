@@ -17,14 +17,13 @@ from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys
 from gridpact.node.client.submission import (
-    Author,
-    Written,
     author_of,
     barrier,
     runs_by_itself,
     send,
     simulated_author,
 )
+from gridpact.node.client.submitter import Author, Written
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.replica import read_settings, trusted_by
 from gridpact.node.runtime.loops import starts_a_loop

@@ -20,7 +20,8 @@ from gridpact.core.model import Party, Verdict
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, RotateKey
 from gridpact.node import audit_ledger
-from gridpact.node.client.submission import Author, Written, send
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Author, Written
 from gridpact.node.signer.keyfile import SigningKey, new_key, unlock
 
 OWN = "members with a key of their own: Ada Moser\n"

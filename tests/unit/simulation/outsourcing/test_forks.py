@@ -15,7 +15,8 @@ from gridpact.ledger.anchoring.transactions import chain_key
 from gridpact.ledger.anchoring.types import ChainValidator, RegisterChain, SlaveChain
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore
-from gridpact.node.client.submission import Written, barrier, send, simulated_author
+from gridpact.node.client.submission import barrier, send, simulated_author
+from gridpact.node.client.submitter import Written
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.simulation.outsourcing import parent_chain
 from gridpact.simulation.outsourcing.parent_chain import (

@@ -307,7 +307,8 @@ def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: Signin
     """Sign and submit reports; return whether they are already in effect."""
     from gridpact.core.model import OPERATOR
     from gridpact.ledger.rules.transactions import Kind
-    from gridpact.node.client.submission import Written, barrier, runs_by_itself
+    from gridpact.node.client.submission import barrier, runs_by_itself
+    from gridpact.node.client.submitter import Written
     from gridpact.simulation.outsourcing.parent_chain import author, send_sound
 
     if not reports:

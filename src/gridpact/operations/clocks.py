@@ -1,0 +1,29 @@
+"""The clocks that drive the loop."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class RunningClock:
+    """Market time that passes by itself: the wall clock, or a rehearsal's faster clock."""
+
+    now_s: Callable[[], int]
+    speed: int = 1
+    """Market seconds per second."""
+
+
+@dataclass(slots=True)
+class SteppedClock:
+    """Market time that stands still until the loop jumps to the next due moment."""
+
+    time_s: int
+
+    def now_s(self) -> int:
+        """Return the market time, in Unix seconds."""
+        return self.time_s
+
+
+MarketClock = RunningClock | SteppedClock

@@ -1,0 +1,93 @@
+"""The interface between the loop and the duties and agents that it runs.
+
+A duty is a pure function of the ledger and the time, so a restart needs no journal and any party
+with the role can take over. An agent has the same signature, but may keep state of its own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from gridpact.core.codec import Wire
+from gridpact.core.model import Role, Verdict
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.client.submitter import NEVER_S, Author
+from gridpact.operations.view import LedgerView
+
+
+class Context(NamedTuple):
+    """The input of a duty or agent."""
+
+    view: LedgerView
+    """Valid only during the call."""
+    market: Market
+    party: str
+    """The party that will sign; empty when the duty is only asked what is overdue."""
+    now_s: int
+    """Market time, in Unix seconds."""
+
+
+class Request(NamedTuple):
+    """A transaction to send now. The submitter numbers phases and barriers whose number is 0."""
+
+    kind: Kind
+    body: Wire
+    payload: Wire | None = None
+    what: str = ""
+    """Description for logs and the overdue list, such as `set the tariff of 2026-06-01`."""
+    due_s: int | None = None
+    """Since when it has been due; None keeps it off the overdue list."""
+    expiry_s: int = NEVER_S
+    """The slot start after whose gate the transaction can no longer be executed."""
+    on_verdict: Callable[[Verdict], None] | None = None
+    """Called with the outcome. A crash may skip it, so the ledger remains the record."""
+
+
+class Wake(NamedTuple):
+    """A future moment at which the duty has work. It is also called after every block."""
+
+    at_s: int
+
+
+class Job(NamedTuple):
+    """A slow computation, such as a solver run, that must not hold up other duties.
+
+    The loop starts it once in the background, and sends its result if the duty still yields a job
+    with the same description.
+    """
+
+    what: str
+    """Description that identifies the job, such as `solve the day 2026-06-01`."""
+    compute: Callable[[], Iterable[Request]]
+    """Runs in another thread, so it must not use the view."""
+    due_s: int | None = None
+
+
+class Overdue(NamedTuple):
+    """Work that should have been done, and that the duty cannot do now."""
+
+    what: str
+    since_s: int
+    responsible: str
+    """The role or party whose job it is."""
+
+
+Step = Request | Wake | Job | Overdue
+Duty = Callable[[Context], Iterable[Step]]
+Agent = Duty
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Assignment:
+    """A duty or agent with the party that signs its transactions."""
+
+    name: str
+    """Unique name for logs and the overdue list, such as `phases` or `agent of m-0007`."""
+    author: Author
+    market: Market
+    duty: Duty
+    role: Role | None = None
+    """The role that the party needs; the duty is skipped while the party lacks it."""

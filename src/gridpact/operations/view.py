@@ -1,0 +1,142 @@
+"""Read-only views of a ledger's state, from which duties and agents decide what to send."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Mapping
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import NamedTuple, cast
+
+from gridpact.core.codec import Wire, WireType, decode
+from gridpact.core.errors import InvariantError
+from gridpact.core.model import Clock, Party, Role
+from gridpact.ledger.app.transaction_types import KINDS, LEAVES
+from gridpact.ledger.kernel import Entry, State
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.keys import CLOCK, of_kind, party_key
+from gridpact.ledger.rules.transactions import Claim, Kind
+from gridpact.node.storage.store import LedgerStore
+
+
+class Deferred(NamedTuple):
+    """An accepted transaction that takes effect at the next barrier."""
+
+    sender: str
+    kind: Kind
+    body: Wire
+    payload: Wire | None
+
+
+class LedgerView(ABC):
+    """The state of a ledger after one block."""
+
+    def __init__(self, genesis: Genesis) -> None:
+        self.genesis = genesis
+
+    @abstractmethod
+    def value(self, key: str) -> Wire | None:
+        """Return the value under a key, or None."""
+
+    @abstractmethod
+    def keys(self, prefix: str) -> list[str]:
+        """Return the keys that start with a prefix, sorted."""
+
+    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+        """Return the value under a key, or None; raise InvariantError if it has another type."""
+        value = self.value(key)
+        if value is None or isinstance(value, wire_type):
+            return value
+        raise InvariantError(f"{key} is a {type(value).__name__}, not a {wire_type.__name__}")
+
+    def scan(self, prefix: str, wire_type: type[WireType]) -> dict[str, WireType]:
+        """Return the values whose keys start with a prefix, sorted by key."""
+        return {key: cast("WireType", self.get(key, wire_type)) for key in self.keys(prefix)}
+
+    def pending(self, *kinds: Kind) -> list[Deferred]:
+        """Return the deferred transactions of the given kinds, or of all kinds.
+
+        Their effects are not in the state yet, so a duty that ignores them repeats itself.
+        """
+        deferred = []
+        for key, claim in self.scan("claim/", Claim).items():
+            if not kinds or claim.kind in kinds:
+                rule = KINDS[claim.kind]
+                payload = None if rule.payload is None else decode(rule.payload, claim.payload)
+                body = decode(rule.body, claim.body)
+                deferred.append(Deferred(key.split("/")[1], Kind(claim.kind), body, payload))
+        return deferred
+
+    @property
+    def phase(self) -> int:
+        """Number of the last barrier."""
+        return cast("Clock", self.value(CLOCK)).phase
+
+    def party(self, name: str) -> Party | None:
+        """Return a registered party, or None."""
+        return self.get(party_key(name), Party)
+
+    def holders(self, role: Role) -> list[str]:
+        """Return the parties that hold a role, sorted by name."""
+        parties = self.scan("party/", Party)
+        return [key.partition("/")[2] for key, party in parties.items() if party.roles & role]
+
+
+class EntriesView(LedgerView):
+    """A view of state entries that were read into memory."""
+
+    def __init__(self, genesis: Genesis, entries: Mapping[str, Entry]) -> None:
+        super().__init__(genesis)
+        self._entries = entries
+
+    def value(self, key: str) -> Wire | None:
+        """Return the value under a key, or None."""
+        entry = self._entries.get(key)
+        return None if entry is None else entry.value
+
+    def keys(self, prefix: str) -> list[str]:
+        """Return the keys that start with a prefix, sorted; this scans the whole state."""
+        return sorted(key for key in self._entries if key.startswith(prefix))
+
+
+class StateView(EntriesView):
+    """A view of the live state of an engine in this process; it is valid until the next block."""
+
+    def __init__(self, genesis: Genesis, state: State) -> None:
+        super().__init__(genesis, state.entries)
+        self._state = state
+
+    def keys(self, prefix: str) -> list[str]:
+        """Return the keys that start with a prefix, from the namespace's index if it has one."""
+        name, slash, _ = prefix.partition("/")
+        if slash and LEAVES[name].group is of_kind:
+            return sorted(key for key in self._state.group(name) if key.startswith(prefix))
+        return super().keys(prefix)
+
+
+class StoreView(LedgerView):
+    """A view that reads entries from a store on demand, while another process writes to it."""
+
+    def __init__(self, store: LedgerStore) -> None:
+        super().__init__(store.genesis)
+        self.store = store
+        self._values: dict[str, Wire | None] = {}
+
+    def value(self, key: str) -> Wire | None:
+        """Return the value under a key, or None."""
+        if key not in self._values:
+            encoded = self.store.encoded_value(key)
+            wire_type = LEAVES[key.partition("/")[0]].wire_type
+            self._values[key] = None if encoded is None else decode(wire_type, encoded)
+        return self._values[key]
+
+    def keys(self, prefix: str) -> list[str]:
+        """Return the keys that start with a prefix, sorted."""
+        return self.store.keys_with_prefix(prefix)
+
+
+@contextmanager
+def read_ledger(folder: Path) -> Iterator[StoreView]:
+    """Open a snapshot of a ledger. Keep it briefly, because a reader blocks checkpoints."""
+    with closing(LedgerStore.open(folder, writable=False)) as store, store.one_moment():
+        yield StoreView(store)
