@@ -47,6 +47,7 @@ DETERMINISTIC = (
     "ledger",
     "markets",
     "!markets.*.agents",  # simulated members time their solvers for the report
+    "operations.agents",
     "simulation.agents",
     "community.invoicing",
     "community.banking",
@@ -387,7 +388,7 @@ def test_a_dead_module_is_found():
     ],
 )
 def test_a_clock_or_unseeded_randomness_is_found(source):
-    assert len(check_determinism("gridpact.simulation.agents.quoting", source)) == 1
+    assert len(check_determinism("gridpact.operations.agents.quoting", source)) == 1
     assert check_determinism("gridpact.simulation.scenario.csv", source) == []
     assert check_determinism("gridpact.node.host", source) == []
 
@@ -402,7 +403,7 @@ def test_a_clock_or_unseeded_randomness_is_found(source):
     ],
 )
 def test_seeded_randomness_and_given_time_pass(source):
-    assert check_determinism("gridpact.simulation.agents.quoting", source) == []
+    assert check_determinism("gridpact.operations.agents.quoting", source) == []
 
 
 @pytest.mark.parametrize(

@@ -17,9 +17,10 @@ import msgspec
 
 from gridpact.apps.meter.prices import SlotPrice
 from gridpact.apps.meter.settings import read_meter
-from gridpact.apps.meter.slots import Direction, Register
+from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore, StoredOrder
 from gridpact.core.model import Side
+from gridpact.operations.agents.history import Direction
 
 SETTINGS = '[source]\ntopic = "tele/meter/SENSOR"\n\n[prices]\nretail = 32\nfeed_in = 8\n'
 START_S = 1_717_365_600

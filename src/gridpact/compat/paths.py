@@ -5,9 +5,11 @@ A row for a package also covers all of its modules that have no row of their own
 
 MOVED = {
     "agents": "simulation.agents",
+    "agents.forecast": "operations.agents.seasonal",
     "agents.foresight": "simulation.agents.horizon_builder",
     "agents.learning": "simulation.agents.gradient_boosting",
     "agents.linear": "simulation.agents.lp_planner",
+    "agents.quoting": "operations.agents.quoting",
     "allowances": "ledger.allowances",
     "allowances.closing": "ledger.allowances.cycle_close",
     "allowances.holding": "ledger.allowances.transfers",
@@ -343,7 +345,9 @@ MOVED = {
     "mechanisms.uniform.matching": "ledger.orderbook.uniform_price",
     "meter": "apps.meter",
     "meter.counting": "apps.meter.registers",
+    "meter.forecasting": "operations.agents.forecast",
     "meter.habits": "apps.meter.baseload",
+    "meter.history": "operations.agents.history",
     "meter.keeping": "apps.meter.store",
     "meter.ordering": "apps.meter.orders",
     "meter.page": "apps.meter.terminal",

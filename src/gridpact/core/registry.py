@@ -47,10 +47,11 @@ class Listing(NamedTuple):
     solver: str = ""
     """The operator's duty that supplies solver results: a `gridpact.operations.duty.Duty`."""
     agent: str = ""
-    """Builder of a real member's `gridpact.operations.duty.Agent` from its instructions."""
+    """Agent of real members: a `gridpact.operations.agents.contract.MarketAgent`."""
 
 
 _BOOK_PLAYERS = "gridpact.markets.order_book.agents.households:OrderBookPlayers"
+_BOOK_AGENT = "gridpact.markets.order_book.agents.member:AGENT"
 
 MARKETS = {
     "auction": Listing(
@@ -58,6 +59,7 @@ MARKETS = {
         "[WANG24] 3.2.2",
         ledger="gridpact.markets.auction.market:AUCTION",
         playing=_BOOK_PLAYERS,
+        agent=_BOOK_AGENT,
         report="gridpact.markets.auction.report:AuctionReport",
         match="gridpact.markets.auction.matching:match",
     ),
@@ -66,6 +68,7 @@ MARKETS = {
         "[WANG24] 3.2.1 (3)",
         ledger="gridpact.markets.uniform.market:UNIFORM",
         playing=_BOOK_PLAYERS,
+        agent=_BOOK_AGENT,
         report="gridpact.markets.uniform.report:UniformReport",
         match="gridpact.ledger.orderbook.uniform_price:match",
     ),
@@ -74,6 +77,7 @@ MARKETS = {
         "[GSY]",
         ledger="gridpact.markets.pay_as_bid.market:PAY_AS_BID",
         playing=_BOOK_PLAYERS,
+        agent=_BOOK_AGENT,
         report="gridpact.markets.pay_as_bid.report:PayAsBidReport",
         match="gridpact.markets.pay_as_bid.matching:match",
     ),
@@ -82,6 +86,7 @@ MARKETS = {
         "[WANG24] 3.2.1 (2)",
         ledger="gridpact.markets.listing.market:LISTING",
         playing=_BOOK_PLAYERS,
+        agent=_BOOK_AGENT,
         report="gridpact.markets.listing.report:ListingReport",
         match="gridpact.markets.listing.matching:match",
         timed=True,
@@ -91,6 +96,7 @@ MARKETS = {
         "[MUDA]",
         ledger="gridpact.markets.muda.market:MUDA",
         playing=_BOOK_PLAYERS,
+        agent=_BOOK_AGENT,
         report="gridpact.markets.muda.report:MudaReport",
         match="gridpact.markets.muda.matching:match",
     ),
@@ -99,6 +105,7 @@ MARKETS = {
         "[EPEX]",
         ledger="gridpact.markets.continuous.market:CONTINUOUS",
         playing=_BOOK_PLAYERS,
+        agent=_BOOK_AGENT,
         report="gridpact.markets.continuous.report:ContinuousReport",
         match="gridpact.markets.continuous.matching:match",
         gates=4,
@@ -156,6 +163,7 @@ MARKETS |= {
         place.partition(".")[0].partition(":")[0],
         ledger=f"gridpact.markets.plugin.market:{name}",
         playing=_BOOK_PLAYERS,
+        agent=_BOOK_AGENT,
         report="gridpact.markets.plugin.report:AddedReport",
         match=f"gridpact.markets.plugin.matching:{name}",
     )

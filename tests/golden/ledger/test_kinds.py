@@ -159,6 +159,7 @@ from gridpact.ledger.rules.keys import (
 from gridpact.ledger.rules.participation import ReportParticipation
 from gridpact.ledger.rules.paths import Connection
 from gridpact.ledger.rules.preferences import StatePreference
+from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,
     AllotSlotCarbon,
@@ -326,6 +327,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.TARIFF: (SetTariff("lv1", SLOT, 96, TARIFF, TIME_MS), None),
     Kind.RAISE_RULES: (RaiseRules(6, TIME_MS), None),
     Kind.BALLOT: (CastBallot(), Ballot(["val-4", "val-1"])),
+    Kind.STANDING_INSTRUCTIONS: (SetInstructions(), StoredInstructions(b'{"sell_above":9}')),
     Kind.PREFERENCE: (StatePreference("ann", TIME_MS), Preference("elm-street", 1, 0)),
     Kind.PARTICIPATION: (
         ReportParticipation("lv1", 30, "val-1", bytes(64), [("val-2", bytes(64))], TIME_MS),
@@ -472,6 +474,7 @@ case(SENT)
 case(VotingWeights(2, [("operator", 4), ("zoe", 5)]))
 case(Ballot(["val-4", "val-1"]))
 case(Preference("elm-street", 1, 0))
+case(StoredInstructions(b'{"sell_above":9}'))
 case(Calendar([Run(SLOT, 6, 10_800)]))
 case(Receipt(HASH, 41, b""))
 case(RECORD, lambda: {"record hash": record_hash(RECORD)})

@@ -71,6 +71,7 @@ from gridpact.ledger.app.application import Application, Candidate
 from gridpact.ledger.kernel.envelope import Envelope, sealed_payload
 from gridpact.ledger.rules.genesis import Genesis, Validator
 from gridpact.ledger.rules.preferences import StatePreference
+from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.transactions import (
     CancelOrder,
     CloseAccount,
@@ -669,6 +670,16 @@ def verdict_in_community(bench: Bench, write: Write) -> Verdict:
     return list(bench.events.values())[-1]
 
 
+def standing_instructions() -> list[Row]:
+    make, document = row(Kind.STANDING_INSTRUCTIONS), StoredInstructions(b"{}")
+    return [
+        make("too long", "ann", SetInstructions(), StoredInstructions(bytes(32_769))),
+        make("no member", AUDITOR, SetInstructions(), document),
+        make("no account", GUEST, SetInstructions(), document),
+        make("", "ann", SetInstructions(), document),
+    ]
+
+
 QUOTES_ROWS, *BLOCKS_ROWS = block_table(Odd(1))
 TABLE: list[tuple[str, list[Row]]] = [
     ("any kind", ENVELOPES),
@@ -718,6 +729,7 @@ TABLE: list[tuple[str, list[Row]]] = [
         (kind.name.lower(), rows(row(kind), Odd(1)))
         for kind, rows in (path_cases.ROWS | chain_cases.ROWS | community_cases.ROWS).items()
     ),
+    ("standing_instructions", standing_instructions()),
 ]
 BY_KIND = (certificate_cases, path_cases, chain_cases, community_cases)
 WORLDS = {kind.name.lower(): part.world for part in BY_KIND for kind in part.ROWS}

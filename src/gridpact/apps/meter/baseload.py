@@ -7,9 +7,8 @@ from datetime import date, timedelta
 from statistics import median
 from typing import NamedTuple
 
-from gridpact.apps.meter.history import History, LocalSlot, format_time_of_day
-from gridpact.apps.meter.slots import Direction
 from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.operations.agents.history import Direction, History, LocalSlot, format_time_of_day
 
 NIGHT_HOURS = 5
 """Hours after midnight that count as night, when neither cooking nor PV distorts the load."""

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from gridpact.apps.meter.prices import SlotPrice
-from gridpact.apps.meter.slots import SlotEnergy
 from gridpact.core.units import NANO_PER_CURRENCY
+from gridpact.operations.agents.history import SlotEnergy
 
 
 class Costs(NamedTuple):

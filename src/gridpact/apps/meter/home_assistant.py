@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 from typing import Any
 
 from gridpact.apps.meter.overview import Overview
-from gridpact.apps.meter.slots import Direction
 from gridpact.core.version import __version__
+from gridpact.operations.agents.history import Direction
 
 PREFIX = "homeassistant"
 ONLINE, OFFLINE = "online", "offline"

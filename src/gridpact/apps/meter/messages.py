@@ -15,8 +15,9 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.apps.meter.registers import MILLIWH_PER_WH
-from gridpact.apps.meter.slots import Direction, Register
+from gridpact.apps.meter.slots import Register
 from gridpact.core.errors import InputError, Problem
+from gridpact.operations.agents.history import Direction
 
 MILLIWH = {"Wh": MILLIWH_PER_WH, "kWh": 1000 * MILLIWH_PER_WH, "MWh": 10**6 * MILLIWH_PER_WH}
 MAX_MILLIWH = 10**6 * MILLIWH["MWh"]

@@ -15,13 +15,13 @@ from msgspec import Meta
 
 from gridpact.apps.meter.client import Server
 from gridpact.apps.meter.signed_readings import Signer
-from gridpact.apps.meter.slots import SlotEnergy
 from gridpact.apps.meter.store import MeterStore, StoredOrder
 from gridpact.core.model import FeePayer, Phase, Side, SlotState, SlotTariff, Verdict
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.transactions import Kind, OrderPayload, PlaceOrder
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
+from gridpact.operations.agents.history import SlotEnergy
 
 Cents = Annotated[float, Meta(ge=0, le=200)]
 _MICRO_PER_CENT = 10_000

@@ -8,13 +8,12 @@ from typing import NamedTuple
 
 from gridpact.apps.meter.baseload import BaseLoad, UnusualDay, estimate_base_load, find_unusual_days
 from gridpact.apps.meter.costs import Costs, LoadShift, compute_costs, find_cheapest_time
-from gridpact.apps.meter.forecasting import Forecast, forecast
-from gridpact.apps.meter.history import History
 from gridpact.apps.meter.prices import OwnPrices, SlotPrice
-from gridpact.apps.meter.slots import Direction, SlotEnergy
 from gridpact.apps.meter.store import MeterStore
 from gridpact.core.model import Quality
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.operations.agents.forecast import Forecast, forecast
+from gridpact.operations.agents.history import Direction, History, SlotEnergy
 
 HISTORY_S = 60 * SECONDS_PER_DAY
 UNUSUAL_DAYS = 7

@@ -20,7 +20,7 @@ from gridpact.apps.meter.messages import MILLIWH
 from gridpact.apps.meter.overview import Overview, compute_overview
 from gridpact.apps.meter.publisher import Publisher
 from gridpact.apps.meter.settings import Meter
-from gridpact.apps.meter.slots import Register, SlotEnergy
+from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.sources.source import NoReading, SourceError
 from gridpact.apps.meter.store import MeterStore
 from gridpact.apps.meter.surplus import Surplus
@@ -29,6 +29,7 @@ from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import take_lock
 from gridpact.core.model import Quality
 from gridpact.core.units import MS_PER_S, WH_PER_KWH
+from gridpact.operations.agents.history import SlotEnergy
 
 FIRST_MESSAGE_S = 55.0
 """A source that has sent nothing this long after the start is reported."""

@@ -3,18 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from enum import StrEnum
 from typing import NamedTuple
 
 from gridpact.apps.meter.registers import MILLIWH_PER_WH, Boundary
 from gridpact.core.model import Quality
-
-
-class Direction(StrEnum):
-    """Direction of energy flow through the meter."""
-
-    IMPORT = "import"
-    EXPORT = "export"
+from gridpact.operations.agents.history import Direction, SlotEnergy
 
 
 class Register(NamedTuple):
@@ -22,15 +15,6 @@ class Register(NamedTuple):
 
     direction: Direction
     name: str
-
-
-class SlotEnergy(NamedTuple):
-    """Metered import and export of one slot."""
-
-    start_s: int
-    import_wh: int
-    export_wh: int
-    quality: Quality
 
 
 def compute_slot_energy(

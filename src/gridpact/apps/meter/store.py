@@ -22,10 +22,11 @@ from gridpact.apps.meter.registers import (
     start_tracking,
     track,
 )
-from gridpact.apps.meter.slots import Direction, Register, SlotEnergy, compute_slot_energy
+from gridpact.apps.meter.slots import Register, compute_slot_energy
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Quality
 from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY
+from gridpact.operations.agents.history import Direction, SlotEnergy
 
 FORMAT = 1
 """File format version, stored as SQLite's `user_version`."""

@@ -6,8 +6,8 @@ from collections import deque
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from gridpact.apps.meter.slots import Direction
 from gridpact.core.units import MS_PER_S, SECONDS_PER_HOUR
+from gridpact.operations.agents.history import Direction
 
 WINDOW_MS = 120_000
 """Power is averaged over this window, and a meter that is silent for longer has no surplus."""

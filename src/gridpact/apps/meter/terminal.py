@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from gridpact.apps.meter.forecasting import NAIVE
 from gridpact.apps.meter.overview import LOAD_WH, Overview
-from gridpact.apps.meter.slots import Direction, SlotEnergy
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.operations.agents.forecast import NAIVE
+from gridpact.operations.agents.history import Direction, SlotEnergy
 
 if TYPE_CHECKING:
     from rich.console import Console, ConsoleOptions, RenderResult

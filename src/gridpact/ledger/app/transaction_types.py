@@ -30,6 +30,7 @@ from gridpact.ledger.rules import (
     preferences,
     readings,
     registry,
+    standing_instructions,
     tariffs,
     tracing_jobs,
     upgrades,
@@ -128,6 +129,9 @@ CORE_KINDS: dict[int, KindRule] = {
         rank=57,
         since=5,
     ),
+    Kind.STANDING_INSTRUCTIONS: KindRule(
+        Role.MEMBER, standing_instructions.set_instructions, since=6
+    ),
     Kind.CANCEL: KindRule(Role.MEMBER, cancellation.cancel_order),
     Kind.PHASE: KindRule(Role.OPERATOR | Role.VALIDATOR, phases.move_phase),
     Kind.BARRIER: KindRule(Role.OPERATOR, phases.pass_barrier, since=5),
@@ -169,6 +173,7 @@ REGISTER_KINDS = (
 """Transaction types of the registries, which are available with any market."""
 REGISTER_LEAVES = (
     paths.LEAVES,
+    (standing_instructions.INSTRUCTIONS_LEAF,),
     CERTIFICATE_LEAVES,
     ALLOWANCE_LEAVES,
     BOOK_LEAVES,

@@ -124,6 +124,7 @@ class Kind(IntEnum):
     MEMBER_KEY = 135
     SETTLE_TIMED_DAY = 136
     MARKED_DAY_ENERGY = 137
+    STANDING_INSTRUCTIONS = 165
 
 
 class RegisterParticipant(Wire, frozen=True):

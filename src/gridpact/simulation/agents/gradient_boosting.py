@@ -19,7 +19,7 @@ from gridpact.core.errors import InputError, Problem, install, invariant
 from gridpact.core.model.assets import MINUTES_PER_DAY
 from gridpact.core.quantize import round_half_even
 from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY, ceil_divide
-from gridpact.simulation.agents.forecast import seasonal_path
+from gridpact.operations.agents.seasonal import seasonal_path
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -1,5 +1,6 @@
 """A simulated market that trades in real time, with the interface that the web app and API use."""
 
+from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.simulation.live.clock import LiveClock, RunningClock
 from gridpact.simulation.live.demo import demo_scenario
 from gridpact.simulation.live.market import LiveMarket
@@ -14,7 +15,6 @@ from gridpact.simulation.live.results import (
     SlotNow,
 )
 from gridpact.simulation.live.run import put_aside
-from gridpact.simulation.runner.standing_limits import StandingLimits
 
 __all__ = [
     "DeviceKey",

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.settlement.network_fees import price_limits
-from gridpact.simulation.runner.standing_limits import StandingLimits
+from gridpact.operations.agents.quoting import StandingLimits
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

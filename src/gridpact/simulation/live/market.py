@@ -13,13 +13,13 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Reporting, Scenario, Side
 from gridpact.core.registry import MARKETS, load
 from gridpact.node import EnginePort
+from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.simulation.live.clock import LiveClock
 from gridpact.simulation.live.journal import Limited, Metered
 from gridpact.simulation.live.limits import check_limits
 from gridpact.simulation.live.meter_registers import MeterRegisters
 from gridpact.simulation.live.results import DeviceKey, MarketNow, MemberDay
 from gridpact.simulation.live.run import LiveRun, open_run, put_ledger_aside
-from gridpact.simulation.runner.standing_limits import StandingLimits
 
 PATIENCE_S = 600
 """Time after a slot's end for which settlement waits for devices; at most two thirds of a slot."""

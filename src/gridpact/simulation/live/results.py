@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from gridpact.core.model import Phase, Quality, Side
-from gridpact.simulation.runner.standing_limits import StandingLimits
+from gridpact.operations.agents.quoting import StandingLimits
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,6 +18,7 @@ from gridpact.core.model import Clock, Profiles, Scenario
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys, Wallet
+from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.simulation.live.day_view import DayBook
 from gridpact.simulation.live.devices import LiveDevices
 from gridpact.simulation.live.journal import Began, Changes, Journal, Limited, Metered, Note, Silent
@@ -25,7 +26,7 @@ from gridpact.simulation.live.limits import price_range
 from gridpact.simulation.live.meter_registers import MeterRegisters, register_at
 from gridpact.simulation.live.recovery import ResumedEngine
 from gridpact.simulation.runner import DayTrader, genesis_of
-from gridpact.simulation.runner.standing_limits import StandingLimits, TakesLimits
+from gridpact.simulation.runner.standing_limits import TakesLimits
 from gridpact.simulation.scenario import load_profiles, prices_of
 
 if TYPE_CHECKING:

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import UTC, datetime
 
-from gridpact.apps.meter.history import History
-from gridpact.apps.meter.slots import SlotEnergy
 from gridpact.core.model import Quality
+from gridpact.operations.agents.history import History, SlotEnergy
 
 NOON_S = int(datetime(2026, 6, 3, 12, tzinfo=UTC).timestamp())
 """A Wednesday."""

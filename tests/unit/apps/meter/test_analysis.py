@@ -11,12 +11,11 @@ from tests.unit.apps.meter.home import LENGTH_S, NOON_S, history, slots
 
 from gridpact.apps.meter.baseload import estimate_base_load, find_unusual_days
 from gridpact.apps.meter.costs import compute_costs, find_cheapest_time
-from gridpact.apps.meter.forecasting import forecast
-from gridpact.apps.meter.history import History
 from gridpact.apps.meter.prices import OwnPrices, SlotPrice
-from gridpact.apps.meter.slots import Direction, SlotEnergy
 from gridpact.apps.meter.surplus import Surplus
 from gridpact.core.model import Quality
+from gridpact.operations.agents.forecast import forecast
+from gridpact.operations.agents.history import Direction, History, SlotEnergy
 
 TODAY = date(2026, 6, 3)
 

@@ -13,12 +13,13 @@ from gridpact.apps.meter.orders import OrderProposal, StandingLimits, choose_ord
 from gridpact.apps.meter.prices import fetch_market_prices
 from gridpact.apps.meter.registers import Limits
 from gridpact.apps.meter.signed_readings import Signer, submit_readings
-from gridpact.apps.meter.slots import Direction, Register, SlotEnergy
+from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore
 from gridpact.core.errors import InputError
 from gridpact.core.model import Phase, Quality, Side, SlotOrders, Verdict
 from gridpact.ledger.rules.keys import position_key
 from gridpact.node.signer.keyfile import SigningKey
+from gridpact.operations.agents.history import Direction, SlotEnergy
 
 IMPORT = Register(Direction.IMPORT, "1.8.0")
 

@@ -7,9 +7,10 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.meter.registers import Limits
 from gridpact.apps.meter.settings import read_device, read_meter
-from gridpact.apps.meter.slots import Direction, Register
+from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore
 from gridpact.core.errors import InputError
+from gridpact.operations.agents.history import Direction
 
 DEVICE = (
     f'server = "https://example.org"\nowner = "ann"\ndevice = "ann.meter"\nkey = "{"ab" * 32}"\n'

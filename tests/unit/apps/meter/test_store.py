@@ -5,10 +5,11 @@ from __future__ import annotations
 import pytest
 
 from gridpact.apps.meter.registers import Limits
-from gridpact.apps.meter.slots import Direction, Register
+from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import Quality
+from gridpact.operations.agents.history import Direction
 
 LIMITS = Limits(900, 100_000)
 START_S = 1_699_999_200

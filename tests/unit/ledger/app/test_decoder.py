@@ -26,6 +26,7 @@ from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.kernel.envelope import Envelope, Transaction, signing_digest
 from gridpact.ledger.rules.participation import ReportParticipation
 from gridpact.ledger.rules.preferences import StatePreference
+from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.transactions import (
     Ballot,
     Barrier,
@@ -156,6 +157,7 @@ def bodies() -> dict[Kind, Wire]:
         bench.meter("ann"),
         bench.grant("ann", 1),
         bench.write("ann", Kind.RAISE_RULES, RaiseRules(6, 0)),
+        bench.write("ann", Kind.STANDING_INSTRUCTIONS, SetInstructions(), StoredInstructions(b"")),
         bench.write("ann", Kind.BALLOT, CastBallot(), Ballot(["val-1"])),
         bench.write("ann", Kind.PREFERENCE, StatePreference("ann", 0), Preference("", 1, 0)),
         bench.write("ann", Kind.PARTICIPATION, REPORT),

@@ -27,6 +27,7 @@ from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.participation import ReportParticipation
 from gridpact.ledger.rules.preferences import StatePreference
+from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.transactions import (
     Ballot,
     Barrier,
@@ -49,6 +50,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.GRANT_ROLE: {Role.OPERATOR},
     Kind.ROTATE_KEY: set(Role),
     Kind.RAISE_RULES: {Role.OPERATOR},
+    Kind.STANDING_INSTRUCTIONS: {Role.MEMBER},
     Kind.BALLOT: {Role.MEMBER},
     Kind.PREFERENCE: {Role.MEMBER, Role.OPERATOR},
     Kind.PARTICIPATION: {Role.OPERATOR, Role.VALIDATOR},
@@ -155,6 +157,9 @@ WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     ),
     Kind.RAISE_RULES: lambda bench, sender: bench.write(
         sender, Kind.RAISE_RULES, RaiseRules(RULES_VERSION, 0)
+    ),
+    Kind.STANDING_INSTRUCTIONS: lambda bench, sender: bench.write(
+        sender, Kind.STANDING_INSTRUCTIONS, SetInstructions(), StoredInstructions(b"{}")
     ),
     Kind.BALLOT: lambda bench, sender: bench.write(
         sender, Kind.BALLOT, CastBallot(), Ballot(["val-1"])

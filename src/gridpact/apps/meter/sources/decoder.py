@@ -7,8 +7,9 @@ from decimal import Decimal
 from typing import Protocol
 
 from gridpact.apps.meter.messages import MILLIWH, to_milliwh
-from gridpact.apps.meter.slots import Direction, Register
+from gridpact.apps.meter.slots import Register
 from gridpact.core.errors import GridpactError
+from gridpact.operations.agents.history import Direction
 
 Readings = dict[Register, int]
 """Register values in mWh."""

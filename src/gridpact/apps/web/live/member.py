@@ -21,7 +21,7 @@ from gridpact.core.errors import InputError
 from gridpact.core.model import Settlement, Side
 from gridpact.core.text.formatting import MICRO_PER_CENT
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.simulation.runner.standing_limits import StandingLimits
+from gridpact.operations.agents.quoting import StandingLimits
 
 if TYPE_CHECKING:
     from gridpact.apps.web.live.source import LiveSource

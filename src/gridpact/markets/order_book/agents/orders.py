@@ -18,8 +18,8 @@ from gridpact.ledger.rules.transactions import (
     SealOrder,
     order_commitment,
 )
+from gridpact.operations.agents.quoting import quoted_by_limits
 from gridpact.simulation.agents import first_shade, next_shade, quotes
-from gridpact.simulation.runner.standing_limits import quoted_by_limits
 from gridpact.simulation.runner.unfunded_orders import DryAccounts
 
 if TYPE_CHECKING:

@@ -1,13 +1,30 @@
-"""Stored slots indexed by the household's local date and time of day."""
+"""A member's metered energy, indexed by local date and time of day."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import date, datetime, tzinfo
+from enum import StrEnum
 from typing import NamedTuple
 
-from gridpact.apps.meter.slots import Direction, SlotEnergy
+from gridpact.core.model import Quality
 from gridpact.core.units import SECONDS_PER_DAY
+
+
+class Direction(StrEnum):
+    """Direction of energy flow through the meter."""
+
+    IMPORT = "import"
+    EXPORT = "export"
+
+
+class SlotEnergy(NamedTuple):
+    """Metered import and export of one slot."""
+
+    start_s: int
+    import_wh: int
+    export_wh: int
+    quality: Quality
 
 
 class LocalSlot(NamedTuple):
@@ -25,6 +42,10 @@ class History:
         self.zone, self.length_s = zone, length_s
         self.slots_per_day = SECONDS_PER_DAY // length_s
         self.days: dict[date, dict[int, SlotEnergy]] = {}
+        self.update(slots)
+
+    def update(self, slots: Iterable[SlotEnergy]) -> None:
+        """Add slots, replacing those with the same local start."""
         for slot in slots:
             day, time = self.localize(slot.start_s)
             self.days.setdefault(day, {})[time] = slot
@@ -40,6 +61,20 @@ class History:
         if slot is None:
             return None
         return slot.import_wh if direction is Direction.IMPORT else slot.export_wh
+
+    def list_profiles(
+        self, direction: Direction, before_s: int, count: int
+    ) -> dict[date, list[int | None]]:
+        """Return the slot energies of up to `count` days before a time, latest day first."""
+        last = self.localize(before_s - 1).day
+        profiles = {}
+        for day in sorted((day for day in self.days if day <= last), reverse=True)[:count]:
+            profile: list[int | None] = [None] * self.slots_per_day
+            for time, (start_s, import_wh, export_wh, _) in self.days[day].items():
+                if start_s < before_s:
+                    profile[time] = import_wh if direction is Direction.IMPORT else export_wh
+            profiles[day] = profile
+        return profiles
 
     def complete_days(self) -> list[date]:
         """Return the nearly complete days, allowing for the hour that daylight saving skips."""

@@ -1,0 +1,1 @@
+"""Agents that trade for members: standing instructions, forecasts and quotes."""

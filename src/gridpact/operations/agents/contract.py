@@ -1,0 +1,99 @@
+"""The interface between a market's agent and the program that runs it.
+
+An agent is a function of the ledger, the member's instructions and a forecast. It keeps no state:
+it looks up what the member has already sent and returns only what is missing, so a restart cannot
+double an order. It sees only what its member may see, and therefore runs unchanged in the office
+and on the member's meter computer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from datetime import tzinfo
+from typing import Any, Generic
+
+from gridpact.core.codec import Wire
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import SlotState
+from gridpact.core.registry import MARKETS, load
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.kernel import Privacy, owner_of
+from gridpact.ledger.rules.genesis import Market
+from gridpact.operations.agents.history import SlotEnergy
+from gridpact.operations.agents.instructions import InstructionsType
+from gridpact.operations.duty import Step
+from gridpact.operations.view import LedgerView
+
+
+def is_visible(key: str, member: str) -> bool:
+    """Return whether a state entry is public or belongs to the member."""
+    namespace, separator, _ = key.partition("/")
+    leaf = LEAVES.get(namespace)
+    if leaf is None:
+        return False
+    if leaf.privacy is Privacy.OWNED:
+        return bool(separator) and owner_of(key) == member
+    return leaf.privacy is Privacy.PUBLIC
+
+
+class MemberView(LedgerView):
+    """A view in which only the public entries and those of one member exist."""
+
+    def __init__(self, view: LedgerView, member: str) -> None:
+        super().__init__(view.genesis)
+        self._view, self._member = view, member
+
+    def value(self, key: str) -> Wire | None:
+        """Return the value under a key, or None if it is absent or not visible to the member."""
+        return self._view.value(key) if is_visible(key, self._member) else None
+
+    def keys(self, prefix: str) -> list[str]:
+        """Return the visible keys that start with a prefix, sorted."""
+        return [key for key in self._view.keys(prefix) if is_visible(key, self._member)]
+
+
+@dataclass(frozen=True, slots=True)
+class AgentContext(Generic[InstructionsType]):
+    """The input of a member's agent."""
+
+    member: str
+    market: Market
+    """The market's definition in the genesis file, with its slot length and rules."""
+    instructions: InstructionsType
+    now_s: int
+    """Market time, in Unix seconds."""
+    zone: tzinfo
+    slots: Mapping[int, SlotState]
+    """The slots that have not begun and are not cleared, by ascending start, with their tariffs."""
+    view: LedgerView
+    """Public entries and the member's own. On a meter computer, those of past slots are absent."""
+    forecast: Callable[[Iterable[int]], list[SlotEnergy]]
+    """Forecasts the member's import and export in the slots with the given starts."""
+    countersign: Callable[[bytes], bytes]
+    """Signs a statement hash with the member's key, as `ledger.kernel.envelope.countersign`."""
+
+
+@dataclass(frozen=True, slots=True)
+class MarketAgent(Generic[InstructionsType]):
+    """A market's agent, which `Listing.agent` in `core.registry` names."""
+
+    instructions: type[InstructionsType]
+    plan: Callable[[AgentContext[InstructionsType]], Iterable[Step]]
+    """Yields a `Request` for each transaction that is due and not yet on the ledger."""
+    polls: bool = False
+    """Whether to call `plan` in every round of the loop, because it depends on the time or on
+    other members. Otherwise it is called when slots open or the instructions change."""
+
+
+def load_agent(mechanism: str) -> MarketAgent[Any]:
+    """Return the agent of a market.
+
+    Raises:
+        InputError: members of this market place no orders.
+    """
+    if not MARKETS[mechanism].agent:
+        text = f"{mechanism} has no agents for members, so it takes no standing instructions"
+        raise InputError([Problem("market", text)])
+    agent: MarketAgent[Any] = load(MARKETS[mechanism].agent)
+    return agent

@@ -1,0 +1,160 @@
+"""Forecast a member's import and export from the same time on earlier days.
+
+Three simple rules are backtested on the last two weeks of readings, and the one with the lowest
+error is used. The first rule, the same slot a week ago, is the naive baseline. Readings may be days
+old; the backtest then gives each rule readings of the same age.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from datetime import date, timedelta
+from typing import NamedTuple
+
+from gridpact.core.model import Quality
+from gridpact.operations.agents.history import Direction, History, SlotEnergy
+from gridpact.operations.agents.standard_profile import StandardProfile
+
+BACKTEST_DAYS = 14
+_RECENT_DAYS = 14
+HISTORY_DAYS = 42
+"""Days of readings that a forecast can use, which allows for readings that are two weeks late."""
+_DAILY_DECAY = 0.8
+"""Decay factor of a day's weight for each day of age."""
+_SAME_WEEKDAY_WEIGHT = 3.0
+"""Weight of the same weekday relative to other days."""
+
+Profile = Sequence[float | None]
+"""Energy in Wh for each slot of a day; None where it is unknown."""
+Rule = Callable[[Mapping[int, Profile]], Profile]
+"""Predicts a day from earlier days, which are given by ascending age in days."""
+
+
+class Forecast(NamedTuple):
+    """Forecast energy of the next slots in one direction."""
+
+    energy_wh: list[int]
+    rule: str
+    error_wh: float
+    """Mean absolute error of this rule per slot over the backtest period."""
+    naive_error_wh: float
+    """Mean absolute error of the naive baseline, the same slot a week ago."""
+
+
+def _overlay(profiles: Iterable[Profile]) -> Profile:
+    """Return the first known value of each slot; the result is empty without profiles."""
+    merged: Profile = []
+    for profile in filter(None, profiles):
+        pairs = zip(merged or profile, profile, strict=True)
+        merged = [other if first is None else first for first, other in pairs]
+        if None not in merged:
+            break
+    return merged
+
+
+def _predict_from_last_week(days: Mapping[int, Profile]) -> Profile:
+    return _overlay(profile for age, profile in days.items() if age % 7 == 0)
+
+
+def _predict_from_previous_day(days: Mapping[int, Profile]) -> Profile:
+    return _overlay(days.values())
+
+
+def _predict_from_recent_days(days: Mapping[int, Profile]) -> Profile:
+    """Predict a two-week weighted mean that favours recent days and the same weekday."""
+    ages = list(days)[:_RECENT_DAYS]
+    weights = [
+        _DAILY_DECAY ** (age - ages[0]) * (_SAME_WEEKDAY_WEIGHT if age % 7 == 0 else 1)
+        for age in ages
+    ]
+    means: list[float | None] = []
+    for values in zip(*(days[age] for age in ages), strict=True):
+        total = known = 0.0
+        for weight, energy_wh in zip(weights, values, strict=True):
+            if energy_wh is not None:
+                total += weight * energy_wh
+                known += weight
+        means.append(total / known if known else None)
+    return means
+
+
+NAIVE, _PREVIOUS_DAY = "last week", "the previous day"
+RULES: Mapping[str, Rule] = {
+    NAIVE: _predict_from_last_week,
+    _PREVIOUS_DAY: _predict_from_previous_day,
+    "a mean of recent days": _predict_from_recent_days,
+}
+
+
+class _Model:
+    """The readings of one direction, and the rule that predicts them best."""
+
+    def __init__(self, history: History, direction: Direction, before_s: int, day: date) -> None:
+        self._slots_per_day = history.slots_per_day
+        self.days = history.list_profiles(direction, before_s, HISTORY_DAYS)
+        lag_days = max(1, (day - max(self.days, default=day)).days)
+        errors = {name: self._backtest(rule, lag_days) for name, rule in RULES.items()}
+        self.errors_wh = {name: error for name, error in errors.items() if error is not None}
+        self.rule = min(self.errors_wh, key=self.errors_wh.__getitem__, default=_PREVIOUS_DAY)
+        self._predictions: dict[date, Profile] = {}
+
+    def predict(self, day: date, time: int) -> float | None:
+        """Return the forecast of a slot, or None if no earlier day has a reading at that time."""
+        if day not in self._predictions:
+            earlier = self._select_earlier(day, 1)
+            self._predictions[day] = _overlay([RULES[self.rule](earlier), *earlier.values()])
+        return self._predictions[day][time] if self._predictions[day] else None
+
+    def _select_earlier(self, day: date, lag_days: int) -> dict[int, Profile]:
+        last = day - timedelta(days=lag_days)
+        return {(day - other).days: known for other, known in self.days.items() if other <= last}
+
+    def _backtest(self, rule: Rule, lag_days: int) -> float | None:
+        """Return a rule's mean absolute error on the latest days."""
+        errors = [
+            abs(actual - expected)
+            for day in list(self.days)[:BACKTEST_DAYS]
+            # A rule that has no earlier day to go by returns an empty profile.
+            for actual, expected in zip(
+                self.days[day], rule(self._select_earlier(day, lag_days)), strict=False
+            )
+            if actual is not None and expected is not None
+        ]
+        # Require a day's worth of slots, or a rule that covers only a few could win by chance.
+        return sum(errors) / len(errors) if len(errors) >= self._slots_per_day else None
+
+
+def forecast(history: History, direction: Direction, from_s: int) -> Forecast | None:
+    """Forecast 24 hours, or return None if there is no history to forecast from.
+
+    Args:
+        from_s: start of the first slot. Later data is ignored.
+    """
+    model = _Model(history, direction, from_s, history.localize(from_s).day)
+    starts = range(from_s, from_s + history.slots_per_day * history.length_s, history.length_s)
+    predictions = [model.predict(*history.localize(start_s)) for start_s in starts]
+    if all(prediction is None for prediction in predictions):
+        return None
+    errors_wh = model.errors_wh
+    energy_wh = [round(prediction or 0) for prediction in predictions]
+    return Forecast(energy_wh, model.rule, errors_wh.get(model.rule, 0), errors_wh.get(NAIVE, 0))
+
+
+def forecast_slots(
+    history: History, fallback: StandardProfile, starts: Iterable[int]
+) -> list[SlotEnergy]:
+    """Forecast slots from the readings before them, or else from a standard profile."""
+    slots = {start_s: history.localize(start_s) for start_s in starts}
+    if not slots:
+        return []
+    first_s = min(slots)
+    imports, exports = (
+        _Model(history, direction, first_s, slots[first_s].day) for direction in Direction
+    )
+    expected = []
+    for start_s, slot in slots.items():
+        import_wh, export_wh = imports.predict(*slot), exports.predict(*slot)
+        if import_wh is None or export_wh is None:
+            import_wh, export_wh = fallback.estimate_wh(start_s, history.length_s)
+        expected.append(SlotEnergy(start_s, round(import_wh), round(export_wh), Quality.ESTIMATED))
+    return expected

@@ -1,0 +1,113 @@
+"""Standing instructions: the settings by which a member's agent trades.
+
+The ledger stores them as a JSON object that it does not interpret. Each market extends
+`Instructions` with its own keys, all of which have defaults. A released key keeps its name and
+meaning, because stored instructions must stay readable.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Annotated, Any, TypeVar
+
+import msgspec
+from msgspec import Meta
+
+from gridpact.core.errors import InputError, Problem, closest
+from gridpact.ledger.rules.standing_instructions import DOCUMENT_BYTES_MAX, StoredInstructions
+
+Cents = Annotated[float, Meta(ge=0, le=200)]
+"""A price in hundredths of the currency per kWh."""
+_MICRO_PER_CENT = 10_000
+
+
+class Instructions(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The instructions that apply in every market."""
+
+    trade: bool = True
+    """Whether the agent places orders. Switch it off to place them yourself."""
+    retire_certificates: bool = True
+    """Whether the agent retires certificates against the member's consumption."""
+    annual_kwh: Annotated[float, Meta(ge=0, le=10**8)] | None = None
+    """Annual consumption in kWh, for forecasts until there are readings."""
+    plant_kw: Annotated[float, Meta(ge=0, le=10**5)] | None = None
+    """Peak power of the solar plant in kW, for forecasts until there are readings."""
+
+
+class PriceLimits(Instructions, frozen=True, kw_only=True):
+    """The instructions for a market in which members name prices."""
+
+    sell: bool = True
+    """Whether to offer a forecast surplus."""
+    buy: bool = True
+    """Whether to bid for a forecast demand."""
+    sell_above: Cents | None = None
+    """Lowest selling price in cents per kWh; by default, the feed-in tariff."""
+    buy_below: Cents | None = None
+    """Highest buying price in cents per kWh, before the network fee; by default, the price at
+    which the grid is equally expensive."""
+
+
+InstructionsType = TypeVar("InstructionsType", bound=Instructions)
+
+
+def convert_cents(cents: float) -> int:
+    """Convert a price in cents per kWh to micro-units per kWh."""
+    return round(cents * _MICRO_PER_CENT)
+
+
+def parse_instructions(
+    schema: type[InstructionsType], table: Mapping[str, Any]
+) -> InstructionsType:
+    """Validate instructions given as a TOML table or JSON object.
+
+    A market checks combinations of keys in `__post_init__`, by raising ValueError.
+
+    Raises:
+        InputError: a key is unknown or has an invalid value.
+    """
+    names = schema.__struct_fields__
+    problems = [
+        Problem(key, f"is not an instruction{closest(key, names)}; allowed: {', '.join(names)}")
+        for key in table
+        if key not in names
+    ]
+    if problems:
+        raise InputError(problems)
+    try:
+        return msgspec.convert(table, schema)
+    except msgspec.ValidationError as error:
+        reason, _, path = str(error).partition(" - at `$.")
+        key = path.rstrip("`")
+        if key in table:
+            reason = f"{table[key]!r} is not allowed. {reason}"
+        raise InputError([Problem(key or "instructions", reason)]) from error
+
+
+def encode_instructions(schema: type[Instructions], table: Mapping[str, Any]) -> StoredInstructions:
+    """Validate instructions and return their stored form, which holds only the given keys.
+
+    Raises:
+        InputError: as `parse_instructions`, or they are too long.
+    """
+    values = msgspec.to_builtins(parse_instructions(schema, table))
+    document = msgspec.json.encode({key: values[key] for key in table}, order="sorted")
+    if len(document) > DOCUMENT_BYTES_MAX:
+        text = f"take {len(document):,} bytes; shorten them to {DOCUMENT_BYTES_MAX:,}"
+        raise InputError([Problem("instructions", text)])
+    return StoredInstructions(document)
+
+
+def decode_instructions(stored: StoredInstructions | None) -> dict[str, Any]:
+    """Return the keys that a member has set, without validating them.
+
+    Raises:
+        InputError: the member has stored something other than a JSON object.
+    """
+    if stored is None:
+        return {}
+    try:
+        return msgspec.json.decode(stored.document, type=dict[str, Any])
+    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
+        text = "the stored instructions are not a JSON object; replace them"
+        raise InputError([Problem("instructions", text)]) from error
