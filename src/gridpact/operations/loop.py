@@ -1,16 +1,83 @@
-"""The loop that runs duties and agents and submits what they request."""
+"""The loop that runs duties and agents, and submits what they request.
+
+Each round reads one state, calls the duties, and sends each party's requests as one batch. A party
+with a batch in flight is skipped until the outcome is known, however long that takes, so nothing is
+sent twice and no party waits for another.
+"""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
-from contextlib import AbstractContextManager
+import contextlib
+import time
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
 
+import structlog
+
+from gridpact.core.errors import InvariantError, StoreError
+from gridpact.core.model import Role, Verdict
+from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submitter import Position, Submitter, Written
 from gridpact.node.engine.port import EnginePort
+from gridpact.node.rpc import RemoteEngine
 from gridpact.operations.clocks import MarketClock, SteppedClock
-from gridpact.operations.duty import Assignment, Context, Job, Request, Wake
-from gridpact.operations.view import LedgerView
+from gridpact.operations.duty import Assignment, Job, Overdue, Request, Wake
+from gridpact.operations.jobs import RunningJob
+from gridpact.operations.planner import Plan, Planner, Reader, Roster, fingerprint
+from gridpact.operations.standby import Standby
+
+RETRY_S = 60
+"""Market time for which a failed job or a request that was already sent is held back."""
+SLEEP_MAX_S = 60.0
+"""Longest sleep, which bounds the delay after the system clock was set or the machine suspended."""
+RACE_PAUSE_S = 0.05
+"""Pause after a lost race, in which the winner's block reaches this node."""
+BATCH_MAX = 2_000
+"""Maximum number of transactions that a party sends at once."""
+
+_RACES = (Verdict.PHASE_NUMBER_WRONG, Verdict.NONCE_USED, Verdict.NONCE_AHEAD)
+_BARRIERS = (Kind.PHASE, Kind.BARRIER)
+_log = structlog.get_logger(__name__)
+_Batch = list[tuple[Assignment, Request]]
+
+
+class Timeouts(NamedTuple):
+    """Real times after which work counts as hung, in seconds."""
+
+    duty_s: float = 30.0
+    job_s: float = 300.0
+    receipt_s: float = 30.0
+
+
+class _Flight(NamedTuple):
+    task: asyncio.Task[None]
+    since_s: int
+    started: float
+
+
+class _Hold(NamedTuple):
+    until_s: int
+    reason: str
+
+
+@dataclass(slots=True)
+class _Round:
+    """What a round found besides the transactions that it sent."""
+
+    now_s: int
+    wakes: list[int] = field(default_factory=list)
+    """Market times at which duties have work."""
+    failures: dict[str, str] = field(default_factory=dict)
+    """The responsible party by description."""
+    pause_s: float = SLEEP_MAX_S
+    """Real time after which another round is needed."""
+    is_settled: bool = True
+    """False while a transaction, a job or another operator is awaited."""
+
+    def wait(self, pause_s: float) -> None:
+        self.is_settled, self.pause_s = False, min(self.pause_s, pause_s)
 
 
 class Loop:
@@ -19,48 +86,247 @@ class Loop:
     def __init__(
         self,
         engine: EnginePort,
-        read: Callable[[], AbstractContextManager[LedgerView]],
+        read: Reader,
         clock: MarketClock,
-        assignments: Callable[[LedgerView], Sequence[Assignment]],
+        *rosters: Roster,
+        strict: bool = False,
+        timeouts: Timeouts = Timeouts(),  # noqa: B008 - immutable
+        on_failures: Callable[[list[Overdue]], None] = lambda _: None,
     ) -> None:
-        self._submitter = Submitter(engine)
-        self._read, self._clock, self._assignments = read, clock, assignments
+        """Prepare the loop.
+
+        Args:
+            strict: run everything in this thread, and raise if a duty fails or the transaction of
+                a role is rejected. Simulations use this.
+            on_failures: called whenever `failures` has changed.
+        """
+        self.failures: list[Overdue] = []
+        """The work that this loop currently cannot do."""
+        self._submitter, self._clock = Submitter(engine), clock
+        self._planner = Planner(read, rosters, None if strict else timeouts.duty_s)
+        self._strict, self._timeouts, self._on_failures = strict, timeouts, on_failures
+        self._is_remote = isinstance(engine, RemoteEngine) and not strict
+        self._changed = asyncio.Event()
+        self._flights: dict[str, _Flight] = {}
+        self._holds: dict[tuple[str, bytes], _Hold] = {}
+        self._jobs: dict[tuple[str, str], RunningJob] = {}
+        self._standbys: dict[str, Standby] = {}
+        self._confirmed: set[str] = set()
+        """Parties whose last batch won its nonces, so that none of their older ones is pending."""
+
+    def notify(self) -> None:
+        """Start a round, because a block has arrived."""
+        self._changed.set()
 
     async def run(self, until_s: int | None = None) -> None:
-        """Run until everything that is due at `until_s` is done, or until cancelled."""
+        """Run until everything that is due at `until_s` is done, or until cancelled.
+
+        Raises:
+            StoreError: the engine has stopped, for example on a full disk.
+        """
         clock = self._clock
-        while True:
-            now_s = clock.now_s()
-            wakes = [] if until_s is None else [until_s]
-            planned: list[tuple[Assignment, Request]] = []
-            with self._read() as view:
-                position = Position(view.phase, {})
-                for assignment in self._assignments(view):
-                    name = assignment.author.party
-                    party = view.party(name)
-                    if party is None or (assignment.role and not party.roles & assignment.role):
-                        continue
-                    position.nonces[name] = party.nonce
-                    for step in assignment.duty(Context(view, assignment.market, name, now_s)):
-                        if isinstance(step, Request):
-                            planned.append((assignment, step))
-                        elif isinstance(step, Job):
-                            planned += [(assignment, request) for request in step.compute()]
-                        elif isinstance(step, Wake) and step.at_s > now_s:
-                            wakes.append(step.at_s)
-            written = [
-                Written(task.author, request.kind, request.body, request.payload, request.expiry_s)
-                for task, request in planned
-            ]
-            outcomes = await self._submitter.submit(written, position)
-            for (_, request), outcome in zip(planned, outcomes, strict=True):
-                if request.on_verdict is not None:
-                    request.on_verdict(outcome.verdict)
-            if any(not outcome.verdict for outcome in outcomes):
+        try:
+            while True:
+                result = await self._run_until_settled()
+                if until_s is not None and result.now_s >= until_s:
+                    return
+                if not isinstance(clock, SteppedClock):
+                    retries = [hold.until_s for hold in self._holds.values()]
+                    await self._sleep(result, *retries, *([] if until_s is None else [until_s]))
+                elif until_s is not None:
+                    clock.time_s = min([until_s, *result.wakes])
+                    await asyncio.sleep(0)  # serve commands and signals between jumps
+                else:
+                    await self._sleep(result)
+        finally:
+            self._planner.close()
+            for flight in self._flights.values():
+                flight.task.cancel()
+
+    async def run_due(self) -> int | None:
+        """Do everything that is due now; return the next moment at which a duty has work."""
+        return min((await self._run_until_settled()).wakes, default=None)
+
+    async def _run_until_settled(self) -> _Round:
+        while not (result := self._run_round()).is_settled:
+            await self._sleep(result)
+        return result
+
+    async def _sleep(self, result: _Round, *also_s: int) -> None:
+        pause_s, clock = result.pause_s, self._clock
+        if not isinstance(clock, SteppedClock) and (moments := [*result.wakes, *also_s]):
+            pause_s = min(pause_s, (min(moments) - clock.now_s()) / clock.speed)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(pause_s):
+                await self._changed.wait()
+        # Batches of one block end together; let all of them finish before the next round.
+        await asyncio.sleep(0)
+
+    def _run_round(self) -> _Round:
+        self._changed.clear()
+        result = _Round(self._clock.now_s())
+        self._collect_flights(result)
+        self._holds = {key: hold for key, hold in self._holds.items() if hold[0] > result.now_s}
+        plan = self._planner.plan(result.now_s, set(self._flights))
+        for name, error in plan.errors.items():
+            self._note_error(result, name, error, "node")
+        batches: dict[str, _Batch] = {}
+        for assignment, request in self._select_requests(plan, result):
+            batches.setdefault(assignment.author.party, []).append((assignment, request))
+        for party, requests in batches.items():
+            batch = self._defer_to_active(party, requests, plan.position.phase, result)
+            # After a restart, an earlier batch may still be pending at a validator. A single
+            # transaction cannot overtake it, whereas the tail of a longer batch could repeat it.
+            size = 1 if self._is_remote and party not in self._confirmed else BATCH_MAX
+            if batch:
+                task = asyncio.create_task(self._send(party, batch[:size], plan.position))
+                self._flights[party] = _Flight(task, result.now_s, time.monotonic())
+                result.wait(self._timeouts.receipt_s)
+        self._publish_failures(result)
+        return result
+
+    def _collect_flights(self, result: _Round) -> None:
+        for party, flight in list(self._flights.items()):
+            if flight.task.done():
+                self._flights.pop(party).task.result()
                 continue
-            if until_s is not None and now_s >= until_s:
-                return
-            if isinstance(clock, SteppedClock) and wakes:
-                clock.time_s = min(wakes)
+            result.wait(self._timeouts.receipt_s)
+            if time.monotonic() - flight.started >= self._timeouts.receipt_s:
+                result.failures[f"commit the transactions of {party}"] = "validators"
+
+    def _select_requests(self, plan: Plan, result: _Round) -> Iterator[tuple[Assignment, Request]]:
+        """Yield the requests to send now, and start and end jobs."""
+        jobs = set()
+        for assignment, steps in plan.steps.items():
+            for step in steps:
+                requests: Sequence[Request] = ()
+                if isinstance(step, Wake) and step.at_s > result.now_s:
+                    result.wakes.append(step.at_s)
+                elif isinstance(step, Request):
+                    requests = (step,)
+                elif isinstance(step, Job):
+                    jobs.add((assignment.name, step.what))
+                    requests = self._poll_job(assignment, step, result)
+                for request in requests:
+                    if self._may_send(assignment, request, result):
+                        yield assignment, request
+        called = {assignment.name for assignment in plan.steps}
+        self._jobs = {
+            key: job for key, job in self._jobs.items() if key in jobs or key[0] not in called
+        }
+
+    def _may_send(self, assignment: Assignment, request: Request, result: _Round) -> bool:
+        if self._strict:
+            return True
+        party = assignment.author.party
+        try:
+            hold = self._holds.get(fingerprint(assignment, request))
+        except Exception as error:  # noqa: BLE001 - a malformed request must not stop the others
+            self._note_error(result, assignment.name, error, party)
+            return False
+        if hold is not None:
+            result.failures[f"{request.what or assignment.name}: {hold.reason}"] = party
+        return hold is None
+
+    def _poll_job(self, assignment: Assignment, job: Job, result: _Round) -> Sequence[Request]:
+        """Return the requests of a job that has finished; start it if necessary."""
+        if self._strict:
+            return list(job.compute())
+        key, party = (assignment.name, job.what), assignment.author.party
+        running = self._jobs.get(key)
+        if running is None or (running.error and result.now_s >= running.started_s + RETRY_S):
+            running = self._jobs[key] = RunningJob(job, result.now_s, self.notify)
+        if running.error is not None:
+            self._note_error(result, job.what, running.error, party)
+        elif running.requests is None:
+            remaining_s = self._timeouts.job_s - running.elapsed_s
+            if remaining_s > 0:
+                result.wait(remaining_s)  # a stepped clock must not jump past the solver's window
             else:
-                await asyncio.sleep(1)
+                result.failures[f"{job.what}: no result after {self._timeouts.job_s:g} s"] = party
+        return running.requests or ()
+
+    def _defer_to_active(self, party: str, batch: _Batch, phase: int, result: _Round) -> _Batch:
+        """Remove the requests that a standby leaves to another operator for now."""
+        standby = self._standbys.get(party)
+        if standby is None:
+            return batch
+        own = [item for item in batch if item[0].role in (None, Role.METERING_OPERATOR)]
+        remaining_s = standby.remaining_s(len(own) < len(batch), phase, time.monotonic())
+        if not remaining_s:
+            return batch
+        result.wait(remaining_s)
+        return own
+
+    async def _send(self, party: str, batch: _Batch, position: Position) -> None:
+        written = [
+            Written(task.author, request.kind, request.body, request.payload, request.expiry_s)
+            for task, request in batch
+        ]
+        try:
+            outcomes = await self._submitter.submit(written, position)
+            if self._record(party, batch, [outcome.verdict for outcome in outcomes]):
+                await asyncio.sleep(RACE_PAUSE_S if self._is_remote else 0)
+        except Exception as error:
+            if self._strict or isinstance(error, StoreError):
+                raise
+            _log.exception("submission failed", party=party)
+            self._confirmed.discard(party)
+            for assignment, request in batch:
+                self._hold(assignment, request, _describe(error))
+        finally:
+            self.notify()
+
+    def _record(self, party: str, batch: _Batch, verdicts: Sequence[Verdict]) -> bool:
+        """Handle the outcomes of a batch; return whether it lost a race."""
+        self._confirmed.add(party)
+        is_outdated = False
+        for (assignment, request), verdict in zip(batch, verdicts, strict=True):
+            what = request.what or assignment.name
+            if verdict == Verdict.ACCEPTED:
+                if request.kind not in _BARRIERS and not self._strict:
+                    self._hold(assignment, request, "it was accepted, but had no effect")
+            elif self._strict and assignment.role is not None:
+                raise InvariantError(f"{what}: rejected with {verdict.name}")
+            elif verdict in _RACES or (is_outdated and request.kind in _BARRIERS):
+                # Planned on an outdated state; the next round decides again.
+                is_outdated = True
+                self._confirmed.discard(party)
+                if self._is_remote and verdict == Verdict.PHASE_NUMBER_WRONG:
+                    self._standbys.setdefault(party, Standby(party)).stand_by()
+                continue
+            elif not self._strict:
+                _log.warning("transaction rejected", party=party, what=what, verdict=verdict.name)
+                self._hold(assignment, request, f"rejected with {verdict.name}")
+            if request.on_verdict is not None:
+                request.on_verdict(verdict)
+        return is_outdated
+
+    def _hold(self, assignment: Assignment, request: Request, reason: str) -> None:
+        clock = self._clock
+        # On a fast rehearsal clock, a hold still lasts a real second.
+        length_s = RETRY_S if isinstance(clock, SteppedClock) else max(RETRY_S, clock.speed)
+        self._holds[fingerprint(assignment, request)] = _Hold(clock.now_s() + length_s, reason)
+
+    def _note_error(self, result: _Round, name: str, error: Exception, party: str) -> None:
+        what = f"{name}: {_describe(error)}"
+        if all(failure.what != what for failure in self.failures):
+            _log.error("duty failed", duty=name, exc_info=error)
+        result.failures[what] = party
+
+    def _publish_failures(self, result: _Round) -> None:
+        since = {failure.what: failure.since_s for failure in self.failures}
+        failures = [
+            Overdue(what, since.get(what, result.now_s), responsible)
+            for what, responsible in result.failures.items()
+        ]
+        if not result.is_settled:
+            # The duties of a party with a batch in flight were not asked, so keep their failures.
+            failures += [old for old in self.failures if old.what not in result.failures]
+        if sorted(failures) != self.failures:
+            self.failures = sorted(failures)
+            self._on_failures(self.failures)
+
+
+def _describe(error: Exception) -> str:
+    return f"{type(error).__name__}: {error}"
