@@ -12,16 +12,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gridpact.core.model import SlotPrices
+from gridpact.ledger.days.types import Participation, Share
 from gridpact.markets.sharing.allocation import Allocation, Community
 from gridpact.markets.sharing.market import price_of
-from gridpact.markets.sharing.rules import (
-    ALWAYS_S,
-    MIDDLE,
-    Participation,
-    Share,
-    SharingKey,
-    SharingRules,
-)
+from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules
 
 Split = Callable[[SharingRules, Sequence[str], Sequence[int], Sequence[int]], Allocation]
 Case = tuple[SharingRules, list[str], list[int], list[int]]

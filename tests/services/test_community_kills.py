@@ -40,14 +40,14 @@ from gridpact.community.payments.balances import batches_of, payments_of
 from gridpact.community.periods.issue_log import PLAN
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import Bill
-from gridpact.ledger.kernel import Account
-from gridpact.ledger.rules.keys import party_key
-from gridpact.markets.sharing.days.types import (
+from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
     DocumentCount,
     MemberDay,
 )
+from gridpact.ledger.kernel import Account
+from gridpact.ledger.rules.keys import party_key
 from gridpact.node import audit_ledger
 
 KILLS = int(os.environ.get("GRIDPACT_KILLS", "10"))

@@ -20,11 +20,7 @@ from tests.support.ledger_harness import (
 
 from gridpact.core.codec import Wire
 from gridpact.core.model import AccountMode, Bill, BillLine, Clock, LineKind, Verdict
-from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import RULES_VERSION
-from gridpact.ledger.rules.keys import CLOCK, bill_key
-from gridpact.ledger.rules.transactions import Barrier, Kind
-from gridpact.markets.sharing.days.types import (
+from gridpact.ledger.days.types import (
     Charge,
     CommunityDay,
     DayEnergy,
@@ -39,6 +35,7 @@ from gridpact.markets.sharing.days.types import (
     MemberDay,
     MemberKey,
     Membership,
+    Participation,
     PointDay,
     PointEnergy,
     PointMarks,
@@ -49,17 +46,15 @@ from gridpact.markets.sharing.days.types import (
     SetMembership,
     SettleDay,
     SettleTimedDay,
+    Share,
     TimedPrices,
     midnight_s,
 )
-from gridpact.markets.sharing.rules import (
-    ALWAYS_S,
-    MIDDLE,
-    Participation,
-    Share,
-    SharingKey,
-    SharingRules,
-)
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.keys import CLOCK, bill_key
+from gridpact.ledger.rules.transactions import Barrier, Kind
+from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules
 from gridpact.node import SimulatedKeys
 
 DAY, NEXT, ENDED = "2026-11-03", "2026-11-04", "2026-11-02"

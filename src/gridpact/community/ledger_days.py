@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.community.office import MARKET
-from gridpact.markets.sharing.days.types import (
+from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
     DayMarks,

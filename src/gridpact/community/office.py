@@ -23,6 +23,7 @@ from gridpact.core.files import LOCK, take_lock, write_atomically, written_aside
 from gridpact.core.model import Clock, Party, Role, Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
+from gridpact.ledger.days.types import CommunityDay
 from gridpact.ledger.rules.genesis import (
     FallbackRule,
     Genesis,
@@ -34,7 +35,6 @@ from gridpact.ledger.rules.genesis import (
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, RULES, RulesInForce, claim_key, party_key
 from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
-from gridpact.markets.sharing.days.types import CommunityDay
 from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingKey, SharingRules, sharing_rules
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written

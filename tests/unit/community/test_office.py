@@ -48,14 +48,14 @@ from gridpact.community.readings.importer import import_of
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
 from gridpact.core.text.formatting import NO_BREAK
-from gridpact.ledger.kernel import Account, account_key
-from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import (
+from gridpact.ledger.days.types import (
     DayEnergy,
     DocumentCount,
     count_key,
     energy_key,
 )
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import audit_ledger
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written

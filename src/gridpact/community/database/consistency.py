@@ -15,7 +15,7 @@ from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.markets.sharing.days.types import Issued, Membership, issued_key
+from gridpact.ledger.days.types import Issued, Membership, issued_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

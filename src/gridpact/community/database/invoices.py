@@ -10,7 +10,7 @@ import msgspec
 from gridpact.community.database.journal import Account, post
 from gridpact.community.invoicing.types import Document
 from gridpact.core.model import BillLine
-from gridpact.markets.sharing.days.types import issued_key
+from gridpact.ledger.days.types import issued_key
 
 if TYPE_CHECKING:
     from datetime import date

@@ -20,7 +20,7 @@ from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Message
-from gridpact.markets.sharing.days.types import Issued
+from gridpact.ledger.days.types import Issued
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -16,8 +16,8 @@ from gridpact.energy.tables import fixed_point
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.energy.tables.fixed_point import ONE
 from gridpact.energy.tables.timestamps import NOT_A_TIME, Clock
+from gridpact.ledger.days.types import WHOLE_PERCENT
 from gridpact.markets.sharing.keys import WHOLE_PPM
-from gridpact.markets.sharing.rules import WHOLE_PERCENT
 
 POINT_RULE = "all its digits, in a column of text"
 DAY_RULE = "a day such as 2026-11-30 or 30.11.2026"

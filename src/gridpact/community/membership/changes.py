@@ -12,7 +12,7 @@ from gridpact.community.office import MARKET, SETTINGS
 from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
-from gridpact.markets.sharing.days.types import CommunityDay
+from gridpact.ledger.days.types import CommunityDay
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

@@ -11,9 +11,9 @@ from gridpact.community.office import MARKET, Task, command_line
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import AccountMode
 from gridpact.core.text.translation import Message
+from gridpact.ledger.days.types import Membership, SetMembership, membership_key
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, ParticipantPayload, RegisterParticipant
-from gridpact.markets.sharing.days.types import Membership, SetMembership, membership_key
 from gridpact.markets.sharing.rules import MIDDLE, SharingKey, SharingRules, rule_problems
 
 if TYPE_CHECKING:

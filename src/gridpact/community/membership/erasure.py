@@ -13,10 +13,10 @@ from gridpact.community.office import LEDGER, MARKET, Task
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
+from gridpact.ledger.days.types import issued_key
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
-from gridpact.markets.sharing.days.types import issued_key
 from gridpact.node.privacy.erasure import remove_closed
 
 if TYPE_CHECKING:

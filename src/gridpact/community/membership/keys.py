@@ -18,13 +18,13 @@ from gridpact.community.membership.directory import (
 from gridpact.community.office import MARKET, Task, command_line
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party
-from gridpact.ledger.rules.keys import party_key
-from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import (
+from gridpact.ledger.days.types import (
     MemberKey,
     SetMemberKey,
     member_key_key,
 )
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.transactions import Kind
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -24,9 +24,9 @@ from gridpact.community.readings.settlement import settling
 from gridpact.community.readings.staleness import describe_waiting_days, find_stale_days
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.ledger.days.types import ReportDay, SetMembership, SettleDay
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import RegisterParticipant
-from gridpact.markets.sharing.days.types import ReportDay, SetMembership, SettleDay
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -14,7 +14,7 @@ from gridpact.core.errors import shown
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.energy.tables.fixed_point import ONE
-from gridpact.markets.sharing.rules import WHOLE_PERCENT
+from gridpact.ledger.days.types import WHOLE_PERCENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence

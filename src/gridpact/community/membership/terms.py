@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.tables.calendar import LAST_DATE
-from gridpact.markets.sharing.days.types import Membership, PointPrice, midnight_s
-from gridpact.markets.sharing.rules import ALWAYS_S, Participation, Share
+from gridpact.ledger.days.types import Membership, Participation, PointPrice, Share, midnight_s
+from gridpact.markets.sharing.rules import ALWAYS_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -15,7 +15,7 @@ import msgspec
 from gridpact.community.invoicing.tax_profile import DEFAULT_STATUS
 from gridpact.community.invoicing.types import Mandate, Party
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
-from gridpact.markets.sharing.rules import WHOLE_PERCENT
+from gridpact.ledger.days.types import WHOLE_PERCENT
 
 State = Literal["requested", "awaiting consent", "active", "refused", "left"]
 

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 from gridpact.community.billing_calendar import parse_first_day
 from gridpact.core.codec import decode
 from gridpact.core.model import BillLine
+from gridpact.ledger.days.types import issued_key
 from gridpact.ledger.rules.keys import bill_key
-from gridpact.markets.sharing.days.types import issued_key
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

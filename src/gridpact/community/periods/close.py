@@ -33,10 +33,10 @@ from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import days_between
+from gridpact.ledger.days.types import EndDay
 from gridpact.ledger.kernel.check_code import code_of
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import EndDay
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.prover import prove_states
 

@@ -12,7 +12,7 @@ from gridpact.community.periods.documents import KINDS
 from gridpact.community.periods.issue_log import list_unreplaced, plans
 from gridpact.community.readings.staleness import simulate
 from gridpact.core.text.amounts import money_text
-from gridpact.markets.sharing.days.types import (
+from gridpact.ledger.days.types import (
     MemberDay,
     SettleDay,
     member_day_key,

@@ -21,9 +21,9 @@ from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Bill
 from gridpact.core.text.translation import Message
+from gridpact.ledger.days.types import Charge, Issued, IssuedDocument, IssueDocuments
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import Charge, Issued, IssuedDocument, IssueDocuments
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

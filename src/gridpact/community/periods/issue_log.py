@@ -11,8 +11,8 @@ from gridpact.community.invoicing.types import Document
 from gridpact.community.office import MARKET, command_line
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.ledger.days.types import DocumentCount, count_key
 from gridpact.ledger.rules.keys import closure_key
-from gridpact.markets.sharing.days.types import DocumentCount, count_key
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

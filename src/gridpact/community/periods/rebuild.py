@@ -25,9 +25,9 @@ from gridpact.community.periods.issue_log import DOCUMENTS, PLAN
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.ledger.days.types import Issued
 from gridpact.ledger.kernel.check_code import code_of
 from gridpact.ledger.rules.keys import bill_key
-from gridpact.markets.sharing.days.types import Issued
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.prover import prove_states
 

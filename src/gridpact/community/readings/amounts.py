@@ -15,7 +15,7 @@ from gridpact.community.membership.terms import point_id
 from gridpact.community.readings.series import FED_IN, TAKEN
 from gridpact.core.text.translation import Energy, Message
 from gridpact.energy.metering.types import Flag
-from gridpact.markets.sharing.days.types import DayEnergy
+from gridpact.ledger.days.types import DayEnergy
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from gridpact.community.membership.types import Member
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
-    from gridpact.markets.sharing.days.types import MarkedEnergy
+    from gridpact.ledger.days.types import MarkedEnergy
 
 CONSUMPTION, FEED_IN = DIRECTIONS = (0, 1)
 REFERENCE_DAYS, REFERENCE_DAYS_MIN = 28, 7

@@ -11,7 +11,7 @@ from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.terms import point_id
 from gridpact.energy.metering.substitutes import mend
 from gridpact.energy.tables.calendar import day_bounds, parse_zone, slots_of_days, wall_clock
-from gridpact.markets.sharing.days.types import MarkedEnergy, MarkedPoint
+from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

@@ -11,7 +11,7 @@ from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.terms import point_id
 from gridpact.community.readings.settlement import settling
 from gridpact.energy.tables.calendar import days_between
-from gridpact.markets.sharing.days.types import DayEnergy
+from gridpact.ledger.days.types import DayEnergy
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

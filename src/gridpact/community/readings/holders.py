@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.community.readings.updates import plan_report
-from gridpact.markets.sharing.days.types import MarkedEnergy, MarkedPoint
+from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -37,7 +37,7 @@ from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.energy.metering.folders import describe_skipped, listed
 from gridpact.energy.metering.types import FileFormat, ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
-from gridpact.markets.sharing.days.types import DayEnergy
+from gridpact.ledger.days.types import DayEnergy
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
     from gridpact.core.text.translation import Message
-    from gridpact.markets.sharing.days.types import MarkedEnergy
+    from gridpact.ledger.days.types import MarkedEnergy
 
 
 class Import(NamedTuple):

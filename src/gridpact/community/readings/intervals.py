@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.ledger_days import energy_of
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.markets.sharing.days.types import MarkedEnergy, MarkedPoint
+from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

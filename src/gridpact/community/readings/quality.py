@@ -13,7 +13,7 @@ from gridpact.community.office import MARKET, SETTINGS
 from gridpact.community.readings.gaps import spans_of
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import days_between
-from gridpact.markets.sharing.days.types import DayMarks, marks_key, split_marks
+from gridpact.ledger.days.types import DayMarks, marks_key, split_marks
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
-    from gridpact.markets.sharing.days.types import MarkedEnergy
+    from gridpact.ledger.days.types import MarkedEnergy
 
 
 class Marks(NamedTuple):

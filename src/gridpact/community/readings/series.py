@@ -12,16 +12,9 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.metering.types import Flag
 from gridpact.energy.tables.calendar import midnight_s
+from gridpact.ledger.days.types import Participation, Share
 from gridpact.markets.sharing.allocation import Community
-from gridpact.markets.sharing.rules import (
-    KEYS,
-    MIDDLE,
-    WITH_SHARES,
-    Participation,
-    Share,
-    SharingRules,
-    rule_problems,
-)
+from gridpact.markets.sharing.rules import KEYS, MIDDLE, WITH_SHARES, SharingRules, rule_problems
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,15 +11,15 @@ from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.holders import assign_readings, plan_moves
 from gridpact.community.tariffs.time_of_day import plan_windows
 from gridpact.energy.tables.calendar import FIRST_DATE
+from gridpact.ledger.days.types import SettleDay, SettleTimedDay
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import SettleDay, SettleTimedDay
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
-    from gridpact.markets.sharing.days.types import CommunityDay, MarkedEnergy, TimedPrices
+    from gridpact.ledger.days.types import CommunityDay, MarkedEnergy, TimedPrices
 
 
 class Settling(NamedTuple):

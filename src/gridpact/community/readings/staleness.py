@@ -17,9 +17,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import LEAVES, rules_of
-from gridpact.ledger.kernel.memory_state import PlainState
-from gridpact.ledger.rules.interfaces import Claimed
-from gridpact.markets.sharing.days.types import (
+from gridpact.ledger.days.types import (
     DayEnergy,
     MarkedEnergy,
     ReportDay,
@@ -27,6 +25,8 @@ from gridpact.markets.sharing.days.types import (
     energy_key,
     split_marks,
 )
+from gridpact.ledger.kernel.memory_state import PlainState
+from gridpact.ledger.rules.interfaces import Claimed
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -9,8 +9,8 @@ from gridpact.community.ledger_days import energy_of
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.energy.metering.types import Flag
+from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, ReportDay, split_marks
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.markets.sharing.days.types import MarkedEnergy, MarkedPoint, ReportDay, split_marks
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -10,7 +10,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.community.tariffs.prices import Price, Steps, get_price
-from gridpact.markets.sharing.days.types import PriceWindow, TimedPrices
+from gridpact.ledger.days.types import PriceWindow, TimedPrices
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -16,6 +16,7 @@ from gridpact.ledger.certificates.keys import LEAVES as CERTIFICATE_LEAVES
 from gridpact.ledger.certificates.measurements import keep_final_slots
 from gridpact.ledger.certificates.order_book import CERTIFICATE_GOODS
 from gridpact.ledger.certificates.scoring import score_certificates
+from gridpact.ledger.days.handlers import DAY_KINDS, DAY_LEAVES
 from gridpact.ledger.goods.registry import Register
 from gridpact.ledger.goods.trading import BOOK_LEAVES, book_kinds
 from gridpact.ledger.kernel import Privacy
@@ -169,6 +170,7 @@ REGISTER_KINDS = (
     book_kinds(GOODS),
     ANCHORING_KINDS,
     INSTRUCTION_KINDS,
+    DAY_KINDS,
 )
 """Transaction types of the registries, which are available with any market."""
 REGISTER_LEAVES = (
@@ -179,6 +181,7 @@ REGISTER_LEAVES = (
     BOOK_LEAVES,
     ANCHORING_LEAVES,
     INSTRUCTION_LEAVES,
+    DAY_LEAVES,
 )
 BEFORE_FINAL = (keep_final_slots,)
 """Registry hooks that read a slot before its readings are archived."""

@@ -262,6 +262,8 @@ class Mechanism:
     """Settles the amounts that are due per billing day."""
     problems: Callable[[Market], list[str]] = lambda _: []
     """Returns the validation errors of a market's parameters."""
+    membership_problems: Callable[[Draft, Market], list[str]] | None = None
+    """Returns the errors in all members' terms, if the mechanism divides energy by them."""
     audit: Callable[[State, Iterable[str]], list[str]] = lambda *_: []
     """Returns the violations of the mechanism's invariants, given the keys changed by a block."""
     any_tariff: Callable[[Market], bool] = lambda _: False

@@ -125,6 +125,7 @@ class Kind(IntEnum):
     SETTLE_TIMED_DAY = 136
     MARKED_DAY_ENERGY = 137
     STANDING_INSTRUCTIONS = 165
+    BILL_DAY = 155
 
 
 class RegisterParticipant(Wire, frozen=True):

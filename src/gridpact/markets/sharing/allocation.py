@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from gridpact.core.units import QUANTITY_MAX, floor_divide, split_by_largest_remainder
+from gridpact.ledger.days.types import WHOLE_PERCENT
 from gridpact.markets.sharing.keys import (
     by_pair,
     by_priority,
@@ -16,7 +17,7 @@ from gridpact.markets.sharing.keys import (
     static,
     static_then_dynamic,
 )
-from gridpact.markets.sharing.rules import WHOLE_PERCENT, SharingKey, SharingRules
+from gridpact.markets.sharing.rules import SharingKey, SharingRules
 
 Value = TypeVar("Value")
 

@@ -12,14 +12,15 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from gridpact.core.codec import Name, Natural, Quantity, Text, Wire
+from gridpact.core.codec import Wire
 from gridpact.core.units import QUANTITY_MAX
+from gridpact.ledger.days.memberships import has_overlap
+from gridpact.ledger.days.types import Participation, Share
 from gridpact.ledger.rules.genesis import Market
 from gridpact.markets.sharing.keys import WHOLE_PPM
 
 ALWAYS_S = 2**40
 """End time of an open-ended period."""
-WHOLE_PERCENT = 100
 MIDDLE = -1
 """Sentinel price: the midpoint of the feed-in tariff and retail minus the network fee."""
 
@@ -37,29 +38,6 @@ class SharingKey(IntEnum):
     """Allocate by priority group, and in proportion to consumption within each group."""
     PAIRS = 5
     """Allocate by separate fixed shares for each plant."""
-
-
-class Participation(Wire, frozen=True):
-    """A meter's participation in the half-open interval from `since_s` to `until_s`."""
-
-    meter: Name
-    since_s: Natural
-    until_s: Natural
-    percent: Annotated[int, Meta(ge=1, le=WHOLE_PERCENT)]
-    """Participation factor: the part of its feed-in and consumption in the community."""
-    priority: Quantity
-    """Rank under the key PRIORITY; the smallest number is served first."""
-
-
-class Share(Wire, frozen=True):
-    """A meter's fixed share of the feed-in during an interval."""
-
-    meter: Name
-    plant: Text
-    """The producing meter under the key PAIRS; empty for keys that split the total."""
-    since_s: Natural
-    until_s: Natural
-    share_ppm: Annotated[int, Meta(ge=0, le=WHOLE_PPM)]
 
 
 class SharingRules(Wire, frozen=True):
@@ -108,7 +86,7 @@ def rule_problems(rules: SharingRules) -> list[str]:
     problems = [
         f"{subject} is given twice for the same time; end one before the next begins"
         for subject, times in spans.items()
-        if _overlap(times)
+        if has_overlap(times)
     ]
     of_pairs = rules.key is SharingKey.PAIRS
     if any(bool(plant) != of_pairs for plant in by_plant):
@@ -124,16 +102,6 @@ def rule_problems(rules: SharingRules) -> list[str]:
                 f"{subject} sum to {peak_ppm} ppm; allowed: up to {WHOLE_PPM}; lower some"
             )
     return problems
-
-
-def _overlap(times: list[tuple[int, int]]) -> bool:
-    """Return whether two intervals overlap, or one is empty or reversed."""
-    ordered = sorted(times)
-    ends = [0, *(until_s for _, until_s in ordered)]
-    return any(
-        since_s < before_s or until_s <= since_s
-        for before_s, (since_s, until_s) in zip(ends, ordered, strict=False)
-    )
 
 
 def _highest_sum(shares: list[Share]) -> int:

@@ -7,15 +7,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.markets.sharing.rules import (
-    ALWAYS_S,
-    MIDDLE,
-    WHOLE_PERCENT,
-    Participation,
-    Share,
-    SharingKey,
-    SharingRules,
-)
+from gridpact.ledger.days.types import WHOLE_PERCENT, Participation, Share
+from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules
 
 if TYPE_CHECKING:
     from gridpact.core.model import Scenario

@@ -31,7 +31,7 @@ from gridpact.community.periods.documents import documents_of
 from gridpact.community.settings import PROFILE_FILE
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, LineKind
-from gridpact.markets.sharing.days.types import midnight_s
+from gridpact.ledger.days.types import midnight_s
 
 
 @pytest.fixture

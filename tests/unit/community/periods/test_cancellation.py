@@ -35,8 +35,8 @@ from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close, end_days
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.core.errors import InputError
+from gridpact.ledger.days.types import DocumentCount, count_key
 from gridpact.ledger.kernel import Account, account_key
-from gridpact.markets.sharing.days.types import DocumentCount, count_key
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
 

@@ -18,7 +18,7 @@ from gridpact.community.office import Office
 from gridpact.community.periods.documents import documents_of
 from gridpact.core.errors import InputError
 from gridpact.core.model import BillLine, LineKind
-from gridpact.markets.sharing.days.types import midnight_s
+from gridpact.ledger.days.types import midnight_s
 
 IBAN = "AT483200000012345864"
 

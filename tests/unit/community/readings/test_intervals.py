@@ -14,7 +14,7 @@ from gridpact.community.office import KEY
 from gridpact.community.readings.importer import import_of
 from gridpact.community.readings.updates import plan_report
 from gridpact.core.errors import InputError
-from gridpact.markets.sharing.days.types import MarkedEnergy, MarkedPoint
+from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint
 from gridpact.node.signer.keyfile import unlock
 
 

@@ -13,7 +13,7 @@ from typer.testing import CliRunner, Result
 from gridpact.apps.cli import app
 from gridpact.community.office import LEDGER, Office, alone
 from gridpact.core.model import Bill
-from gridpact.markets.sharing.days.types import CommunityDay, DayEnergy, day_key, energy_key
+from gridpact.ledger.days.types import CommunityDay, DayEnergy, day_key, energy_key
 from gridpact.node import audit_ledger
 
 ADA, SUN = ("AT" + "0" * 30 + str(n) for n in (1, 2))

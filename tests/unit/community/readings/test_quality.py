@@ -21,7 +21,7 @@ from gridpact.community.periods.close import close
 from gridpact.community.readings.importer import import_of
 from gridpact.community.readings.updates import keep_final_values
 from gridpact.core.errors import InputError
-from gridpact.markets.sharing.days.types import MarkedPoint
+from gridpact.ledger.days.types import MarkedPoint
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
 

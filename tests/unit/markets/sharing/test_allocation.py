@@ -4,16 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from gridpact.ledger.days.types import Participation, Share
 from gridpact.markets.sharing.allocation import Allocation, Community
-from gridpact.markets.sharing.rules import (
-    ALWAYS_S,
-    MIDDLE,
-    Participation,
-    Share,
-    SharingKey,
-    SharingRules,
-    rule_problems,
-)
+from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules, rule_problems
 
 METERS = ["a", "b", "sun"]
 

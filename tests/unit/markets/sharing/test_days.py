@@ -8,11 +8,7 @@ from tests.support.community_cases import DAY, LATER, NEXT, PERIOD, REPORT, Comm
 from tests.support.ledger_harness import MARKET, METERING
 
 from gridpact.core.model import Bill, Role, Verdict
-from gridpact.ledger.kernel import Account, account_key
-from gridpact.ledger.rules.keys import bill_key
-from gridpact.ledger.rules.transactions import Kind, RotateKey
-from gridpact.markets.sharing.days.balance import unbalanced_days
-from gridpact.markets.sharing.days.types import (
+from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
     DayMarks,
@@ -21,6 +17,7 @@ from gridpact.markets.sharing.days.types import (
     MemberDay,
     MemberKey,
     Membership,
+    Participation,
     PointEnergy,
     PointPrice,
     ReportDay,
@@ -35,7 +32,11 @@ from gridpact.markets.sharing.days.types import (
     member_key_key,
     midnight_s,
 )
-from gridpact.markets.sharing.rules import ALWAYS_S, Participation, SharingKey
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.keys import bill_key
+from gridpact.ledger.rules.transactions import Kind, RotateKey
+from gridpact.markets.sharing.days.balance import unbalanced_days
+from gridpact.markets.sharing.rules import ALWAYS_S, SharingKey
 
 
 def test_a_day_by_hand() -> None:

@@ -9,6 +9,7 @@ import pytest
 from gridpact.core.errors import InputError
 from gridpact.core.units import QUANTITY_MAX
 from gridpact.energy.tables.calendar import parse_zone
+from gridpact.ledger.days.types import Participation, Share
 from gridpact.markets.sharing.io.allocations import (
     Allocations,
     Difference,
@@ -20,14 +21,7 @@ from gridpact.markets.sharing.io.allocations import (
     write_allocations,
 )
 from gridpact.markets.sharing.io.terms import read_terms, unnamed
-from gridpact.markets.sharing.rules import (
-    ALWAYS_S,
-    MIDDLE,
-    Participation,
-    Share,
-    SharingKey,
-    SharingRules,
-)
+from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules
 
 UTC, VIENNA = parse_zone("+00:00"), parse_zone("Europe/Vienna")
 DYNAMIC = SharingRules(SharingKey.DYNAMIC, MIDDLE, [], [])

@@ -19,18 +19,12 @@ from gridpact.core.model import (
     Verdict,
 )
 from gridpact.ledger.app import genesis4
+from gridpact.ledger.days.types import Participation, Share
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import shared_key
 from gridpact.markets.sharing.market import SHARING, divide, price_of
-from gridpact.markets.sharing.rules import (
-    ALWAYS_S,
-    MIDDLE,
-    Participation,
-    Share,
-    SharingKey,
-    SharingRules,
-)
+from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules
 from gridpact.node import SimulatedKeys
 
 DYNAMIC = SharingRules(SharingKey.DYNAMIC, MIDDLE, [], [])

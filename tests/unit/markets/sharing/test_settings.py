@@ -9,14 +9,8 @@ from tests.unit.apps.cli.small_run import SCENARIO, write_scenario
 
 from gridpact.core.errors import InputError
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.markets.sharing.rules import (
-    ALWAYS_S,
-    MIDDLE,
-    Participation,
-    Share,
-    SharingKey,
-    SharingRules,
-)
+from gridpact.ledger.days.types import Participation, Share
+from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules
 from gridpact.markets.sharing.settings import rules_of
 from gridpact.simulation.scenario import load_scenario
 

@@ -12,8 +12,7 @@ from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import MARKET
 from gridpact.core.model import LineKind, Verdict
 from gridpact.core.units import floor_divide, money_nano
-from gridpact.markets.sharing.days.settlement import Registers, split_intervals
-from gridpact.markets.sharing.days.types import (
+from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
     MemberDay,
@@ -21,6 +20,7 @@ from gridpact.markets.sharing.days.types import (
     day_key,
     member_day_key,
 )
+from gridpact.markets.sharing.days.settlement import Registers, split_intervals
 from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingRules
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.apps.web.day_chart import DayCurve
 from gridpact.community.office import MARKET
-from gridpact.markets.sharing.days.types import CommunityDay, MemberDay, day_key, member_day_key
+from gridpact.ledger.days.types import CommunityDay, MemberDay, day_key, member_day_key
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from gridpact.ledger.days.types import CommunityDay, MemberDay
 from gridpact.ledger.kernel import State
-from gridpact.markets.sharing.days.types import CommunityDay, MemberDay
 
 
 def unbalanced_days(state: State, keys: Iterable[str]) -> list[str]:

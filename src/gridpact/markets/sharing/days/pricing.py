@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.units import floor_divide, money_nano
-from gridpact.markets.sharing.days.types import SettleTimedDay, midnight_s
+from gridpact.ledger.days.types import SettleTimedDay, midnight_s
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from gridpact.markets.sharing.days.types import Energies, SettleDay, TimedPrices
+    from gridpact.ledger.days.types import Energies, SettleDay, TimedPrices
 
 
 def price_lines(

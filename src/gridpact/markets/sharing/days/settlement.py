@@ -7,18 +7,11 @@ from typing import NamedTuple
 
 import msgspec
 
-from gridpact.core.codec import WireType
-from gridpact.core.model import BillLine, SlotTariff, Verdict
-from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
-from gridpact.ledger.rules.postings import SlotPostings
-from gridpact.markets.sharing.allocation import Community
-from gridpact.markets.sharing.days.participation import is_community, terms_of
-from gridpact.markets.sharing.days.pricing import price_lines
-from gridpact.markets.sharing.days.types import (
+from gridpact.core.model import SlotTariff, Verdict
+from gridpact.ledger.days.records import diff_lines, read_by_member
+from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
-    EndDay,
     Energies,
     Issued,
     MemberDay,
@@ -35,6 +28,12 @@ from gridpact.markets.sharing.days.types import (
     midnight_s,
     timed_prices_key,
 )
+from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
+from gridpact.ledger.rules.postings import SlotPostings
+from gridpact.markets.sharing.allocation import Community
+from gridpact.markets.sharing.days.participation import is_community, terms_of
+from gridpact.markets.sharing.days.pricing import price_lines
 from gridpact.markets.sharing.rules import SharingRules
 
 BALANCED_DAYS_SINCE = 6
@@ -104,7 +103,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     previous = draft.get(day_key(body.market, body.day), CommunityDay)
     if previous is not None and previous.ended:
         return Verdict.DAY_ENDED
-    energies = _read_by_member(draft, "energy", body.market, body.day, DayEnergy)
+    energies = read_by_member(draft, "energy", body.market, body.day, DayEnergy)
     readings = {
         point_energy.point: point_energy
         for member_energy in energies.values()
@@ -116,7 +115,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     must_balance = rules_version(claimed.rules, draft) >= BALANCED_DAYS_SINCE
     if must_balance and not _is_balanced(draft, body, energies, split):
         return Verdict.DAY_UNBALANCED
-    before = _read_by_member(draft, "member-day", body.market, body.day, MemberDay)
+    before = read_by_member(draft, "member-day", body.market, body.day, MemberDay)
     after = {}
     for owner in sorted({*energies, *before}):
         member_energy = energies.get(owner)
@@ -150,7 +149,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
         for owner, day in after.items()
     ):
         return Verdict.ACCEPTED  # nothing has changed since it was settled
-    changes = {owner: _diff_lines(before.get(owner), now) for owner, now in after.items()}
+    changes = {owner: diff_lines(before.get(owner), now) for owner, now in after.items()}
     if any(
         lines and draft.get(issued_key(owner, body.period), Issued) is not None
         for owner, lines in changes.items()
@@ -263,30 +262,6 @@ def _registers(energy: PointEnergy) -> Registers:
     return Registers(energy.taken_wh, energy.given_wh, energy.allocated_wh, energy.sold_wh)
 
 
-def _read_by_member(
-    draft: Draft, what: str, market: str, day: str, wire_type: type[WireType]
-) -> dict[str, WireType]:
-    """Return a day's state entries of one type, by member."""
-    keys = sorted(draft.group(f"{what}/{market}/{day}"), key=owner_of)
-    return {owner_of(key): draft.require(key, wire_type) for key in keys}
-
-
-def _diff_lines(before: MemberDay | None, now: MemberDay) -> list[BillLine]:
-    """Return the lines to book: all of a new day, or reversals and replacements of changed ones."""
-    if before is None:
-        return now.lines
-    times = now.settled - 1
-    gone = [line for line in before.lines if line not in now.lines]
-    new = [line for line in now.lines if line not in before.lines]
-    return [
-        *(
-            msgspec.structs.replace(line, correction=-times, amount_nano=-line.amount_nano)
-            for line in gone
-        ),
-        *(msgspec.structs.replace(line, correction=times) for line in new),
-    ]
-
-
 def _read_individual_prices(draft: Draft, owner: str, body: SettleDay) -> dict[str, int]:
     """Return the individual prices of a member's metering points that override the day's price."""
     membership, at_s = (
@@ -298,25 +273,3 @@ def _read_individual_prices(draft: Draft, owner: str, body: SettleDay) -> dict[s
         for price in reversed(membership.prices if membership is not None else ())
         if price.since_s <= at_s < price.until_s
     }
-
-
-def end_day(call: Call, body: EndDay, _: None) -> Verdict:
-    """Validate a request to make a day final. Rejections: UNKNOWN_MARKET."""
-    market_exists = is_community(call.rules, body.market)
-    return Verdict.ACCEPTED if market_exists else Verdict.UNKNOWN_MARKET
-
-
-def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
-    """Make a day final, and remove its members' readings and results from the state.
-
-    Rejections: DAY_ENDED, which is also returned for a day that was never settled.
-    """
-    draft, key = claimed.draft, day_key(body.market, body.day)
-    day = draft.get(key, CommunityDay)
-    if day is None or day.ended:
-        return Verdict.DAY_ENDED
-    for what in ("energy", "marks", "member-day"):
-        for state_key in draft.group(f"{what}/{body.market}/{body.day}"):
-            draft.delete(state_key)
-    draft.put(key, msgspec.structs.replace(day, ended=1))
-    return Verdict.ACCEPTED

@@ -14,6 +14,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically
 from gridpact.core.spreadsheets import cell_text
 from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.ledger.days.types import Share
 from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.io.energies import (
     METER,
@@ -23,7 +24,7 @@ from gridpact.markets.sharing.io.energies import (
     read_energies,
 )
 from gridpact.markets.sharing.io.terms import PPM_PER_PERCENT
-from gridpact.markets.sharing.rules import ALWAYS_S, Share, SharingRules
+from gridpact.markets.sharing.rules import ALWAYS_S, SharingRules
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray

@@ -6,15 +6,9 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import Problem
 from gridpact.core.units import QUANTITY_MAX
+from gridpact.ledger.days.types import WHOLE_PERCENT
 from gridpact.markets.sharing.io.terms import PPM_PER_PERCENT
-from gridpact.markets.sharing.rules import (
-    KEYS,
-    MIDDLE,
-    WHOLE_PERCENT,
-    WITH_SHARES,
-    SharingKey,
-    rule_problems,
-)
+from gridpact.markets.sharing.rules import KEYS, MIDDLE, WITH_SHARES, SharingKey, rule_problems
 from gridpact.markets.sharing.settings import Agreement, agreement_of, rules_of
 from gridpact.simulation.scenario.market_settings import OF_ORDERS, SettingsReader
 

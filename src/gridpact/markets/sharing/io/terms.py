@@ -17,9 +17,10 @@ from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE, midnight_s
 from gridpact.energy.tables.fixed_point import ONE, parse_number
 from gridpact.energy.tables.problems import ProblemLog
 from gridpact.energy.tables.reader import open_table
+from gridpact.ledger.days.types import WHOLE_PERCENT, Participation, Share
 from gridpact.markets.sharing.io.energies import METER
 from gridpact.markets.sharing.keys import WHOLE_PPM
-from gridpact.markets.sharing.rules import ALWAYS_S, WHOLE_PERCENT, Participation, Share
+from gridpact.markets.sharing.rules import ALWAYS_S
 
 COLUMNS = (METER, "from", "to", "participation_percent", "priority", "share_percent", "plant")
 PPM_PER_PERCENT = WHOLE_PPM // WHOLE_PERCENT

@@ -21,8 +21,8 @@ from gridpact.core.codec import (
 from gridpact.core.model import BillLine
 from gridpact.core.model.certificates import Flag
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.markets.sharing.rules import Participation, Share
 
+WHOLE_PERCENT = 100
 INTERVALS_MAX = 1500
 """Maximum number of intervals in a day: 25 hours of one minute each."""
 WINDOWS_MAX = 32
@@ -35,6 +35,29 @@ Energies = Annotated[list[Quantity], Meta(max_length=INTERVALS_MAX)]
 def midnight_s(day: str) -> int:
     """Return midnight UTC of a date, the time scale of memberships in every time zone."""
     return (date.fromisoformat(day) - date(1970, 1, 1)).days * SECONDS_PER_DAY
+
+
+class Participation(Wire, frozen=True):
+    """A meter's participation in the half-open interval from `since_s` to `until_s`."""
+
+    meter: Name
+    since_s: Natural
+    until_s: Natural
+    percent: Annotated[int, Meta(ge=1, le=WHOLE_PERCENT)]
+    """Participation factor: the part of its feed-in and consumption in the community."""
+    priority: Quantity
+    """Rank under the key PRIORITY; the smallest number is served first."""
+
+
+class Share(Wire, frozen=True):
+    """A meter's fixed share of the feed-in during an interval."""
+
+    meter: Name
+    plant: Text
+    """The producing meter under the key PAIRS; empty for keys that split the total."""
+    since_s: Natural
+    until_s: Natural
+    share_ppm: Annotated[int, Meta(ge=0, le=1_000_000)]
 
 
 class PointPrice(Wire, frozen=True):
@@ -207,6 +230,16 @@ class SettleTimedDay(SettleDay, frozen=True):
     """Settles a day with prices by time of day; the day's own prices apply outside the windows."""
 
     timed: TimedPrices
+
+
+class BillDay(Wire, frozen=True):
+    """Copies a final trading day onto a period's bills. It is repeated after any change."""
+
+    market: Name
+    day: Day
+    period: Name
+    """The open billing period that gets the lines, such as `2026-11`."""
+    submitted_ms: Natural
 
 
 class PointDay(Wire, frozen=True):

@@ -3,22 +3,22 @@
 from __future__ import annotations
 
 from gridpact.core.model import Bill, BillLine, LineKind, SlotTariff, Verdict
-from gridpact.ledger.rules.interfaces import Call, Claimed
-from gridpact.ledger.rules.keys import bill_key
-from gridpact.ledger.rules.postings import SlotPostings
-from gridpact.markets.sharing.days.participation import is_community
-from gridpact.markets.sharing.days.types import (
+from gridpact.ledger.days.memberships import keeps_days
+from gridpact.ledger.days.types import (
     DocumentCount,
     Issued,
     IssueDocuments,
     count_key,
     issued_key,
 )
+from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.keys import bill_key
+from gridpact.ledger.rules.postings import SlotPostings
 
 
 def issue_documents(call: Call, body: IssueDocuments, payload: Issued) -> Verdict:
     """Validate a request to issue documents. Rejections: UNKNOWN_MARKET, NUMBER_WRONG."""
-    if not is_community(call.rules, body.market):
+    if not keeps_days(call, body.market):
         return Verdict.UNKNOWN_MARKET
     if payload.first_number != body.first_number:
         return Verdict.NUMBER_WRONG

@@ -1,0 +1,46 @@
+"""Registry of the transaction kinds and state entries of a community's days."""
+
+from __future__ import annotations
+
+from gridpact.core.model import Role
+from gridpact.ledger.days import invoices, memberships, readings, records
+from gridpact.ledger.days.types import (
+    CommunityDay,
+    DayEnergy,
+    DayMarks,
+    DocumentCount,
+    Issued,
+    MemberDay,
+    Membership,
+)
+from gridpact.ledger.kernel import Privacy
+from gridpact.ledger.rules.interfaces import KindRule
+from gridpact.ledger.rules.keys import Leaf, of_kind, of_slot
+from gridpact.ledger.rules.transactions import Kind
+
+DAY_KINDS: dict[int, KindRule] = {
+    Kind.MEMBERSHIP: KindRule(
+        Role.OPERATOR,
+        memberships.set_membership,
+        effect=memberships.apply_membership,
+        rank=58,
+        since=5,
+    ),
+    Kind.DAY_ENERGY: KindRule(Role.METERING_OPERATOR, readings.report_day, since=5),
+    Kind.MARKED_DAY_ENERGY: KindRule(Role.METERING_OPERATOR, readings.report_marked_day, since=6),
+    Kind.ISSUE_DOCUMENTS: KindRule(
+        Role.OPERATOR, invoices.issue_documents, effect=invoices.apply_documents, rank=98, since=5
+    ),
+    Kind.END_DAY: KindRule(
+        Role.OPERATOR, records.end_day, effect=records.apply_end, rank=99, since=5
+    ),
+}
+DAY_LEAVES = (
+    Leaf("membership", Membership, Privacy.OWNED, of_slot),
+    Leaf("energy", DayEnergy, Privacy.OWNED, of_slot, of_a_slot=True),
+    Leaf("marks", DayMarks, Privacy.OWNED, of_slot, of_a_slot=True),
+    Leaf("member-day", MemberDay, Privacy.OWNED, of_slot, of_a_slot=True),
+    Leaf("day", CommunityDay, Privacy.PUBLIC),
+    Leaf("issued", Issued, Privacy.OWNED, of_kind),
+    Leaf("documents", DocumentCount, Privacy.PUBLIC),
+)
