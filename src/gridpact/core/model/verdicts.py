@@ -377,6 +377,12 @@ class Verdict(IntEnum):
     DAY_UNBALANCED = 231
     """A metering point's readings are reported for a member that did not hold it (from rules 6)."""
 
+    # 250 and 251: market terms.
+    TERMS_WRONG = 250
+    """The timetable or prices do not suit the market, or the dates contradict earlier terms."""
+    TERMS_TOO_LATE = 251
+    """The first day of the terms already has its tariff."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""

@@ -1,7 +1,8 @@
 """The deterministic ledger application, with an ABCI 2.0-style interface for any engine.
 
-It connects the kernel to the handlers. Verdicts and market state never depend on height, header
-time, position in a block or engine: the same transactions per phase give the same market root.
+It connects the kernel to the handlers. Verdicts and market state never depend on height, position
+in a block or engine: the same transactions per phase give the same market root. Only a market with
+a timetable also depends on header time, which decides whether a gate has closed or a phase is due.
 
 A replica starts from genesis or, with `restore`, from a snapshot (`ledger.kernel.snapshots`).
 """
@@ -59,6 +60,8 @@ from gridpact.ledger.rules.interfaces import (
     rules_version,
 )
 from gridpact.ledger.rules.keys import CLOCK, RULES, VOTING, RulesInForce, VotingWeights, party_key
+from gridpact.ledger.rules.terms_changes import store_terms
+from gridpact.ledger.rules.timetable import schedule_key
 from gridpact.ledger.rules.transactions import Kind, MovePhase, RaiseRules
 
 _ACCEPTED = Verdict.ACCEPTED
@@ -133,6 +136,8 @@ class Application:
         self.state_map = StateMap.empty()
         self.height = 0
         self.last_hash = self.genesis_hash
+        self.time_s = 0
+        """Header time of the last block."""
 
     def info(self) -> Info:
         """Height and record hash that the state belongs to."""
@@ -146,11 +151,15 @@ class Application:
             draft.put(system_key(name), Account(int(AccountMode.POSTPAID), Account.NO_LIMIT, 0, 0))
         for party in self.genesis.parties:
             draft.put(party_key(party.party), Party(party.public_key, party.roles, 0, 0))
+        for terms in self.genesis.terms:
+            store_terms(draft, terms)
         draft.commit()
         self.state_map = self.state_map.updated(_contents(draft.writes))
         return draft.writes
 
-    def restore(self, entries: Iterable[tuple[str, Entry]], height: int, last_hash: bytes) -> None:
+    def restore(
+        self, entries: Iterable[tuple[str, Entry]], height: int, last_hash: bytes, time_s: int = 0
+    ) -> None:
         """Continue from stored entries instead of from genesis."""
         contents: dict[bytes, bytes | None] = {}
         for key, entry in entries:
@@ -159,11 +168,19 @@ class Application:
         self.state_map = StateMap.empty().updated(contents)
         self.height = height
         self.last_hash = last_hash
+        self.time_s = time_s
 
     @property
     def phase(self) -> int:
         """Number of the last phase."""
         return cast(Clock, self.state.entries[CLOCK].value).phase
+
+    @property
+    def is_timed(self) -> bool:
+        """Whether header times are market time: in a rehearsal, or if a market has a timetable."""
+        return self.genesis.rehearsal is not None or any(
+            schedule_key(market) in self.state.entries for market in self.rules.markets
+        )
 
     @property
     def engine_state(self) -> EngineState:
@@ -320,7 +337,7 @@ class Application:
                 receipts.append(Receipt(candidate.transaction_id, int(candidate.verdict), b""))
                 payload_hashes.append(b"")
                 continue
-            verdict, draft, postings = self.execute(candidate)
+            verdict, draft, postings = self.execute(candidate, proposal.time_s)
             changes.update(draft.writes)
             documents.extend(draft.documents)
             events.extend(draft.events)
@@ -352,6 +369,7 @@ class Application:
         self.state_map = result.state_map
         self.height = result.record.height
         self.last_hash = record_hash(result.record)
+        self.time_s = result.record.time_s
 
     def query(self, key: str) -> tuple[Entry | None, MapProof]:
         """Return a state entry, or None, with the proof of either against the market root."""
@@ -375,7 +393,7 @@ class Application:
         transaction = candidate.transaction
         return self.verify_signature(public_key, transaction.digest, transaction.envelope.signature)
 
-    def execute(self, candidate: Candidate) -> tuple[Verdict, Draft, bytes]:
+    def execute(self, candidate: Candidate, time_s: int = 0) -> tuple[Verdict, Draft, bytes]:
         """Execute a transaction and return its verdict, committed draft and postings hash."""
         transaction = candidate.transaction
         envelope = transaction.envelope
@@ -386,7 +404,7 @@ class Application:
             return verdict, draft, b""
         if verdict == _ACCEPTED:
             roles = _use_nonce(draft, envelope.sender, envelope.nonce)
-            verdict = self._handle(candidate, draft, _role(roles))
+            verdict = self._handle(candidate, draft, _role(roles), time_s)
         if verdict != _ACCEPTED:
             # Discard all staged writes, but consume the nonce so that there can be no replay.
             draft = self.state.draft(phase)
@@ -413,7 +431,7 @@ class Application:
                 f"block {self.height + 1} raises the rules: {problem}; it will resume here"
             )
 
-    def _handle(self, candidate: Candidate, draft: Draft, roles: Role) -> Verdict:
+    def _handle(self, candidate: Candidate, draft: Draft, roles: Role, time_s: int) -> Verdict:
         transaction = candidate.transaction
         envelope = transaction.envelope
         if judge_payload(transaction, candidate.sealed, self.rules) != _ACCEPTED:
@@ -439,6 +457,7 @@ class Application:
             candidate.sealed,
             self.genesis_hash,
             self.verify_signature,
+            time_s,
         )
         try:
             verdict = rule.handler(call, call.body, call.payload)

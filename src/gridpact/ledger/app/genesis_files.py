@@ -13,16 +13,16 @@ from typing import Any, get_args, get_origin
 import msgspec
 
 from gridpact.core.codec import CodecError, Wire, decode, encode, tagged_hash
-from gridpact.core.errors import InputError, Problem
-from gridpact.ledger.app import genesis3, genesis4
+from gridpact.core.errors import InputError, Problem, invariant
+from gridpact.ledger.app import genesis3, genesis4, genesis5
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.kernel.versions import version_problem
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KNOWN_RULES, RELEASED_RULES, RULES_VERSION
 
 GENESIS_VERSION = 4
-"""Format version of newly written files."""
-_SCHEMAS: dict[Any, type[Wire]] = {3: genesis3.Genesis, 4: genesis4.Genesis}
+"""Format version of new files without terms; `genesis5.VERSION` is that of real markets."""
+_SCHEMAS: dict[Any, type[Wire]] = {3: genesis3.Genesis, 4: genesis4.Genesis, 5: genesis5.Genesis}
 _PARSE_ERRORS = (msgspec.MsgspecError, CodecError, ValueError, TypeError, KeyError)
 
 
@@ -58,6 +58,9 @@ def genesis_from_bytes(data: bytes) -> Genesis:
 
 
 def _file_of(genesis: Genesis) -> Wire:
+    if genesis.version == genesis5.VERSION:
+        return genesis5.write(genesis)
+    invariant(not genesis.terms and genesis.rehearsal is None, "terms need genesis version 5")
     return genesis.released or genesis4.write(genesis)
 
 
@@ -109,6 +112,8 @@ def _problems(genesis: Genesis) -> list[str]:
     errors = []
     released = genesis.released is not None
     oldest, newest = (RELEASED_RULES,) * 2 if released else (RELEASED_RULES + 1, RULES_VERSION)
+    if genesis.version == genesis5.VERSION:
+        oldest = genesis5.FIRST_RULES
     if not oldest <= genesis.app_version <= newest:
         allowed = f"{oldest}" if oldest == newest else f"{oldest} to {newest}"
         errors.append(
@@ -128,6 +133,7 @@ def _problems(genesis: Genesis) -> list[str]:
         errors.extend(genesis3.problems(genesis.released))
     else:
         errors.extend(genesis4.problems(genesis))
+        errors.extend(genesis5.list_problems(genesis))
     return errors
 
 

@@ -33,6 +33,7 @@ from gridpact.ledger.rules import (
     registry,
     standing_instructions,
     tariffs,
+    terms_changes,
     tracing_jobs,
     upgrades,
     voting,
@@ -95,6 +96,13 @@ CORE_KINDS: dict[int, KindRule] = {
         effect=tariffs.apply_set_tariff,
         rank=45,
         since=5,
+    ),
+    Kind.MARKET_TERMS: KindRule(
+        Role.OPERATOR,
+        terms_changes.set_terms,
+        effect=terms_changes.apply_set_terms,
+        rank=38,
+        since=6,
     ),
     Kind.RAISE_RULES: KindRule(
         Role.OPERATOR, upgrades.raise_rules, effect=upgrades.apply_raise_rules, rank=120, since=5
@@ -174,6 +182,7 @@ REGISTER_KINDS = (
 )
 """Transaction types of the registries, which are available with any market."""
 REGISTER_LEAVES = (
+    terms_changes.TERMS_LEAVES,
     paths.LEAVES,
     (standing_instructions.INSTRUCTIONS_LEAF,),
     CERTIFICATE_LEAVES,

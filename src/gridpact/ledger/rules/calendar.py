@@ -81,6 +81,11 @@ def _end_s(run: Run, length_s: int) -> int:
     return _last_start_s(run, length_s) + run.last_length_s
 
 
+def compute_calendar_end_s(calendar: Calendar, market: Market) -> int:
+    """Return the end of the latest slot that has a tariff, in Unix seconds."""
+    return _end_s(calendar.runs[-1], market.slot_length_s)
+
+
 def end_of_slot_s(draft: Draft, market: Market, start_s: int) -> int:
     """Return the end of a slot in Unix seconds."""
     calendar = draft.get(calendar_key(market.market), Calendar)

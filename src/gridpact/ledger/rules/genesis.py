@@ -1,6 +1,6 @@
 """The version-independent, in-memory form of a chain's genesis.
 
-`ledger.app.genesis_files` reads and writes the files; `genesis3` and `genesis4` define the released
+`ledger.app.genesis_files` reads and writes the files; `genesis3` to `genesis5` define the
 file schemas.
 """
 
@@ -15,6 +15,7 @@ from msgspec import Meta
 from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Wire
 from gridpact.core.model import CarbonRules
 from gridpact.core.units import PERMILLE
+from gridpact.ledger.rules.terms import MarketTerms
 from gridpact.ledger.settlement.score_parts import GENERATOR_FACTORS, POINT_MICRO, PartMicro
 from gridpact.ledger.settlement.scores import PAPER_RULES
 
@@ -73,6 +74,17 @@ class Scoring(Wire, frozen=True):
 PAPER_SCORING = Scoring(**dataclasses.asdict(PAPER_RULES), participation_permille=0)
 
 
+class Rehearsal(Wire, frozen=True):
+    """The clock of a ledger that rehearses a market at another date or speed."""
+
+    start_s: Natural
+    """Market time at which the rehearsal starts, in Unix seconds."""
+    wall_start_s: Natural
+    """Wall-clock time at which the rehearsal starts, in Unix seconds."""
+    speed: Annotated[int, Meta(ge=0, le=86_400)]
+    """Market seconds per wall-clock second. With 0, time moves only in explicit jumps."""
+
+
 class Market(msgspec.Struct, frozen=True):
     """One market, fixed for the life of the chain."""
 
@@ -92,7 +104,7 @@ class Genesis(msgspec.Struct, frozen=True):
     """Everything that all replicas must agree on before the first block."""
 
     version: int
-    """Version of the file format: 3 or 4."""
+    """Version of the file format: 3, 4 or 5."""
     app_version: int
     """Version of the rules in force from the first block."""
     chain: str
@@ -110,6 +122,10 @@ class Genesis(msgspec.Struct, frozen=True):
     """Key of `voting.POLICIES`: the policy that updates voting weights after each round."""
     released: Wire | None = None
     """The original file if it has an older format, kept because its hash is the chain id."""
+    terms: list[MarketTerms] = []
+    """Initial terms, at most one per market; only in files of version 5."""
+    rehearsal: Rehearsal | None = None
+    """Rehearsal clock, or None for the wall clock; only in files of version 5."""
 
 
 Currency = Annotated[str, Meta(pattern=r"^[A-Z]{3}\Z")]

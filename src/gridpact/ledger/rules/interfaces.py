@@ -84,6 +84,8 @@ class Call(msgspec.Struct):
     """Genesis hash."""
     signed: Callable[[bytes, bytes, bytes], bool]
     """Signature verifier, called with a public key, the signed data and the signature."""
+    time_s: int = 0
+    """Header time of the block. Only markets with a timetable may depend on it."""
 
     def verify_countersignature(
         self, public_key: bytes, statement: bytes, signature: bytes
@@ -268,5 +270,11 @@ class Mechanism:
     """Returns the violations of the mechanism's invariants, given the keys changed by a block."""
     any_tariff: Callable[[Market], bool] = lambda _: False
     """Returns whether tariffs without a price spread for local trading are allowed."""
+    needs_clearing_window: bool = False
+    """Whether solver results or offers arrive between gate closure and clearing."""
+    clears_whole_days: bool = False
+    """Whether the slots that opened together must be closed and cleared together."""
+    solution_key: Callable[[str, int], str] | None = None
+    """Returns the state key of the best solver result, given market and slot start."""
     since: int = 5
     """Version of the rules that introduced the mechanism."""

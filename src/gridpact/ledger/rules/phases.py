@@ -21,8 +21,10 @@ from gridpact.ledger.rules.deferred import apply_claims
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Steps, slots_of_range
 from gridpact.ledger.rules.keys import CLOCK, endorsement_key, slot_key, tariff_key
+from gridpact.ledger.rules.schedule import follow_timetable
 from gridpact.ledger.rules.scoring import note_deliveries, score_rounds
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE, all_have_reported
+from gridpact.ledger.rules.timetable import schedule_key
 from gridpact.ledger.rules.tracing_steps import move_jobs
 from gridpact.ledger.rules.transactions import Barrier, Endorsement, MovePhase
 from gridpact.ledger.rules.voting import end_round
@@ -31,7 +33,8 @@ from gridpact.ledger.rules.voting import end_round
 def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
     """Apply all deferred transactions, then advance a range of slots by one phase.
 
-    The operator can do this alone. Validators need a quorum of identical requests whose
+    With a timetable, any operator or validator can send a phase that is due. Without one, the
+    operator can send any phase, and validators need a quorum of identical requests whose
     `not_before_s` is at least the genesis fallback delay after the end of the last slot.
 
     Rejections: UNKNOWN_MARKET, PHASE_NUMBER_WRONG, RANGE_WRONG, PHASE_STEP_WRONG, TOO_EARLY,
@@ -54,7 +57,8 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
     bare = _is_bare_barrier(body, slots)
     if not bare and not all(_may_move(steps, slot, body.phase) for slot in slots.values()):
         return Verdict.PHASE_STEP_WRONG
-    by_validators = Role.OPERATOR not in call.roles
+    timed = not bare and draft.entry(schedule_key(market.market)) is not None
+    by_validators = not timed and Role.OPERATOR not in call.roles
     if by_validators:
         verdict = _validate_endorsement(call, body, end_of_slot_s(draft, market, starts[-1]))
         if verdict != Verdict.ACCEPTED:
@@ -73,6 +77,12 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
     # below. A later rejection discards the draft, so the deferred transactions then stay pending.
     draft.phase = body.number
     apply_claims(draft, rules)
+    # This follows the deferred transactions, because they may include the tariff of a new day.
+    if (
+        timed
+        and (verdict := follow_timetable(call, market, body.phase, starts)) != Verdict.ACCEPTED
+    ):
+        return verdict
     if draft.entry(endorsement_key(body.number)) is not None:
         draft.delete(endorsement_key(body.number))
     draft.put(CLOCK, _clock_after(clock, body, starts, rules.places[body.market]))

@@ -20,6 +20,7 @@ from gridpact.markets.blocks.terms import (
     PlacedOrders,
     Position,
     SlotOutcome,
+    best_key,
 )
 
 _METERED = MeteredMarket(divide, archived=("placed", "positions", "readings", "parts"))
@@ -35,6 +36,9 @@ BLOCKS = Mechanism(
     residual_wh=residual_wh,
     purchases_wh=_METERED.purchases_wh,
     sales=_METERED.sales,
+    needs_clearing_window=True,
+    clears_whole_days=True,
+    solution_key=best_key,
     any_tariff=lambda _: True,
     kinds={
         Kind.SLOT_QUOTES: KindRule(Role.MEMBER, place_quotes, since=5),

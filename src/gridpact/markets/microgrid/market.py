@@ -16,6 +16,7 @@ from gridpact.ledger.settlement.scores import Delivery
 from gridpact.markets.microgrid.bargaining import (
     cancel_bid,
     clear_bargain,
+    clearing_key,
     place_bid,
     place_stepped_bid,
     propose_clearing,
@@ -131,6 +132,8 @@ MICROGRID = Mechanism(
     sales=_sales,
     unmetered_wh=_unmetered_wh,
     deliveries=_deliveries,
+    needs_clearing_window=True,
+    solution_key=clearing_key,
     problems=rule_problems,
     kinds={
         Kind.BID: KindRule(Role.MEMBER, place_bid),

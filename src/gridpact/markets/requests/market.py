@@ -40,6 +40,7 @@ REQUESTS = Mechanism(
     purchases_wh=_METERED.purchases_wh,
     sales=_METERED.sales,
     deliveries=deliveries,
+    needs_clearing_window=True,
     any_tariff=lambda _: True,
     kinds={
         Kind.CURTAILMENT: CURTAILMENT,

@@ -11,10 +11,12 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from gridpact.core.errors import StoreError
+from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Verdict
-from gridpact.ledger.app.application import Candidate, Unreadable
+from gridpact.ledger.app.application import Candidate
+from gridpact.ledger.kernel.blocks import Proposal
 from gridpact.ledger.kernel.envelope import Transaction
+from gridpact.ledger.rules.clock import compute_market_time_s, is_stepped
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.local import LiveLedger, LocalEngine
@@ -49,7 +51,8 @@ class EmbeddedEngine(LocalEngine):
         super().__init__(LiveLedger(store, EMBEDDED))
         self.execution_s = 0.0
         """Time spent executing and storing blocks."""
-        self._header_time = header_time
+        self._clock = header_time
+        self._jumped_s = 0
         self._verifier = VerifierProcess()
         self._inbox: list[tuple[Transaction, bytes]] = []
         self._ready: list[Candidate] = []
@@ -81,18 +84,45 @@ class EmbeddedEngine(LocalEngine):
         """Create a new ledger and start an engine on it."""
         return await cls.start(LedgerStore.create(folder, genesis), header_time)
 
+    def read_time_s(self) -> int:
+        """Return the market time, which a block built now would have in its header."""
+        application = self.application
+        if not application.is_timed:
+            return self._clock()
+        # A timed ledger has a clock even if the engine was started without one.
+        wall_s = time.time() if self._clock in {simulated_time, wall_time} else self._clock()
+        floor_s = max(application.time_s, self._jumped_s)
+        return compute_market_time_s(application.genesis, wall_s, floor_s)
+
+    def jump_to(self, time_s: int) -> None:
+        """Advance the clock of a stepped rehearsal; the next block or `close` stores the time.
+
+        Raises:
+            InputError: the ledger is not a stepped rehearsal.
+        """
+        if not is_stepped(self.application.genesis):
+            text = "only the clock of a rehearsal with speed 0 can jump; wait for the time instead"
+            raise InputError([Problem(str(self.store.folder), text)])
+        self._jumped_s = max(self._jumped_s, time_s)
+        if self._ready:
+            self._has_ready.set()
+
     async def close(self) -> None:
         """Stop the engine. Acknowledged transactions are on disk, and all others are dropped."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
-        self.fail(StoreError(f"{self.store.folder}: the engine was stopped"))
-        await self._verifier.close()
-        self.store.close()
+        try:
+            if self._jumped_s > self.application.time_s and not self._intake.has_failed:
+                self._commit(*self.application.prepare_proposal([], self.read_time_s()))
+        finally:
+            self.fail(StoreError(f"{self.store.folder}: the engine was stopped"))
+            await self._verifier.close()
+            self.store.close()
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
         """Admit a transaction and queue its signature check, or return its rejection."""
-        admission = self._intake.admit(envelope, payload, self._header_time())
+        admission = self._intake.admit(envelope, payload, self.read_time_s())
         if isinstance(admission, Verdict):
             return admission
         self._inbox.append((admission, payload))
@@ -149,19 +179,21 @@ class EmbeddedEngine(LocalEngine):
 
     def _make_block(self) -> None:
         application = self.application
-        proposal, chosen = application.prepare_proposal(self._ready, self._header_time())
+        proposal, chosen = application.prepare_proposal(self._ready, self.read_time_s())
         if chosen:
-            candidates: list[Candidate | Unreadable] = list(chosen)
-            result = application.finalize_block(proposal, candidates)
-            # Invariant: the block is durable before its state is visible or a receipt is returned.
-            self.store.save_block(proposal, chosen, result)
-            application.commit(result)
-            self._intake.settle_all(result.receipts)
+            self._commit(proposal, chosen)
         self._ready = self._retain_pending(chosen)
         if self._ready and chosen:
             self._has_ready.set()
         elif self._ready:
             asyncio.get_running_loop().call_later(RETRY_S, self._has_ready.set)
+
+    def _commit(self, proposal: Proposal, chosen: list[Candidate]) -> None:
+        result = self.application.finalize_block(proposal, chosen)
+        # Invariant: the block is durable before its state is visible or a receipt is returned.
+        self.store.save_block(proposal, chosen, result)
+        self.application.commit(result)
+        self._intake.settle_all(result.receipts)
 
     def _retain_pending(self, chosen: Sequence[Candidate]) -> list[Candidate]:
         """Return the candidates that a later block may still include, and reject the others."""

@@ -173,6 +173,11 @@ class Intake:
             raise InputError([Problem(transaction_id.hex(), "no such transaction was submitted")])
         return location[1]
 
+    @property
+    def has_failed(self) -> bool:
+        """Whether an error has stopped the engine."""
+        return self._failure is not None
+
     def check(self) -> None:
         """Raise the error that stopped the engine, if any."""
         if self._failure is not None:

@@ -45,7 +45,7 @@ class LiveLedger:
             return
         check_soundness(store)
         tip = store.tip() or (0, application.genesis_hash)
-        application.restore(store.entries(), *tip)
+        application.restore(store.entries(), *tip, store.record(tip[0]).time_s if tip[0] else 0)
         if tip[0] and application.state_map.root != store.record(tip[0]).market_root:
             raise StoreError(
                 f"{store.folder}: the stored state does not have the root of block {tip[0]}; "

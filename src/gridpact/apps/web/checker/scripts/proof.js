@@ -23,7 +23,7 @@ const LINE = struct({
   twicePrice: whole, amount: whole,
 });
 const KINDS = 14n;
-const RECORDS_READ = 1n, GENESES_READ = [3n, 4n], PROOFS_READ = [1, 2];
+const RECORDS_READ = 1n, GENESES_READ = [3n, 4n, 5n], PROOFS_READ = [1, 2];
 const OTHER_FORMATS = ["gridpact-anchored", "gridpact-decision"];
 const CLAIM = ["documents", "key", "path", "salt", "value"];
 const FILE = ["claim", "format", "record", "state", "transaction", "version"];
@@ -95,7 +95,7 @@ export async function currencyOf({ genesis, record }) {
   if (!genesis.length) return "";
   const what = "the genesis cannot be read";
   const [version, , , currency] = decode((fields) => fields, genesis, what);
-  must(GENESES_READ.includes(version), "newer", `${what}: ${newer("genesis version", version, 4)}`);
+  must(GENESES_READ.includes(version), "newer", `${what}: ${newer("genesis version", version, 5)}`);
   const isOwn = same(record.genesis, await tagged("gridpact/genesis/v1", genesis));
   must(isOwn, "forged", "the genesis is not that of the record's chain");
   return currency;

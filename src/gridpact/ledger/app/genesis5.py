@@ -1,0 +1,43 @@
+"""The schema of version 5 genesis files, which add market terms and a rehearsal clock."""
+
+from __future__ import annotations
+
+import msgspec
+
+from gridpact.ledger.app import genesis4
+from gridpact.ledger.app.markets import MECHANISMS
+from gridpact.ledger.rules import genesis as now
+from gridpact.ledger.rules.genesis import Rehearsal
+from gridpact.ledger.rules.terms import MarketTerms
+from gridpact.ledger.rules.terms_changes import list_terms_problems
+
+VERSION = 5
+FIRST_RULES = 6
+"""Oldest version of the rules that a chain with such a file may start with."""
+
+
+class Genesis(genesis4.Genesis, frozen=True):
+    """A version 5 genesis file."""
+
+    terms: list[MarketTerms]
+    rehearsal: Rehearsal | None
+
+
+def write(genesis: now.Genesis) -> Genesis:
+    """Convert an in-memory genesis to its file form."""
+    fields = msgspec.structs.asdict(genesis4.write(genesis))
+    return Genesis(**fields, terms=genesis.terms, rehearsal=genesis.rehearsal)
+
+
+def list_problems(genesis: now.Genesis) -> list[str]:
+    """Return the validation errors of the terms."""
+    problems = []
+    markets = {market.market: market for market in genesis.markets}
+    for terms in genesis.terms:
+        market = markets.pop(terms.market, None)
+        if market is None:
+            problems.append(f"terms: {terms.market!r} is no market or has terms twice; remove them")
+            continue
+        texts = list_terms_problems(terms, market, MECHANISMS[market.mechanism])
+        problems += [f"terms of {terms.market}: {text}" for text in texts]
+    return problems

@@ -1,0 +1,120 @@
+"""Market terms: the timetable, standing prices and billing rules of a market, each from a date.
+
+A market with terms is a *real market*. A market without terms follows only the phases that its
+operator sends, as in a simulation.
+"""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import Annotated, Literal, Protocol
+
+from msgspec import Meta
+
+from gridpact.core.codec import Name, Natural, Quantity, SignedQuantity, Text, Wire, WireType
+from gridpact.core.model import SlotTariff
+from gridpact.core.units import SECONDS_PER_DAY
+
+Duration = Annotated[int, Meta(ge=0, le=31 * SECONDS_PER_DAY)]
+Date = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
+
+
+class StateReader(Protocol):
+    """Read access to ledger state, such as a `Draft` or a duty's view."""
+
+    def get(self, key: str, wire_type: type[WireType], /) -> WireType | None:
+        """Return the value under `key`, or None."""
+
+
+class ReadingSource(IntEnum):
+    """The source of the readings that are billed."""
+
+    DEVICES = 1
+    """The members' own meters, which sign their readings."""
+    METERING_OPERATOR = 2
+    """The metering operator's files."""
+
+
+class Timetable(Wire, frozen=True):
+    """The times at which a market's phases are due, in elapsed seconds."""
+
+    open_s: Duration
+    """All slots of a day open this long before the day starts."""
+    gate_s: Duration
+    """A gate closes this long before its first slot starts."""
+    day_ahead: Literal[0, 1]
+    """1 if a whole day has one gate, and 0 if every slot has its own."""
+    clearing_s: Duration
+    """Window between gate closure and clearing, for solver results and suppliers' offers."""
+    readings_s: Duration
+    """Readings are awaited this long after the end of their day."""
+    grace_s: Duration
+    """Readings are awaited at least this long after the day's last `delivered` phase."""
+
+
+class MarketTerms(Wire, frozen=True):
+    """The terms of a market from one day until the first day of its next terms."""
+
+    market: Name
+    first_day: Date
+    start_s: Natural
+    """Start of `first_day`, in Unix seconds. A market's first day may start after midnight."""
+    time_zone: Text
+    """IANA name of the zone in which days are counted. The ledger never interprets it."""
+    timetable: Timetable | None
+    """None if the operator advances phases at times of its own choice."""
+    correction_days: Annotated[int, Meta(ge=0, le=3660)]
+    """Number of days after a day during which its readings may be corrected."""
+    retail_micro_per_kwh: Quantity
+    feed_in_micro_per_kwh: SignedQuantity
+    network_fee_micro_per_kwh: Quantity
+    region: Name
+    own_supplier: Literal[0, 1]
+    """1 if members keep their own supplier, so that grid energy is shown but not posted."""
+    readings: ReadingSource
+
+    def build_tariff(self, billing_day: str) -> SlotTariff:
+        """Return the standing prices as the tariff of a day."""
+        return SlotTariff(
+            self.retail_micro_per_kwh,
+            self.feed_in_micro_per_kwh,
+            self.network_fee_micro_per_kwh,
+            self.region,
+            billing_day,
+        )
+
+
+class TermsHistory(Wire, frozen=True):
+    """All terms of a market, in chronological order."""
+
+    terms: Annotated[list[MarketTerms], Meta(min_length=1)]
+
+    def at(self, time_s: int) -> MarketTerms:
+        """Return the terms in force at a time; before the market starts, its first terms."""
+        return next((t for t in reversed(self.terms) if t.start_s <= time_s), self.terms[0])
+
+    def on(self, day: str) -> MarketTerms:
+        """Return the terms in force on a day; before the market starts, its first terms."""
+        return next((t for t in reversed(self.terms) if t.first_day <= day), self.terms[0])
+
+
+def terms_key(market: str) -> str:
+    """Return the state key of a market's `TermsHistory`."""
+    return f"terms/{market}"
+
+
+def is_real_market(state: StateReader, market: str) -> bool:
+    """Return whether a market has terms."""
+    return state.get(terms_key(market), TermsHistory) is not None
+
+
+def get_terms(state: StateReader, market: str, time_s: int) -> MarketTerms | None:
+    """Return the terms at a time or slot start, or None if the market has no terms."""
+    history = state.get(terms_key(market), TermsHistory)
+    return None if history is None else history.at(time_s)
+
+
+def get_terms_on(state: StateReader, market: str, day: str) -> MarketTerms | None:
+    """Return the terms of a day such as `2026-06-01`, or None if the market has no terms."""
+    history = state.get(terms_key(market), TermsHistory)
+    return None if history is None else history.on(day)

@@ -1,0 +1,234 @@
+"""When the phases of a market with a timetable are due.
+
+The ledger keeps a `Schedule` of each market's unfinished days. The slots of a day pass every phase
+in chronological order, so one count per phase describes the whole day. Block validation, the phase
+handler and the operator's duty all take their times from `DayPlan`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+
+from gridpact.core.codec import Name, Natural, PositiveQuantity, Wire
+from gridpact.core.model import OPEN_PHASES, Clock, Phase, SlotCarbon
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.keys import CLOCK, slot_carbon_key
+from gridpact.ledger.rules.terms import StateReader, TermsHistory, Timetable, terms_key
+from gridpact.ledger.rules.transactions import MovePhase
+
+CARBON_WAIT_S = SECONDS_PER_DAY
+"""Time for which a day without its carbon allocation is kept from becoming final."""
+
+
+class TradingDay(Wire, frozen=True):
+    """The progress of a day that has its tariff and is not yet final."""
+
+    day: Name
+    start_s: Natural
+    end_s: Natural
+    slots: PositiveQuantity
+    reached: list[Natural]
+    """For each of `OPEN_PHASES`, the number of slots that have reached it."""
+    moved_s: list[Natural]
+    """For each of `OPEN_PHASES`, the header time at which a slot last entered it; 0 before."""
+
+    def count(self, phase: Phase) -> int:
+        """Return the number of leading slots that have reached a phase."""
+        return self.reached[OPEN_PHASES.index(phase)]
+
+    def get_moved_s(self, phase: Phase) -> int:
+        """Return the header time at which a slot last entered a phase; 0 before."""
+        return self.moved_s[OPEN_PHASES.index(phase)]
+
+
+class Schedule(Wire, frozen=True):
+    """The unfinished days of a market with a timetable."""
+
+    next_start_s: Natural
+    """Start of the first day without a tariff, in Unix seconds."""
+    last_day: str
+    """Latest day with a tariff; empty before the first."""
+    days: list[TradingDay]
+
+
+class Lapse(Wire, frozen=True):
+    """The record of a slot that was not cleared before its delivery began."""
+
+    time_s: Natural
+    """Header time of the late `cleared` phase."""
+
+
+def schedule_key(market: str) -> str:
+    """Return the state key of a market's `Schedule`; it is absent without a timetable."""
+    return f"schedule/{market}"
+
+
+def lapse_key(market: str, start_s: int) -> str:
+    """Return the state key of a slot's `Lapse`."""
+    return f"lapse/{market}/{start_s}"
+
+
+def has_lapsed(state: StateReader, market: str, start_s: int) -> bool:
+    """Return whether a slot missed its clearing, so that nothing was traded in it."""
+    return state.get(lapse_key(market, start_s), Lapse) is not None
+
+
+@dataclass(frozen=True, slots=True)
+class DayPlan:
+    """An unfinished day with the timetable that applies to it."""
+
+    market: Market
+    day: TradingDay
+    timetable: Timetable
+
+    @property
+    def starts(self) -> range:
+        """Starts of the day's slots."""
+        length_s = self.market.slot_length_s
+        return range(self.day.start_s, self.day.start_s + self.day.slots * length_s, length_s)
+
+    @property
+    def readings_deadline_s(self) -> int:
+        """Time from which estimates replace missing readings, once the whole day is delivered."""
+        # Meters are rejected until `delivered`, so a late operator must leave them time to report.
+        return max(
+            self.day.end_s + self.timetable.readings_s,
+            self.day.get_moved_s(Phase.DELIVERED) + self.timetable.grace_s,
+        )
+
+    def compute_lapse_s(self, start_s: int) -> int:
+        """Return the start of delivery for a slot's gate, from which an uncleared slot lapses."""
+        return self.day.start_s if self.timetable.day_ahead else start_s
+
+    def compute_gate_s(self, start_s: int) -> int:
+        """Return the time from which orders for a slot are rejected."""
+        return self.compute_lapse_s(start_s) - self.timetable.gate_s
+
+    def compute_due_s(self, phase: Phase, start_s: int) -> int:
+        """Return the earliest time at which a slot may enter a phase."""
+        if phase == Phase.OPEN:
+            return self.day.start_s - self.timetable.open_s
+        if phase == Phase.CLOSED:
+            return self.compute_gate_s(start_s)
+        if phase == Phase.CLEARED:
+            # The window counts from the actual gate closure, so a late closure does not shorten it.
+            closed_s = max(self.compute_gate_s(start_s), self.day.get_moved_s(Phase.CLOSED))
+            return min(closed_s + self.timetable.clearing_s, self.compute_lapse_s(start_s))
+        if phase == Phase.FINAL:
+            return self.readings_deadline_s
+        is_last = start_s == self.starts[-1]
+        return self.day.end_s if is_last else start_s + self.market.slot_length_s
+
+    def moves_whole_day(self, phase: Phase) -> bool:
+        """Return whether all slots of the day must enter a phase together."""
+        at_gate = phase in {Phase.CLOSED, Phase.CLEARED}
+        return phase in {Phase.OPEN, Phase.FINAL} or (at_gate and bool(self.timetable.day_ahead))
+
+    def list_waiting(self, phase: Phase) -> range:
+        """Return the starts of the slots whose next phase is `phase`, due or not."""
+        index = OPEN_PHASES.index(phase)
+        ready = self.day.reached[index - 1] if index else self.day.slots
+        if self.moves_whole_day(phase) and ready < self.day.slots:
+            return self.starts[:0]
+        return self.starts[self.day.reached[index] : ready]
+
+
+@dataclass(frozen=True, slots=True)
+class DuePhase:
+    """A phase of consecutive slots of one day, with the time from which it may be sent."""
+
+    market: str
+    day: str
+    phase: Phase
+    starts: range
+    due_s: int
+
+    def build_body(self, state: StateReader) -> MovePhase:
+        """Return the transaction body, numbered as the next phase of the ledger."""
+        clock = state.get(CLOCK, Clock)
+        number = 1 if clock is None else clock.phase + 1
+        first_s, slots = self.starts[0], len(self.starts)
+        return MovePhase(self.market, number, self.phase, first_s, slots, max(0, self.due_s))
+
+
+def list_plans(state: StateReader, market: Market) -> list[DayPlan]:
+    """Return a market's unfinished days in chronological order; empty without a timetable."""
+    schedule = state.get(schedule_key(market.market), Schedule)
+    history = state.get(terms_key(market.market), TermsHistory)
+    if schedule is None or history is None:
+        return []
+    timetables = ((day, history.at(day.start_s).timetable) for day in schedule.days)
+    return [DayPlan(market, day, timetable) for day, timetable in timetables if timetable]
+
+
+def find_plan(state: StateReader, market: Market, start_s: int) -> DayPlan | None:
+    """Return the unfinished day that has a slot with this start, or None."""
+    return next((plan for plan in list_plans(state, market) if start_s in plan.starts), None)
+
+
+def find_next_tariff(state: StateReader, market: str) -> tuple[int, int] | None:
+    """Return the start of the first day without a tariff and the time at which it is due."""
+    schedule = state.get(schedule_key(market), Schedule)
+    history = state.get(terms_key(market), TermsHistory)
+    timetable = history.at(schedule.next_start_s).timetable if schedule and history else None
+    if schedule is None or timetable is None:
+        return None
+    return schedule.next_start_s, schedule.next_start_s - timetable.open_s
+
+
+def compute_phase_due_s(state: StateReader, plan: DayPlan, phase: Phase, start_s: int) -> int:
+    """Return `DayPlan.compute_due_s`, but delay `final` while the day's carbon is missing."""
+    due_s = plan.compute_due_s(phase, start_s)
+    if phase != Phase.FINAL or plan.market.carbon is None:
+        return due_s
+    keys = (slot_carbon_key(plan.market.market, slot_s) for slot_s in plan.starts)
+    if all(state.get(key, SlotCarbon) is not None for key in keys):
+        return due_s
+    # `final` removes the readings, without which carbon can no longer be allocated.
+    return max(due_s, plan.day.get_moved_s(Phase.SETTLED)) + CARBON_WAIT_S
+
+
+def list_next_phases(
+    state: StateReader, market: Market, now_s: int, has_readings: Callable[[int], bool]
+) -> list[DuePhase]:
+    """Return every phase that can come next, earliest first; those with `due_s <= now_s` are due.
+
+    A due phase covers all slots of its day that are due, so a day of backlog takes one transaction
+    per phase. Slots that still wait for readings are not listed.
+
+    Args:
+        has_readings: returns whether every meter has reported for the slot with a given start.
+    """
+    phases = [
+        due
+        for plan in list_plans(state, market)
+        for due in _list_day_phases(state, plan, now_s, has_readings)
+    ]
+    return sorted(phases, key=lambda due: (due.due_s, due.starts[0], due.phase))
+
+
+def find_next_phase(
+    state: StateReader, market: Market, now_s: int, has_readings: Callable[[int], bool]
+) -> DuePhase | None:
+    """Return the first of `list_next_phases`, or None."""
+    return next(iter(list_next_phases(state, market, now_s, has_readings)), None)
+
+
+def _list_day_phases(
+    state: StateReader, plan: DayPlan, now_s: int, has_readings: Callable[[int], bool]
+) -> Iterator[DuePhase]:
+    for phase in OPEN_PHASES:
+        waiting = plan.list_waiting(phase)
+        if not waiting or (phase == Phase.METERED and not has_readings(waiting[0])):
+            continue
+        count = len(waiting) if plan.moves_whole_day(phase) else 1
+        while (
+            count < len(waiting)
+            and plan.compute_due_s(phase, waiting[count]) <= now_s
+            and (phase != Phase.METERED or has_readings(waiting[count]))
+        ):
+            count += 1
+        due_s = compute_phase_due_s(state, plan, phase, waiting[count - 1])
+        yield DuePhase(plan.market.market, plan.day.day, phase, waiting[:count], due_s)

@@ -1,0 +1,99 @@
+"""Market terms for tests, and an in-memory ledger that follows its timetable."""
+
+from msgspec.structs import replace
+from tests.support.ledger_harness import (
+    DAY,
+    LENGTH_S,
+    MARKET,
+    OPERATOR,
+    PRICES,
+    SLOT,
+    Bench,
+    genesis_with,
+)
+
+from gridpact.core.model import SlotState
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.app import genesis5
+from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.slots import all_have_reported
+from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, Timetable
+from gridpact.ledger.rules.timetable import find_next_phase, find_next_tariff, find_plan
+from gridpact.ledger.rules.transactions import Barrier, Kind, SetDayTariff
+from gridpact.node import SimulatedKeys
+
+TIMETABLE = Timetable(
+    open_s=7_200, gate_s=600, day_ahead=0, clearing_s=120, readings_s=7_200, grace_s=1_800
+)
+TERMS = MarketTerms(
+    market=MARKET,
+    first_day=DAY,
+    start_s=SLOT,
+    time_zone="UTC",
+    timetable=TIMETABLE,
+    correction_days=90,
+    retail_micro_per_kwh=300_000,
+    feed_in_micro_per_kwh=80_000,
+    network_fee_micro_per_kwh=20_000,
+    region="north",
+    own_supplier=0,
+    readings=ReadingSource.DEVICES,
+)
+"""Terms with the prices of `ledger_harness.TARIFF`, starting at its `SLOT`."""
+
+
+def with_terms(genesis, *terms, rehearsal=None):
+    """Return the genesis as version 5, with these terms."""
+    return replace(genesis, version=genesis5.VERSION, terms=list(terms), rehearsal=rehearsal)
+
+
+class TimedBench(Bench):
+    """A ledger with one real market, whose blocks carry the time `now_s`."""
+
+    def __init__(self, market=None, terms=TERMS):
+        self.market = market or book_market(MARKET, LENGTH_S)
+        self.terms = terms
+        self.now_s = terms.start_s - SECONDS_PER_DAY
+        genesis = replace(genesis_with(SimulatedKeys(7)), markets=[self.market])
+        super().__init__(with_terms(genesis, terms))
+
+    @property
+    def view(self):
+        return self.application.state.draft(self.application.phase)
+
+    def block(self, *transactions, time_s=0):
+        return super().block(*transactions, time_s=time_s or self.now_s)
+
+    def pass_barrier(self):
+        self.accept(self.write(OPERATOR, Kind.BARRIER, Barrier(self.application.phase + 1)))
+
+    def price_day(self, day=DAY, slots=4, last_length_s=0):
+        """Put the tariff of the next day in force."""
+        start_s, _ = find_next_tariff(self.view, MARKET)
+        last_length_s = last_length_s or self.market.slot_length_s
+        body = SetDayTariff(MARKET, start_s, slots, last_length_s, self.terms.build_tariff(day), 0)
+        self.accept(self.write(PRICES, Kind.DAY_TARIFF, body))
+        self.pass_barrier()
+
+    def plan(self, start_s=SLOT):
+        return find_plan(self.view, self.market, start_s)
+
+    def find_next(self):
+        def has_readings(start_s):
+            slot = self.value(slot_key(MARKET, start_s), SlotState)
+            return all_have_reported(self.view, MARKET, start_s, slot)
+
+        return find_next_phase(self.view, self.market, self.now_s, has_readings)
+
+    def run_until(self, time_s, sender=OPERATOR):
+        """Send every phase at the moment it is due, up to `time_s`; return the phases sent."""
+        sent = []
+        while (due := self.find_next()) is not None and due.due_s <= time_s:
+            if due.due_s > self.now_s:
+                self.now_s = due.due_s
+                continue
+            self.accept(self.write(sender, Kind.PHASE, due.build_body(self.view)))
+            sent.append(due)
+        self.now_s = time_s
+        return sent
