@@ -81,7 +81,7 @@ async def begin_anchoring(communities: Communities, engine: EnginePort) -> Ancho
     """
     driver, stations = ChainDriver.on(engine, SimulatedKeys(SEED)), list(communities.slaves)
     await driver.resume(stations)
-    if driver.phase == 0:
+    if await driver.read_phase() == 0:
         await driver.open(dict.fromkeys(stations, Role.SUBSTATION))
     ledgers = {
         name: [home / LEDGER for home in network.homes.values()]

@@ -57,8 +57,8 @@ from gridpact.ledger.rules.transactions import (
 )
 from gridpact.ledger.rules.voting import ELECTED, ELECTED_MIN, FIXED
 from gridpact.node import EnginePort, SimulatedKeys, Wallet
+from gridpact.node.client.submitter import NEVER_S
 from gridpact.simulation.runner.genesis import simulated_genesis
-from gridpact.simulation.runner.outbox import NEVER_S
 from gridpact.simulation.runner.registration import Joining, registration
 
 MARKET, SEALED_MARKET = "m", "sealed"

@@ -156,7 +156,7 @@ async def _measure(devices: int, days: int) -> Figures:
             load.wallet.genesis_hash = engine.genesis_hash
             fleet = _Fleet(load.members, Outbox(engine, load.wallet, MARKET))
             started = time.perf_counter()
-            await fleet.outbox.send_sound(load.registrations() + fleet.opening())
+            await fleet.outbox.send_sound([*load.registrations(), *fleet.opening()])
             for day in range(days):
                 await fleet.trade(day)
             traded = time.perf_counter()

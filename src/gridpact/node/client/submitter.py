@@ -8,7 +8,7 @@ as after a crash with transactions in flight, loses its nonce instead of being e
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, cast
 
@@ -108,36 +108,49 @@ class Submitter:
     async def _submit_once(
         self, written: Sequence[Written], position: Position | None = None
     ) -> list[Outcome]:
-        engine = self._engine
         phase, last_nonces = position or await self._read_position(written)
         last_nonces = dict(last_nonces)
-        signed, nonces = [], []
-        for author, kind, given_body, payload, expiry_s in written:
+        bodies, nonces = [], []
+        for author, _, given_body, _, _ in written:
             body = given_body
             if isinstance(body, MovePhase | Barrier):
                 phase = body.number or phase + 1
                 body = replace(body, number=phase)
-            nonce = last_nonces[author.party] = last_nonces.get(author.party, 0) + 1
-            sealed = b"" if payload is None else sealed_payload(author.salt(nonce), payload)
-            envelope = envelope_signed_by(
-                author.sign,
-                genesis_hash=engine.genesis_hash,
-                sender=author.party,
-                nonce=nonce,
-                kind=int(kind),
-                expiry_s=expiry_s,
-                body=body,
-                sealed=sealed,
-            )
-            signed.append((envelope, sealed))
-            nonces.append(nonce)
+            bodies.append(body)
+            last_nonces[author.party] = last_nonces.get(author.party, 0) + 1
+            nonces.append(last_nonces[author.party])
+        # `map` is lazy, so the engine verifies earlier signatures while later ones are made.
+        verdicts = await self.transmit(map(self._sign, written, bodies, nonces))
+        return list(map(Outcome, verdicts, nonces))
+
+    def _sign(self, transaction: Written, body: Wire, nonce: int) -> tuple[bytes, bytes]:
+        author, kind, _, payload, expiry_s = transaction
+        sealed = b"" if payload is None else sealed_payload(author.salt(nonce), payload)
+        envelope = envelope_signed_by(
+            author.sign,
+            genesis_hash=self._engine.genesis_hash,
+            sender=author.party,
+            nonce=nonce,
+            kind=int(kind),
+            expiry_s=expiry_s,
+            body=body,
+            sealed=sealed,
+        )
+        return envelope, sealed
+
+    async def transmit(self, signed: Iterable[tuple[bytes, bytes]]) -> list[Verdict]:
+        """Submit envelopes with their sealed payloads, and wait for the result of each."""
+        engine, ids, admissions = self._engine, [], []
         if isinstance(engine, RemoteEngine):  # concurrent calls share one request
-            admissions = await asyncio.gather(*(engine.submit(*item) for item in signed))
+            batch = list(signed)
+            ids = [sha256(envelope) for envelope, _ in batch]
+            admissions = await asyncio.gather(*(engine.submit(*item) for item in batch))
         else:
-            admissions = [await engine.submit(*item) for item in signed]
-        ids = [sha256(envelope) for envelope, _ in signed]
+            for envelope, sealed in signed:
+                ids.append(sha256(envelope))
+                admissions.append(await engine.submit(envelope, sealed))
         verdicts = dict(zip(ids, admissions, strict=True))
         admitted = [key for key, verdict in verdicts.items() if verdict == Verdict.ACCEPTED]
         for key, receipt in zip(admitted, await engine.receipts(admitted), strict=True):
             verdicts[key] = Verdict(receipt.verdict)
-        return [Outcome(verdicts[key], nonce) for key, nonce in zip(ids, nonces, strict=True)]
+        return [verdicts[key] for key in ids]

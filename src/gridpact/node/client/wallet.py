@@ -50,7 +50,7 @@ class Wallet:
         nonce = self._nonces[sender]
         sealed = b""
         if payload is not None:
-            sealed = sealed_payload(salt or self.keys.salt(sender, nonce), payload)
+            sealed = sealed_payload(salt or self.salt(sender, nonce), payload)
         unsigned = unsigned_envelope(
             sender=sender, nonce=nonce, kind=int(kind), expiry_s=expiry_s, body=body, sealed=sealed
         )
@@ -59,5 +59,12 @@ class Wallet:
     def signed(self, sender: str, unsigned: bytes) -> bytes:
         """Sign an envelope that has zeros in place of its signature."""
         digest = signing_digest(self.genesis_hash, unsigned)
-        signature = crypto_sign(digest, self.keys.pair(sender)[1])[:crypto_sign_BYTES]
-        return unsigned[:-crypto_sign_BYTES] + signature
+        return unsigned[:-crypto_sign_BYTES] + self.sign(sender, digest)
+
+    def sign(self, sender: str, digest: bytes) -> bytes:
+        """Return the sender's signature of a digest."""
+        return crypto_sign(digest, self.keys.pair(sender)[1])[:crypto_sign_BYTES]
+
+    def salt(self, sender: str, nonce: int) -> bytes:
+        """Return the payload salt of the sender's transaction with this nonce."""
+        return self.keys.salt(sender, nonce)

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from functools import partialmethod
 from typing import cast
+
+from nacl.bindings import crypto_sign_BYTES
 
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
@@ -29,11 +30,13 @@ from gridpact.node.engine.port import QueryResult, Refusal
 class UnsignedWallet(Wallet):
     """Writes transactions with zeros in place of signatures and salts."""
 
-    write = partialmethod(Wallet.write, salt=bytes(SALT_BYTES))
+    def sign(self, sender: str, digest: bytes) -> bytes:
+        """Return a signature of zeros."""
+        return bytes(crypto_sign_BYTES)
 
-    def signed(self, sender: str, unsigned: bytes) -> bytes:
-        """Return the envelope with its zero signature."""
-        return unsigned
+    def salt(self, sender: str, nonce: int) -> bytes:
+        """Return a salt of zeros."""
+        return bytes(SALT_BYTES)
 
 
 class MemoryEngine:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import starmap
 
 from gridpact.core.codec import Wire
 from gridpact.core.model import (
@@ -20,8 +21,8 @@ from gridpact.ledger.rules.keys import CLOCK, party_key
 from gridpact.ledger.rules.transactions import Kind, SetTariff
 from gridpact.node import EnginePort, SimulatedKeys, Wallet
 from gridpact.simulation.runner.genesis import simulated_genesis
-from gridpact.simulation.runner.outbox import Outbox
-from gridpact.simulation.runner.registration import Joining, registration
+from gridpact.simulation.runner.outbox import Outbox, Signed
+from gridpact.simulation.runner.registration import Joining, registering
 
 GRID_COMPANY = "grid-company"
 MARKET = "tracing"
@@ -58,18 +59,20 @@ class ChainDriver:
         """Attach to a chain made by `genesis_of_trace`; call `resume` if it is not new."""
         return cls(Outbox(engine, Wallet(keys, engine.genesis_hash), MARKET))
 
-    @property
-    def phase(self) -> int:
+    async def read_phase(self) -> int:
         """Return the number of the last barrier."""
-        return self._outbox.moved
+        (clock,) = await self.values([CLOCK])
+        return clock.phase if isinstance(clock, Clock) else 0
 
     async def open(self, roles: Mapping[str, Role | None], deposit_nano: int = 0) -> None:
         """Register parties by role; the grid operator deposits the maximum cost of a job."""
-        transactions = []
+        transactions: list[Signed] = []
         for name, role in roles.items():
             paid_nano = deposit_nano if name == GRID_COMPANY else 0
             joining = Joining(participant_id=name, role=role, deposit_nano=paid_nano)
-            transactions.extend(registration(self.wallet, joining))
+            transactions += starmap(
+                self._outbox.by_operator, registering(self.wallet.keys, joining)
+            )
         if not self._priced:
             tariff = SetTariff(self.market, self.now_s, SLOTS, TARIFF, 0)
             transactions.append(self._outbox.by(PRICE_AUTHORITY, Kind.TARIFF, tariff))
@@ -78,15 +81,15 @@ class ChainDriver:
         await self.barrier()
 
     async def resume(self, parties: Sequence[str]) -> None:
-        """Restore the phase number and the nonces of the operator and `parties` from the ledger."""
+        """Restore market time and the nonces of the operator and `parties` from the ledger."""
         names = [OPERATOR, *parties]
-        clock, *entries = await self.values([CLOCK, *map(party_key, names)])
+        entries = await self.values([party_key(name) for name in names])
         for name, party in zip(names, entries, strict=True):
             self.wallet.resume(name, party.nonce if isinstance(party, Party) else 0)
-        self._outbox.moved = clock.phase if isinstance(clock, Clock) else 0
-        self._priced = self.phase > 0
+        phase = await self.read_phase()
+        self._priced = phase > 0
         # A phase opens at most one slot, so this is past every slot opened so far.
-        self.now_s = START_S + self.phase * SLOT_S
+        self.now_s = START_S + phase * SLOT_S
 
     async def send(
         self, transactions: Iterable[tuple[str, Kind, Wire] | tuple[str, Kind, Wire, Wire]]

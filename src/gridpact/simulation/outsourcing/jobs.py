@@ -322,7 +322,7 @@ class _JobSimulation:
         keys = [key(GRID_COMPANY, self.number) for key in (open_job_key, ended_job_key)]
         jobs = [job for job in await self.driver.values(keys) if isinstance(job, TraceJob)]
         invariant(len(jobs) == 1, "a job is open or has ended")
-        step = JobStep(self.driver.phase, jobs[0].state, jobs[0].need)
+        step = JobStep(await self.driver.read_phase(), jobs[0].state, jobs[0].need)
         if not self.steps or (self.steps[-1].state, self.steps[-1].need) != (step.state, step.need):
             self.steps.append(step)
         return jobs[0]

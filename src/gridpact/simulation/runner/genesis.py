@@ -40,12 +40,12 @@ from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.transactions import Kind, SetDayTariff
 from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN, FIXED
 from gridpact.simulation.runner.outbox import Outbox, Signed
-from gridpact.simulation.runner.registration import Joining, registration
+from gridpact.simulation.runner.registration import Joining, registering
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from gridpact.node import SimulatedKeys, Wallet
+    from gridpact.node import SimulatedKeys
     from gridpact.simulation.runner.market_agents import MemberMeter
 
 ROLES = {
@@ -166,10 +166,11 @@ def simulated_genesis(
 
 
 def registrations(
-    scenario: Scenario, meters: Sequence[MemberMeter], wallet: Wallet
+    scenario: Scenario, meters: Sequence[MemberMeter], outbox: Outbox
 ) -> list[Signed]:
-    """Sign the registrations of members and meters; deposits apply at the first barrier."""
-    transactions = []
+    """Return the registrations of members and meters; deposits apply at the first barrier."""
+    keys = outbox.wallet.keys
+    transactions: list[Signed] = []
     for row, member in enumerate(scenario.members):
         account = member.account
         joining = Joining(
@@ -179,12 +180,12 @@ def registrations(
             deposit_nano=account.deposit_micro * 1000,
             meters=tuple(meter.meter_id for meter in meters if meter.row == row),
         )
-        transactions.extend(registration(wallet, joining))
+        transactions += [outbox.by_operator(*fields) for fields in registering(keys, joining)]
     return transactions
 
 
 def preferences(scenario: Scenario, outbox: Outbox) -> list[Signed]:
-    """Sign the members' areas and seller preferences."""
+    """Return the transactions that state the members' areas and seller preferences."""
     return [
         outbox.by_operator(
             Kind.PREFERENCE, StatePreference(member.participant_id, 0), member.preference

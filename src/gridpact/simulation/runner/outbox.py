@@ -1,40 +1,39 @@
-"""The outbox that signs and submits all transactions of a simulated population."""
+"""The outbox through which a simulated population submits its transactions."""
 
 from __future__ import annotations
 
-import asyncio
 import time
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from functools import cache, partial
+from itertools import groupby
+from typing import cast
 
-from gridpact.core.codec import Wire, sha256
+from gridpact.core.codec import Wire
 from gridpact.core.errors import invariant
-from gridpact.core.model import OPERATOR, Phase, Slot, Verdict
+from gridpact.core.model import OPERATOR, Phase, Slot, Verdict, uses_nonce
 from gridpact.ledger.rules.transactions import Kind, MovePhase
 from gridpact.node import EnginePort, Wallet
-from gridpact.node.rpc import RemoteEngine
+from gridpact.node.client.submitter import NEVER_S, Author, Outcome, Position, Submitter, Written
 
-NEVER_S = 2**40
-"""An expiry time far in the future, for transactions that are not tied to a slot."""
-
-Signed = tuple[bytes, bytes]
-"""(envelope, salt || payload)"""
+Signed = Written | tuple[bytes, bytes]
+"""A transaction from `Outbox.by`, or the envelope and sealed payload that a wallet wrote."""
 
 
-@dataclass(slots=True)
-class Outbox:
-    """Signs and submits the population's transactions, and counts their verdicts."""
+class Outbox(Submitter):
+    """A submitter that holds the keys of all simulated parties and counts result codes."""
 
-    engine: EnginePort
-    wallet: Wallet
-    market: str
-    verdicts: Counter[str] = field(default_factory=Counter)
-    """Number of submitted transactions by verdict name."""
-    clearing_s: float = 0.0
-    """Total time from gate closure to the receipt of `cleared`, in seconds."""
-    moved: int = 0
-    """Sequence number of the latest phase transaction."""
+    def __init__(self, engine: EnginePort, wallet: Wallet, market: str) -> None:
+        super().__init__(engine)
+        self.engine, self.wallet, self.market = engine, wallet, market
+        self.verdicts: Counter[str] = Counter()
+        """Number of submitted transactions by verdict name."""
+        self.clearing_s = 0.0
+        """Total time from gate closure to the receipt of `cleared`, in seconds."""
+        self.author = cache(self._author)
+
+    def _author(self, party: str) -> Author:
+        return Author(party, partial(self.wallet.sign, party), partial(self.wallet.salt, party))
 
     def by(
         self,
@@ -44,18 +43,17 @@ class Outbox:
         payload: Wire | None = None,
         *,
         expiry_s: int = NEVER_S,
-    ) -> Signed:
-        """Sign the sender's next transaction."""
-        return self.wallet.write(sender, kind, body, payload, expiry_s=expiry_s)
+    ) -> Written:
+        """Return a transaction of the sender; it gets its nonce and signature when it is sent."""
+        return Written(self.author(sender), kind, body, payload, expiry_s)
 
-    def by_operator(self, kind: Kind, body: Wire, payload: Wire | None = None) -> Signed:
-        """Sign the operator's next transaction."""
+    def by_operator(self, kind: Kind, body: Wire, payload: Wire | None = None) -> Written:
+        """Return a transaction of the operator."""
         return self.by(OPERATOR, kind, body, payload)
 
-    def phase(self, phase: Phase, first_start_s: int, slots: int) -> Signed:
-        """Sign a phase change for a range of slots; submit phase changes in signing order."""
-        self.moved += 1
-        body = MovePhase(self.market, self.moved, phase, first_start_s, slots, 0)
+    def phase(self, phase: Phase, first_start_s: int, slots: int) -> Written:
+        """Return a phase change for a range of slots; it is numbered when it is sent."""
+        body = MovePhase(self.market, 0, phase, first_start_s, slots, 0)
         return self.by_operator(Kind.PHASE, body)
 
     async def move(self, slots: Sequence[Slot], *phases: Phase) -> None:
@@ -65,31 +63,37 @@ class Outbox:
         if Phase.CLEARED in phases:
             self.clearing_s += time.perf_counter() - started
 
+    async def submit(
+        self, written: Sequence[Written], position: Position | None = None
+    ) -> list[Outcome]:
+        """Submit transactions, and return the result code and nonce of each."""
+        outcomes = await super().submit(written, position)
+        for transaction, (verdict, nonce) in zip(written, outcomes, strict=True):
+            if uses_nonce(verdict):  # Callers may also sign with the wallet itself.
+                self.wallet.resume(transaction.author.party, nonce)
+        return outcomes
+
+    async def transmit(self, signed: Iterable[tuple[bytes, bytes]]) -> list[Verdict]:
+        """Submit signed transactions and count their result codes."""
+        verdicts = await super().transmit(signed)
+        self.verdicts.update(verdict.name for verdict in verdicts)
+        return verdicts
+
+    async def send(self, transactions: Iterable[Signed]) -> list[Verdict]:
+        """Submit transactions, and wait until each is durable or rejected."""
+        verdicts: list[Verdict] = []
+        for unsigned, batch in groupby(transactions, key=lambda item: isinstance(item, Written)):
+            if unsigned:
+                outcomes = await self.submit(cast("list[Written]", list(batch)))
+                verdicts += [outcome.verdict for outcome in outcomes]
+            else:
+                verdicts += await self.transmit(cast("Iterable[tuple[bytes, bytes]]", batch))
+        return verdicts
+
     async def send_sound(self, transactions: Iterable[Signed]) -> None:
         """Submit transactions and raise InvariantError if any is rejected."""
         for verdict in await self.send(transactions):
-            invariant(verdict == Verdict.ACCEPTED, f"refused in a simulated run: {verdict.name}")
-
-    async def send(self, transactions: Iterable[Signed]) -> list[Verdict]:
-        """Submit transactions, wait until all are durable or rejected, and count the verdicts.
-
-        If `transactions` is a generator, signing overlaps with the validation of earlier ones.
-        """
-        order, admissions = [], []
-        # A remote engine batches concurrent submissions into one request.
-        if isinstance(self.engine, RemoteEngine):
-            batch = list(transactions)
-            order = [sha256(envelope) for envelope, _ in batch]
-            admissions = await asyncio.gather(*(self.engine.submit(*signed) for signed in batch))
-        else:
-            for envelope, sealed in transactions:
-                order.append(sha256(envelope))
-                admissions.append(await self.engine.submit(envelope, sealed))
-        verdicts = dict(zip(order, admissions, strict=True))
-        pending = [key for key, verdict in verdicts.items() if verdict == Verdict.ACCEPTED]
-        receipts = await self.engine.receipts(pending)
-        for transaction_id, receipt in zip(pending, receipts, strict=True):
-            verdicts[transaction_id] = Verdict(receipt.verdict)
-        results = [verdicts[transaction_id] for transaction_id in order]
-        self.verdicts.update(verdict.name for verdict in results)
-        return results
+            invariant(
+                verdict == Verdict.ACCEPTED,
+                f"the ledger rejected a transaction of the simulation: {verdict.name}",
+            )

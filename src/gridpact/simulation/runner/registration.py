@@ -15,7 +15,7 @@ from gridpact.ledger.rules.transactions import (
     RegisterMeter,
     RegisterParticipant,
 )
-from gridpact.simulation.runner.outbox import NEVER_S, Signed
+from gridpact.node.client.submitter import NEVER_S
 
 if TYPE_CHECKING:
     from gridpact.core.codec import Wire
@@ -39,7 +39,9 @@ class Joining:
     """Party that may report readings on behalf of the meters."""
 
 
-def registration(wallet: Wallet, joining: Joining, submitted_ms: int = 0) -> list[Signed]:
+def registration(
+    wallet: Wallet, joining: Joining, submitted_ms: int = 0
+) -> list[tuple[bytes, bytes]]:
     """Sign the transactions that register a participant, effective at the first barrier."""
     return [
         wallet.write(OPERATOR, kind, body, payload, expiry_s=NEVER_S)

@@ -134,9 +134,7 @@ class DayTrader:
         Returns:
             The result of each slot, in time order.
         """
-        await self.outbox.send_sound(
-            registrations(self.scenario, self.players.meters, self.outbox.wallet)
-        )
+        await self.outbox.send_sound(registrations(self.scenario, self.players.meters, self.outbox))
         await self.outbox.send_sound(preferences(self.scenario, self.outbox))
         if self._routes is not None:
             body = SetRoutes(self.scenario.market_id, 0)

@@ -76,7 +76,7 @@ async def _clear_hour(folder: Path, market: Market, clearings: Sequence[Submissi
         wallet = Wallet(keys, engine.genesis_hash)
         trader = DayTrader(engine, scenario, profiles, wallet)
         outbox, first = trader.outbox, profiles.slots[0]
-        await outbox.send_sound(registrations(scenario, trader.players.meters, wallet))
+        await outbox.send_sound(registrations(scenario, trader.players.meters, outbox))
         await outbox.send_sound(tariffs(scenario, profiles, trader.prices, outbox, 0))
         await outbox.move(profiles.slots, Phase.OPEN)
         place = PlaceBid(outbox.market, first.start_s)

@@ -35,9 +35,9 @@ from gridpact.lab.workload import Signed, Workload, send
 from gridpact.ledger.anchoring.types import AnchorBlocks, AnchorPayload, RegisterChain
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import EmbeddedEngine, SimulatedKeys
+from gridpact.node.client.submitter import NEVER_S
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.simulation.outsourcing.driver import ChainDriver, genesis_of_trace
-from gridpact.simulation.runner.outbox import NEVER_S
 
 COMMUNITIES = (1, 2, 4, 8, 16, 32, 64)
 ORDERS = 100

@@ -38,8 +38,9 @@ if TYPE_CHECKING:
     from gridpact.core.model import Profiles, Scenario, Slot, SlotPrices, TradeCut
     from gridpact.ledger.rules.genesis import Market
     from gridpact.markets.blocks.book import Book
+    from gridpact.node.client.submitter import Written
     from gridpact.simulation.agents.home_state import Run
-    from gridpact.simulation.runner.outbox import Outbox, Signed
+    from gridpact.simulation.runner.outbox import Outbox
 
 NOTHING = Quote(Side.BID, 0, 0)
 
@@ -178,15 +179,18 @@ class BlockPlayers(HomePlayers):
                         member.participant_id, Kind.SLOT_QUOTES, 0, QuotesPayload(own_quotes)
                     )
                 )
-        placed = {}
-        for load in loads:
-            sender = members[load.row].participant_id
-            placed[sender, self._outbox.wallet.next_nonce(sender)] = load
-            signed.append(self._write(sender, Kind.BLOCK_ORDER, load.first, load.order))
-        await self._outbox.send(signed)
-        return placed
+        senders = [members[load.row].participant_id for load in loads]
+        blocks = [
+            self._write(sender, Kind.BLOCK_ORDER, load.first, load.order)
+            for sender, load in zip(senders, loads, strict=True)
+        ]
+        outcomes = (await self._outbox.submit(signed + blocks))[len(signed) :]
+        return {
+            (sender, outcome.nonce): load
+            for sender, outcome, load in zip(senders, outcomes, loads, strict=True)
+        }
 
-    def _write(self, sender: str, kind: Kind, first: int, payload: Wire) -> Signed:
+    def _write(self, sender: str, kind: Kind, first: int, payload: Wire) -> Written:
         start_s = self._slots[self._today.start + first].start_s
         body = PlaceOrder(self._scenario.market_id, start_s)
         return self._outbox.by(sender, kind, body, payload, expiry_s=start_s)

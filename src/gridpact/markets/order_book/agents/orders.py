@@ -18,6 +18,7 @@ from gridpact.ledger.rules.transactions import (
     SealOrder,
     order_commitment,
 )
+from gridpact.node.client.submitter import Written
 from gridpact.operations.agents.quoting import quoted_by_limits
 from gridpact.simulation.agents import first_shade, next_shade, quotes
 from gridpact.simulation.runner.unfunded_orders import DryAccounts
@@ -109,37 +110,38 @@ class OrderSender:
 
     async def _seal(self, start_s: int, orders: Sequence[PlacedOrder]) -> list[_SealedOrder]:
         """Submit the hash commitment of each order, and return the accepted ones."""
-        wallet, market = self._outbox.wallet, self._scenario.market_id
-        sealed, sent = [], []
+        keys, market = self._outbox.wallet.keys, self._scenario.market_id
+        quoted, sent = [], []
         for quote in orders:
             sender = quote.participant_id
-            nonce = wallet.next_nonce(sender)
-            salt = wallet.keys.salt(sender, nonce)
+            salt = keys.salt(sender, self._outbox.wallet.next_nonce(sender))
             hashed = sha256(salt + encode(_payload(quote)))
             body = SealOrder(market, start_s, order_commitment(sender, market, start_s, hashed))
-            sealed.append(_SealedOrder(quote, nonce, salt))
+            quoted.append((quote, salt))
             sent.append(self._outbox.by(sender, Kind.SEALED_ORDER, body, expiry_s=start_s))
-        verdicts = await self._outbox.send(sent)
+        outcomes = await self._outbox.submit(sent)
+        verdicts = (outcome.verdict for outcome in outcomes)
         self.dry.count((quote.participant_id for quote in orders), verdicts)
-        results = zip(sealed, verdicts, strict=True)
-        return [pending for pending, verdict in results if verdict == Verdict.ACCEPTED]
+        return [
+            _SealedOrder(quote, nonce, salt)
+            for (quote, salt), (verdict, nonce) in zip(quoted, outcomes, strict=True)
+            if verdict == Verdict.ACCEPTED
+        ]
 
     async def reveal(self, index: int) -> None:
         """Reveal the slot's sealed orders after gate closure."""
         start_s = self._profiles.slots[index].start_s
         verdicts = await self._outbox.send(
-            self._outbox.wallet.write(
-                pending.quote.participant_id,
-                Kind.REVEAL,
-                RevealOrder(self._scenario.market_id, start_s, pending.nonce),
-                _payload(pending.quote),
-                expiry_s=start_s,
-                salt=pending.salt,
-            )
-            for pending in self._pending
+            self._revelation(pending, start_s) for pending in self._pending
         )
         self.dry.count((pending.quote.participant_id for pending in self._pending), verdicts)
         self._pending = []
+
+    def _revelation(self, order: _SealedOrder, start_s: int) -> Written:
+        """Return the transaction that reveals an order, with the salt of its commitment."""
+        author = replace(self._outbox.author(order.quote.participant_id), salt=lambda _: order.salt)
+        body = RevealOrder(self._scenario.market_id, start_s, order.nonce)
+        return Written(author, Kind.REVEAL, body, _payload(order.quote), start_s)
 
     def learn(self, ordered_wh: Sequence[int], traded_wh: Sequence[int]) -> None:
         """Update the bid shading of adaptive members from their ordered and traded energy."""
