@@ -7,6 +7,7 @@ Anyone can audit the ledger, and an interrupted command is completed by running 
 from __future__ import annotations
 
 import shlex
+import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
@@ -16,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.consistency import check_against_ledger, record_ledger_position
 from gridpact.community.database.invoices import select_closed_periods
-from gridpact.community.settings import PROFILE_FILE, Settings, read_settings
+from gridpact.community.settings import PROFILE_FILE, SHARING, Settings, read_settings
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import LOCK, take_lock, write_atomically, written_aside
@@ -24,6 +25,7 @@ from gridpact.core.model import Clock, Party, Role, Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
 from gridpact.ledger.days.types import CommunityDay
+from gridpact.ledger.rules.clock import compute_market_time_s
 from gridpact.ledger.rules.genesis import (
     FallbackRule,
     Genesis,
@@ -34,6 +36,7 @@ from gridpact.ledger.rules.genesis import (
 )
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, RULES, RulesInForce, claim_key, party_key
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
 from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingKey, SharingRules, sharing_rules
 from gridpact.node.client.submission import send
@@ -54,7 +57,7 @@ INTERVAL_S = 900
 AT_ONCE = 5_000
 """Maximum number of transactions per write, so that they fit one block with their barrier."""
 _ROLES = Role.OPERATOR | Role.METERING_OPERATOR | Role.VALIDATOR
-_LIMITS = Limits(
+LIMITS = Limits(
     envelope_bytes=4096, payload_bytes=250_000, block_transactions=10_000, slots_per_phase=4096
 )
 
@@ -93,14 +96,8 @@ def create(
     Raises:
         InputError: the folder is there and not empty, or the passphrase is.
     """
-    if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
-        raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
-    with written_aside(folder) as aside:
-        write_atomically(aside / SETTINGS, settings.encode())
-        if profile is not None:
-            write_atomically(aside / PROFILE_FILE, profile.read_bytes())
-        public_key = new_key(aside / KEY, passphrase)
-        market = Market(MARKET, INTERVAL_S, "sharing", SharingRules(key, MIDDLE, [], []))
+    with create_folder(folder, settings, passphrase, profile) as aside:
+        market = Market(MARKET, INTERVAL_S, SHARING, SharingRules(key, MIDDLE, [], []))
         genesis = Genesis(
             version=GENESIS_VERSION,
             app_version=RULES_VERSION,
@@ -109,15 +106,40 @@ def create(
             network="",
             previous=b"",
             markets=[market],
-            parties=[GenesisParty(OFFICE, public_key, int(_ROLES))],
+            parties=[GenesisParty(OFFICE, public_key(aside / KEY), int(_ROLES))],
             validators=[Validator(OFFICE, 1)],
-            limits=_LIMITS,
+            limits=LIMITS,
             fallback=FallbackRule(quorum=1, delay_s=86_400),
         )
-        with closing(LedgerStore.create(aside / LEDGER, genesis)) as store:
-            LiveLedger(store, EMBEDDED)  # writes the first state
-            record_ledger_position(aside, store)
+        create_ledger(aside, genesis, EMBEDDED)
         finish(aside)
+
+
+def require_empty(folder: Path) -> None:
+    """Raise InputError unless the folder is absent or empty."""
+    if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
+        raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
+
+
+@contextmanager
+def create_folder(
+    folder: Path, settings: str, passphrase: bytes | None, profile: Path | None
+) -> Iterator[Path]:
+    """Yield a temporary folder with the settings and a new office key, which becomes `folder`."""
+    require_empty(folder)
+    with written_aside(folder) as aside:
+        write_atomically(aside / SETTINGS, settings.encode())
+        if profile is not None:
+            write_atomically(aside / PROFILE_FILE, profile.read_bytes())
+        new_key(aside / KEY, passphrase)
+        yield aside
+
+
+def create_ledger(folder: Path, genesis: Genesis, engine: str) -> None:
+    """Create a community's ledger and the office's database."""
+    with closing(LedgerStore.create(folder / LEDGER, genesis)) as store:
+        LiveLedger(store, engine)  # writes the first state
+        record_ledger_position(folder, store)
 
 
 def check_currency(settings: Settings, currency: str) -> None:
@@ -128,6 +150,17 @@ def check_currency(settings: Settings, currency: str) -> None:
             "change them back, or create a new community with --tax-profile",
             wanted=settings.currency,
             actual=currency,
+        )
+        raise InputError([Problem(SETTINGS, message)])
+
+
+def _require_same(key: str, wanted: str, actual: str) -> None:
+    if wanted != actual:
+        message = Message(
+            "{key} is {wanted}, but the ledger was created with {actual}; change it back",
+            key=key,
+            wanted=wanted,
+            actual=actual,
         )
         raise InputError([Problem(SETTINGS, message)])
 
@@ -161,6 +194,8 @@ class Office:
     genesis_rules: int = RULES_VERSION
     """Version of the rules with which the ledger started."""
     genesis: Genesis = field(init=False)
+    header_time_s: int = 0
+    """Time of the last block, which a stepped rehearsal clock shows."""
 
     @classmethod
     def open(cls, folder: Path) -> Office:
@@ -185,6 +220,26 @@ class Office:
     def is_trading(self) -> bool:
         """Whether members trade in a market instead of sharing energy by a key."""
         return self.settings.is_trading
+
+    def require_trading(self) -> None:
+        """Raise InputError if the community shares energy by a key."""
+        if not self.is_trading:
+            text = "has no market, since its members share energy; see `community init --market`"
+            raise InputError([Problem(str(self.folder), text)])
+
+    @property
+    def is_rehearsal(self) -> bool:
+        """Whether the ledger runs on a rehearsal clock."""
+        return self.genesis.rehearsal is not None
+
+    def now_s(self) -> int:
+        """Return the market time in Unix seconds: the wall clock, or the rehearsal clock."""
+        return compute_market_time_s(self.genesis, time.time(), self.header_time_s)
+
+    @property
+    def terms(self) -> TermsHistory:
+        """The market terms of a trading community."""
+        return self.value(terms_key(MARKET), TermsHistory) or TermsHistory(self.genesis.terms)
 
     @property
     def market(self) -> Market:
@@ -227,15 +282,12 @@ class Office:
             self.genesis_hash = genesis_hash(store.genesis)
             self.genesis_rules = store.genesis.app_version
             self.genesis = store.genesis
-        if self.settings.market != self.market.mechanism:
-            text = Message(
-                "the settings name the market {wanted}, but the ledger was created for {actual}; "
-                "change them back",
-                wanted=self.settings.market,
-                actual=self.market.mechanism,
-            )
-            raise InputError([Problem(SETTINGS, text)])
-        if not self.is_trading:
+            self.header_time_s = store.record(height).time_s if (height := store.height()) else 0
+        _require_same("market", self.settings.market, self.market.mechanism)
+        if self.is_trading:
+            _require_same("time_zone", self.settings.time_zone, self.terms.terms[0].time_zone)
+            self.settings = self.settings.apply_terms(self.terms)
+        else:
             key = sharing_rules(self.market).key
             self.sharing_key = next(name for name, each in KEYS.items() if each == key)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from datetime import date
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import msgspec
 from msgspec import Meta
@@ -18,6 +18,7 @@ from gridpact.community.invoicing.tax_profile import (
 )
 from gridpact.community.tariffs.fees import Fee
 from gridpact.community.tariffs.prices import (
+    MICRO_PER_CENT,
     SHARED_CENTS,
     Cents,
     Prices,
@@ -25,7 +26,7 @@ from gridpact.community.tariffs.prices import (
     steps_of,
 )
 from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX, TimePrice, TimePriceKey
-from gridpact.community.tariffs.validation import check_dates, check_tariffs
+from gridpact.community.tariffs.validation import ENERGY_PRICES, check_dates, check_tariffs
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, check_language
 from gridpact.energy.tables.calendar import parse_zone
@@ -35,6 +36,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from datetime import tzinfo
     from pathlib import Path
+
+    from gridpact.ledger.rules.terms import TermsHistory
 
 PROFILE_FILE = "tax-profile.toml"
 """Name under which a new community keeps its own tax profile."""
@@ -90,6 +93,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     prices: Prices
     market: str = SHARING
     """Name of the market, which is fixed at founding. Releases before trading reject this key."""
+    certificates: Literal["", "granular", "eu-go", "cn-gec"] = ""
+    """Scheme of a trading community's green certificates; empty for none."""
     sender: Sender = Sender()
     mail: Mail = Mail()
     country: Annotated[str, Meta(pattern="^[A-Z]{2}$")] = "AT"
@@ -129,6 +134,22 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     def is_trading(self) -> bool:
         """Whether members trade in a market instead of sharing energy by a key."""
         return self.market != SHARING
+
+    def apply_terms(self, history: TermsHistory) -> Settings:
+        """Return the settings with the prices and correction period of a market's terms."""
+        prices = {
+            name: {
+                date.fromisoformat(terms.first_day): getattr(terms, f"{name}_micro_per_kwh")
+                / MICRO_PER_CENT
+                for terms in history.terms
+            }
+            for name in ("retail", "feed_in", "network_fee")
+        }
+        return msgspec.structs.replace(
+            self,
+            prices=msgspec.structs.replace(self.prices, **prices),
+            correction_days=max(terms.correction_days for terms in history.terms),
+        )
 
     @property
     def tax(self) -> TaxProfile:
@@ -188,8 +209,12 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
         profile = read_profile(_locate_profile(table["tax_profile"], folder or path.parent))
         defaults = {"country": profile.country, "currency": profile.currency}
         table = defaults | table | {"tax_profile": profile}
-    if problems := [Problem(f"{path.name}, {key}", text) for key, text in check_dates(table)]:
+    errors = (*check_dates(table), *_check_market_keys(table))
+    if problems := [Problem(f"{path.name}, {key}", text) for key, text in errors]:
         raise InputError(problems)
+    if table.get("market", SHARING) != SHARING and isinstance(table.get("prices", {}), dict):
+        # `Settings.apply_terms` fills in the prices that the ledger has.
+        table["prices"] = dict.fromkeys(ENERGY_PRICES, 0.0) | table.get("prices", {})
     try:
         found = msgspec.convert(table, Settings, strict=True)
     except msgspec.ValidationError as error:
@@ -213,6 +238,21 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
     if problems:
         raise InputError(problems)
     return found
+
+
+def _check_market_keys(table: dict[str, Any]) -> Iterator[tuple[str, Message]]:
+    """Yield the keys that would have no effect in the community's market."""
+    if table.get("market", SHARING) == SHARING:
+        if table.get("certificates"):
+            yield "certificates", Message("applies only if members trade; remove it")
+        return
+    prices = table["prices"] if isinstance(table.get("prices"), dict) else {}
+    for key in (*ENERGY_PRICES, "tariffs", "time_of_day", "correction_days"):
+        if key in prices or table.get(key):
+            message = Message(
+                "has no effect in a market; remove it, and see `gridpact community terms`"
+            )
+            yield key, message
 
 
 def _locate_profile(name: object, folder: Path) -> Path:
@@ -262,13 +302,30 @@ billing = "month"        # or "two-months", "quarter", "year"; to change it from
 due_days = 14
 netting = false          # true: only the difference of invoice and credit note is paid
 payout_after_collection = false  # true: pay out only once the direct debits are booked
-correction_days = 90     # after its end, a day can be corrected for so long
+{market}
 wait_for_final_values = true  # false: also bill the grid operator's provisional values (L3)
 {vat}
 notes = []               # sentences on every document, in quotation marks
 # grid_co2_g_per_kwh =   # grams of CO2 for a kWh from the grid, for a comparison on the pages of
                          # `gridpact serve`: electricity suppliers print theirs on the bill
 
+{prices}
+[sender]                 # on documents
+street = ""
+post_code = ""
+town = ""
+tax_number = ""          # or vat_id
+iban = ""
+creditor_id = ""         # for direct debits
+email = ""
+
+[mail]                   # for `gridpact community send`
+server = ""              # such as "smtp.example.org"
+port = 587               # or 465; encrypted
+user = ""
+"""
+_SHARING_KEYS = "correction_days = 90     # after its end, a day can be corrected for so long"
+_SHARING_PRICES = """\
 # Both sides gain if `shared` is above `feed_in` and, with VAT, below `retail` less `network_fee`.
 [prices]                 # cents per kWh; without VAT, except `retail` and `network_fee`
 shared = {shared}              # what members pay for energy of the community
@@ -286,20 +343,13 @@ fee_per_month = 0        # {currency}, of each member
 [tariffs]                # cents per kWh in place of `shared` and `delivered`, by the member table's
 # Haushalt = 14          # tariff; below what others get, the community pays the difference
 # Firma = {{2026-01-01 = 13, 2027-01-01 = 15}}
-
-[sender]                 # on documents
-street = ""
-post_code = ""
-town = ""
-tax_number = ""          # or vat_id
-iban = ""
-creditor_id = ""         # for direct debits
-email = ""
-
-[mail]                   # for `gridpact community send`
-server = ""              # such as "smtp.example.org"
-port = 587               # or 465; encrypted
-user = ""
+"""
+_TRADING_KEYS = """\
+market = {market}       # fixed; `gridpact community terms` shows its prices and timetable
+certificates = {certificates}        # "granular", "eu-go" or "cn-gec"; fixed once it is set"""
+_TRADING_PRICES = """\
+[prices]
+fee_per_month = 0        # {currency}, of each member
 """
 
 
@@ -310,6 +360,8 @@ def example(
     profile: TaxProfile | None = None,
     *,
     own_profile: bool = False,
+    market: str = SHARING,
+    certificates: str = "",
 ) -> str:
     """Write the settings of a new community, by default in Austria.
 
@@ -323,10 +375,15 @@ def example(
     status = "small_business" if "small_business" in profile.vat else next(iter(profile.vat))
     vat = f"vat = {msgspec.json.encode(status).decode()}"
     texts = {"name": name, "time_zone": time_zone, "language": language}
+    keys, prices = _SHARING_KEYS, _SHARING_PRICES
+    if market != SHARING:
+        quoted = (msgspec.json.encode(text).decode() for text in (market, certificates))
+        keys = _TRADING_KEYS.format(**dict(zip(("market", "certificates"), quoted, strict=True)))
+        prices = _TRADING_PRICES
     return TEMPLATE.format(
-        shared=SHARED_CENTS,
+        market=keys,
+        prices=prices.format(shared=SHARED_CENTS, currency=profile.currency),
         country=country,
-        currency=profile.currency,
         vat=f'{vat:24} # or another status of the tax profile, such as "standard"',
         **{key: msgspec.json.encode(text).decode() for key, text in texts.items()},
     )

@@ -48,6 +48,8 @@ class Listing(NamedTuple):
     """The operator's duty that supplies solver results: a `gridpact.operations.duty.Duty`."""
     agent: str = ""
     """Agent of real members: a `gridpact.operations.agents.contract.MarketAgent`."""
+    definition: str = ""
+    """Builder of a new community's `Market` from its id and slot length; none for an order book."""
 
 
 _BOOK_PLAYERS = "gridpact.markets.order_book.agents.households:OrderBookPlayers"
@@ -115,6 +117,7 @@ MARKETS = {
         "Bargaining: microgrids share what storage, turbines and green demand gain together",
         "[AEPS22]",
         ledger="gridpact.markets.microgrid.market:MICROGRID",
+        definition="gridpact.markets.microgrid.rules:microgrid_market",
         playing="gridpact.markets.microgrid.agents.operators:MicrogridPlayers",
         report="gridpact.markets.microgrid.report.page:MicrogridReport",
         settings="gridpact.markets.microgrid.io.settings:MicrogridSettings",
@@ -134,6 +137,7 @@ MARKETS = {
         "Bilateral: two members sign a contract a day ahead, and who does not keep it pays",
         "[XIONG23]",
         ledger="gridpact.markets.bilateral.market:BILATERAL",
+        definition="gridpact.markets.bilateral.rules:bilateral_market",
         playing="gridpact.markets.bilateral.agents.households:BilateralPlayers",
         report="gridpact.markets.bilateral.report.page:BilateralReport",
         settings="gridpact.markets.bilateral.io.settings:BilateralSettings",
@@ -142,6 +146,7 @@ MARKETS = {
         "Requests: consumers request energy, and neighbours offer it around a suggested price",
         "[CESDT23]",
         ledger="gridpact.markets.requests.market:REQUESTS",
+        definition="gridpact.markets.requests.rules:request_market",
         playing="gridpact.markets.requests.agents.households:RequestPlayers",
         report="gridpact.markets.requests.report.page:RequestReport",
         settings="gridpact.markets.requests.io.settings:RequestSettings",
@@ -150,6 +155,7 @@ MARKETS = {
         "Blocks: all slots of a day clear together, and an order may want several or none",
         "[EUPHEMIA]",
         ledger="gridpact.markets.blocks.market:BLOCKS",
+        definition="gridpact.markets.blocks.terms:block_market",
         playing="gridpact.markets.blocks.agents.households:BlockPlayers",
         report="gridpact.markets.blocks.report.page:BlockReport",
         settings="gridpact.markets.blocks.io.settings:BlockSettings",

@@ -58,7 +58,7 @@ def identify_members(
     members = (*(person.member for person in known), *(entry.member for entry in entries))
     numbers = count_unused_numbers(member.party.id for member in members)
     people = []
-    for index, (member, _, _) in enumerate(entries):
+    for index, (member, *_) in enumerate(entries):
         if person := matches.get(index):
             people.append(msgspec.structs.replace(person, member=_continue(person.member, member)))
         else:

@@ -22,11 +22,14 @@ from gridpact.community.readings.gaps import days_with_readings, unread_points
 from gridpact.community.readings.operator_points import contradictions, latest_points
 from gridpact.community.readings.settlement import settling
 from gridpact.community.readings.staleness import describe_waiting_days, find_stale_days
+from gridpact.community.trading.connections import plan_connections, write_buses
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.ledger.certificates.keys import listed_key, zone_key
+from gridpact.ledger.certificates.transactions import OpenZone, RegisterDevice
 from gridpact.ledger.days.types import ReportDay, SetMembership, SettleDay
 from gridpact.ledger.rules.keys import party_key
-from gridpact.ledger.rules.transactions import RegisterParticipant
+from gridpact.ledger.rules.transactions import RegisterMeter, RegisterParticipant
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -50,6 +53,8 @@ class Update(NamedTuple):
     changes: list[Correction]
     """Amounts that change for days that were already invoiced."""
     tasks: list[Task]
+    buses: dict[str, str]
+    """Bus of the grid model by member id; empty without a model."""
 
     @property
     def corrections(self) -> list[str]:
@@ -70,7 +75,13 @@ def update_of(office: Office, path: Path) -> Update:
     """
     settings, known = office.settings, read_people(office.folder)
     has_vat_id = bool(settings.sender.vat_id or settings.sender.register_id)
-    table = read_members(path, settings.country, settings.tax_profile, has_vat_id=has_vat_id)
+    table = read_members(
+        path,
+        settings.country,
+        settings.tax_profile,
+        has_vat_id=has_vat_id,
+        with_sites=office.is_trading,
+    )
     people = _identify(office, known, table)
     tasks = plan_enrolment(office, people)
     with_new_terms = {
@@ -81,6 +92,11 @@ def update_of(office: Office, path: Path) -> Update:
     if not tasks:
         days -= open_days - find_stale_days(office, people).keys()
     remarks = _warn_about_table(office, table, people)
+    buses = {}
+    if office.is_trading:
+        connecting, buses, warnings = plan_connections(office, people, table.entries)
+        tasks += connecting
+        remarks += warnings
     try:
         require_issued(office)
     except InputError as error:  # a bill must not change between its draft and its number
@@ -112,6 +128,7 @@ def update_of(office: Office, path: Path) -> Update:
         ],
         changes=list(corrections(office, people, tasks)),
         tasks=tasks,
+        buses=buses,
     )
 
 
@@ -156,6 +173,8 @@ def _warn_about_table(
 def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     """Write an update to the database and then to the ledger. It can be repeated after a crash."""
     write_people(office.folder, update.people)
+    if update.buses:
+        write_buses(office.folder, update.buses)
     office.finish(key)
     tasks = [task for task in update.tasks if not _is_registered(office, task)]
     # Readings are accepted only for a member whose terms took effect in an earlier block.
@@ -165,6 +184,12 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
 
 
 def _is_registered(office: Office, task: Task) -> bool:
-    """Check whether an interrupted command has already registered this member."""
-    body = task.body
-    return isinstance(body, RegisterParticipant) and party_key(body.participant) in office.entries
+    """Check whether an interrupted command has already made this registration."""
+    match task.body:
+        case RegisterParticipant(participant=party) | RegisterMeter(meter=party):
+            return party_key(party) in office.entries
+        case RegisterDevice(device=device):
+            return listed_key(device) in office.entries
+        case OpenZone(market=market, zone=zone):
+            return zone_key(market, zone) in office.entries
+    return False

@@ -16,6 +16,7 @@ from gridpact.community.membership import cells
 from gridpact.community.membership.columns import KNOWN_COLUMNS, columns_of, plain_name
 from gridpact.community.membership.row_groups import ADDRESS, find_row, group_rows
 from gridpact.community.membership.rows import Row, mark_percentages, read_holdings
+from gridpact.community.membership.sites import Site, find_site_columns, read_site
 from gridpact.community.membership.types import Holding, Member, count_unused_numbers, key_of
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
@@ -40,6 +41,7 @@ class TableEntry(NamedTuple):
     """The member's first row."""
     place: str
     """File and row, for messages."""
+    site: Site
 
 
 class MemberTable(NamedTuple):
@@ -62,7 +64,12 @@ class MemberTable(NamedTuple):
 
 
 def read_members(
-    path: Path, country: str = "AT", profile: TaxProfile | None = None, *, has_vat_id: bool = True
+    path: Path,
+    country: str = "AT",
+    profile: TaxProfile | None = None,
+    *,
+    has_vat_id: bool = True,
+    with_sites: bool = False,
 ) -> MemberTable:
     """Read a member table.
 
@@ -70,6 +77,7 @@ def read_members(
         country: the community's, for rows that name none.
         profile: gives the currency and the words for VAT statuses; Austria's by default.
         has_vat_id: whether the community has the VAT id that reverse charge requires.
+        with_sites: whether to read plants and buses, which only a market uses.
     Raises:
         InputError: every problem of the table.
     """
@@ -77,6 +85,8 @@ def read_members(
     table = open_table(path, known_columns=KNOWN_COLUMNS)
     names, point_columns, language = columns_of(table)
     columns = names | {name: name for name in point_columns}
+    if with_sites:
+        columns |= find_site_columns(table.header)
     header = shown(", ".join(table.header))
     if not columns.keys() & {"name", "first", "last"}:
         message = "has no column with names of members; name one 'Name'; its columns: "
@@ -105,10 +115,8 @@ def read_members(
                 holdings.append(holding)
                 if holding.takes_part:
                     terms[key_of(holding.point)].append((holding, name, row))
-        line = group[0].line
-        entries.append(
-            TableEntry(reader.read(name, group, holdings), line, problem_log.place(line))
-        )
+        line, member = group[0].line, reader.read(name, group, holdings)
+        entries.append(TableEntry(member, line, problem_log.place(line), read_site(name, group)))
     for point_terms in terms.values():
         _check_overlaps(point_terms)
     if not entries and not problem_log.count:

@@ -12,6 +12,7 @@ from gridpact.community.readings.holders import assign_readings, plan_moves
 from gridpact.community.tariffs.time_of_day import plan_windows
 from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.ledger.days.types import SettleDay, SettleTimedDay
+from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.transactions import Kind
 
 if TYPE_CHECKING:
@@ -38,6 +39,8 @@ def first_unbilled_day(office: Office) -> date:
 
 def repriced_days(office: Office) -> list[date]:
     """Return the settled days whose common price has changed in the settings."""
+    if office.is_trading:
+        return []
     unbilled = first_unbilled_day(office)
     return [
         day
@@ -93,8 +96,11 @@ def settling(
             elif not (readings.allocated_wh or readings.sold_wh):
                 stated = False
         if missing:
-            waiting[day] = list(missing.values())
+            if _awaits_files(office, day):
+                waiting[day] = list(missing.values())
             continue
+        if office.is_trading:
+            continue  # the node settles its slots
         period = office.settings.period(max(day, unbilled))  # closed bills take no more lines
         prices = _choose_prices(office, day, known, unbilled)
         fields = (MARKET, day.isoformat(), period, *prices, int(stated), 0)
@@ -103,6 +109,14 @@ def settling(
             kind, body = Kind.SETTLE_TIMED_DAY, SettleTimedDay(*fields, timed)
         tasks.append(Task(kind, body, None, f"settlement of {day}"))
     return Settling(tasks, waiting)
+
+
+def _awaits_files(office: Office, day: date) -> bool:
+    """Return whether a day is billed, and by the readings in the grid operator's files."""
+    if not office.is_trading:
+        return True
+    terms = office.terms.on(day.isoformat())
+    return terms.first_day <= day.isoformat() and terms.readings is ReadingSource.METERING_OPERATOR
 
 
 def _choose_prices(

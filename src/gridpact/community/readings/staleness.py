@@ -40,7 +40,7 @@ def find_stale_days(
 ) -> dict[date, list[str]]:
     """Return the stale days up to `last_day`, each with the members whose readings it lacks."""
     days = [day for day in office.open_days() if day <= last_day]
-    if not days:
+    if not days or office.is_trading:  # a market's changed days are billed again before closing
         return {}
     tasks, stale = settling(office, people, days, {})
     _, changed_days = simulate(office, [*plan_enrolment(office, people), *tasks])

@@ -18,6 +18,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically, write_durably
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.genesis import Genesis
+from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.replica.folders import GENESIS, check_genesis, make_keys, read_genesis
 from gridpact.node.replica.settings import (
     NODE,
@@ -87,7 +88,8 @@ def _write_home(
     home: Path, genesis: Path, settings: ReplicaSettings, name: str, host: str, port: int
 ) -> ReplicaMember:
     """Write a home folder whose members are those of `settings` plus the new validator."""
-    if home.exists() and any(home.iterdir()):
+    # A community's validator needs its duty key before the genesis file exists.
+    if home.exists() and any(path.name != DUTY_KEY for path in home.iterdir()):
         raise InputError([Problem(str(home), "is not empty; choose a new folder")])
     own = msgspec.structs.replace(settings, name=name, trace=False, listen_host="", listen_port=0)
     own = msgspec.structs.replace(own, metrics_port=0, changes=[])

@@ -62,63 +62,6 @@ FileForm = Annotated[
 DRY_RUN = "a dry run: nothing is written"
 
 
-def init(
-    folder: Folder,
-    name: Annotated[str, typer.Option(help="Name of the community, as invoices show it.")],
-    key: SharingKey = "dynamic",
-    time_zone: Annotated[
-        str, typer.Option(help="IANA time zone in which the community's days begin.")
-    ] = "Europe/Vienna",
-    language: Annotated[str, typer.Option(help="Language of invoices, such as de or en.")] = "de",
-    passphrase_file: Passphrase = None,
-    unsealed: Annotated[
-        bool,
-        typer.Option(
-            "--unsealed",
-            help="Store the key without a passphrase. Anyone who can read the folder can then "
-            "sign.",
-        ),
-    ] = False,
-    country: Annotated[
-        str | None, typer.Option(help="Country with an included tax profile: AT (default) or DE.")
-    ] = None,
-    tax_profile: Annotated[
-        Path | None, typer.Option(help="Your own tax profile, which sets country and currency.")
-    ] = None,
-) -> None:
-    """Create a community's folder with a settings file, a signing key and an empty ledger.
-
-    Example: `gridpact community init sonnfeld --name "Energiegemeinschaft Sonnfeld"`
-    """
-    from gridpact.community.invoicing.tax_profile import get_shipped_profile, read_profile
-    from gridpact.community.office import KEY, SETTINGS, command_line, create
-    from gridpact.community.office_key import new_code
-    from gridpact.community.settings import example
-    from gridpact.markets.sharing.rules import KEYS
-    from gridpact.node.signer.keyfile import find_passphrase
-
-    known = ("dynamic", "static", "static-then-dynamic")
-    if key not in known:
-        raise InputError([Problem("--key", f"{key!r} is not one of: {', '.join(known)}")])
-    profile = read_profile(tax_profile) if tax_profile else get_shipped_profile(country or "AT")
-    if country not in {None, profile.country}:
-        text = f"{country!r} differs from {profile.country} in the tax profile; leave it out"
-        raise InputError([Problem("--country", text)])
-    passphrase = None
-    if not unsealed:
-        passphrase = find_passphrase("the office's new key", passphrase_file, ask_twice)
-
-    def finish(aside: Path) -> None:
-        if passphrase is not None:
-            tell_code(folder, new_code(aside / KEY, passphrase))
-
-    settings = example(name, time_zone, language, profile, own_profile=tax_profile is not None)
-    create(folder, settings, KEYS[key], passphrase, finish, tax_profile)
-    typer.echo(
-        f"{folder}: edit {folder / SETTINGS}, then `{command_line('members', folder, 'FILE')}`"
-    )
-
-
 def members(
     command: typer.Context,
     folder: Folder,
@@ -230,7 +173,8 @@ def import_(
         typer.echo("members took {} and fed in {}".format(*sums))
     span = f", {plan.days[0]} to {plan.days[-1]}" if plan.days else ""
     days = counted(len(plan.days), "day")
-    typer.echo(f"{days} with new readings{span}; {len(plan.settled)} settled")
+    progress = "complete" if office.is_trading else "settled"
+    typer.echo(f"{days} with new readings{span}; {len(plan.settled)} {progress}")
     if dry_run:
         typer.echo(DRY_RUN)
     output.print(

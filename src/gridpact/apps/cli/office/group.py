@@ -19,17 +19,18 @@ from gridpact.apps.cli.office.commands import (
     close,
     forget,
     import_,
-    init,
     members,
     status,
 )
 from gridpact.apps.cli.office.entry import entry
+from gridpact.apps.cli.office.founding import candidate, init
 from gridpact.apps.cli.office.inbox import formats, inbox
 from gridpact.apps.cli.office.invite import invite
 from gridpact.apps.cli.office.keys import key
 from gridpact.apps.cli.office.pay import pay
 from gridpact.apps.cli.office.remind import remind
 from gridpact.apps.cli.office.send import send
+from gridpact.apps.cli.office.terms import terms
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import print_json, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys
@@ -71,6 +72,8 @@ community.command()(backup)
 community.command()(confirm_restore)
 community.command()(rebuild)
 community.command()(key)
+community.command()(terms)
+community.command()(candidate)
 
 
 @community.command(name="try")

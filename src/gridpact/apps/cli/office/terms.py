@@ -1,0 +1,57 @@
+"""`community terms`: show or change the prices and timetable of a trading community."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.apps.cli.office.founding import parse_assignments
+from gridpact.core.errors import InputError, Problem
+
+
+def terms(
+    command: typer.Context,
+    folder: Folder,
+    changes: Annotated[
+        list[str] | None,
+        typer.Argument(
+            metavar="[KEY=VALUE]...",
+            help="retail, feed_in and network_fee in cents per kWh; opening, gate, clearing and "
+            "wait as durations such as 15min; readings (files or devices); correction_days.",
+        ),
+    ] = None,
+    first_day: Annotated[
+        datetime | None,
+        typer.Option(
+            "--from",
+            formats=["%Y-%m-%d"],
+            help="First day of the change. Default: the first day that has not opened.",
+        ),
+    ] = None,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Show the market terms of a trading community, or change them from a future day.
+
+    Example: `gridpact community terms sonnfeld retail=29 --from 2027-01-01`
+    """
+    from gridpact.community.trading.terms import format_terms
+    from gridpact.community.trading.terms_update import plan_terms
+
+    if first_day is not None and not changes:
+        raise InputError([Problem("--from", "needs a change, such as retail=29")])
+    office = open_office(folder, command if changes else None)
+    office.require_trading()
+    if changes:
+        values, key = parse_assignments(changes), open_key(office, passphrase_file)
+        office.finish(key)
+        office.write(plan_terms(office, values, first_day.date() if first_day else None), key)
+    previous: dict[str, str] = {}
+    for dated in office.terms.terms:
+        values = format_terms(dated)
+        changed = [f"{name}={text}" for name, text in values.items() if previous.get(name) != text]
+        if changed:
+            typer.echo(f"from {dated.first_day}: {' '.join(changed)}")
+        previous = values

@@ -1,0 +1,80 @@
+"""The member table's columns for a market: each member's plant, and its bus in the grid model."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.membership.cells import parse_number
+from gridpact.community.membership.columns import plain_name
+from gridpact.community.membership.row_groups import find_row
+from gridpact.core.errors import shown
+from gridpact.core.model.certificate_schemes import RENEWABLE
+from gridpact.energy.tables.fixed_point import ONE
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.community.membership.rows import Row
+
+DEFAULT_TECHNOLOGY = "pv-rooftop"
+PLANT_KW_MAX = 100_000
+_NAMES = {
+    "plant": ("plant", "plant power", "anlage", "anlagenleistung", "engpassleistung"),
+    "technology": ("technology", "technologie"),
+    "bus": ("bus", "netzknoten"),
+}
+_KILOWATTS = re.compile(r"(?<![a-z])kwp?(?![a-z])", re.IGNORECASE)
+
+
+class Site(NamedTuple):
+    """A member's plant and its place in the grid."""
+
+    plant_w: int = 0
+    """Total power of the member's plants; 0 without any."""
+    technology: str = DEFAULT_TECHNOLOGY
+    bus: str = ""
+
+
+def find_site_columns(header: Sequence[str]) -> dict[str, str]:
+    """Return the names of the site columns that a table has. Power needs its unit in the name.
+
+    >>> find_site_columns(["Name", "Anlage (kWp)", "Bus"]), find_site_columns(["plant"])
+    ({'plant': 'Anlage (kWp)', 'bus': 'Bus'}, {})
+    """
+    return {
+        key: name
+        for name in header
+        for key, aliases in _NAMES.items()
+        if plain_name(_KILOWATTS.sub(" ", name)) in aliases
+        and (key == "plant") == bool(_KILOWATTS.search(name))
+    }
+
+
+def read_site(name: str, rows: Sequence[Row]) -> Site:
+    """Read the site from a member's rows, and report cells that contradict each other."""
+    for key in ("technology", "bus"):
+        first = find_row(rows, key).text(key)
+        for row in rows:
+            if row.text(key) not in {"", first}:
+                row.reject(
+                    f"{name} has {row.columns[key]} {shown(first)} and {shown(row.text(key))}; "
+                    "a member has one connection, so enter the other one as another member"
+                )
+    rule = f"0 to {PLANT_KW_MAX} kW"
+    technology = find_row(rows, "technology").read(
+        "technology", _parse_technology, DEFAULT_TECHNOLOGY, ", ".join(RENEWABLE)
+    )
+    plant_w = sum(row.read("plant", _parse_power_w, 0, rule) for row in rows)
+    return Site(plant_w, technology, find_row(rows, "bus").text("bus"))
+
+
+def _parse_power_w(text: str) -> int | None:
+    kilowatts = parse_number(text)
+    if kilowatts is None or not 0 <= kilowatts <= PLANT_KW_MAX * ONE:
+        return None
+    return kilowatts * 1000 // ONE
+
+
+def _parse_technology(text: str) -> str | None:
+    return text.casefold() if text.casefold() in RENEWABLE else None

@@ -1,0 +1,1 @@
+"""Founding and administration of a community whose members trade in a market."""

@@ -1,0 +1,152 @@
+"""Members' meters, plants and buses in a trading community.
+
+A member's meter has a pseudonym, because the ledger's list of parties is public and cannot be
+erased. It counts the energy of all the member's metering points.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+import msgspec
+from nacl.utils import random
+
+from gridpact.community.office import MARKET, Task
+from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.files import OWNER_ONLY, write_atomically
+from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.model.certificates import Device, DeviceTerms, Support, Zone
+from gridpact.core.units import PERMILLE
+from gridpact.ledger.certificates.keys import device_key, zone_key
+from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.transactions import Kind, RegisterMeter
+from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from pathlib import Path
+
+    from gridpact.community.membership.sites import Site
+    from gridpact.community.membership.table import TableEntry
+    from gridpact.community.membership.types import Person
+    from gridpact.community.office import Office
+
+BUSES = "buses.json"
+
+
+class Connections(NamedTuple):
+    """The changes that a member table makes to meters, plants and buses."""
+
+    tasks: list[Task]
+    buses: dict[str, str]
+    """Bus of the grid model by member id; empty without a model."""
+    warnings: list[str]
+
+
+def name_meter(member_id: str) -> str:
+    """Return the ledger id of a member's meter, which stays when the device is replaced."""
+    return f"{member_id}-meter1"
+
+
+def plan_connections(
+    office: Office, people: Sequence[Person], entries: Sequence[TableEntry]
+) -> Connections:
+    """Plan the meters and plants that the ledger lacks.
+
+    Args:
+        people: the members in the order of `entries`, followed by those that the table omits.
+    Raises:
+        InputError: a member's bus is not in the grid model.
+    """
+    tasks, warnings = [], []
+    active = [pair for pair in zip(people, entries, strict=False) if pair[0].member.holdings]
+    operator = office.genesis.validators[0].party
+    zone = office.value(zone_key(MARKET, MARKET), Zone)
+    wanted = office.settings.certificates
+    if zone is None and wanted:
+        zone = Zone(operator, SCHEMES[wanted], 0)
+        opening = OpenZone(MARKET, MARKET, operator, zone.scheme, 0)
+        tasks.append(Task(Kind.OPEN_ZONE, opening, None, "certificates"))
+    elif zone is not None and zone.scheme.scheme != wanted:
+        warnings.append(f"certificates stay under the scheme {zone.scheme.scheme}")
+    if any(
+        holding.tariff or holding.share_ppm or holding.price_micro_per_kwh is not None
+        for person, _ in active
+        for holding in person.member.holdings
+    ):
+        warnings.append("the table's tariffs, prices and shares have no effect in a market")
+    for person, entry in active:
+        meter = name_meter(person.id)
+        if party_key(meter) not in office.entries:
+            # Nobody holds this key, so only metering operators report until a device gets one.
+            key = SigningKey(random(SEED_BYTES)).public
+            body = RegisterMeter(meter, key, person.id, operator, 0)
+            tasks.append(Task(Kind.REGISTER_METER, body, None, f"meter of {person.member.name}"))
+        if zone is not None:
+            results = list(_plan_plant(office, zone, person, entry.site))
+            tasks += [result for result in results if isinstance(result, Task)]
+            warnings += [result for result in results if isinstance(result, str)]
+    return Connections(tasks, _find_buses(office, active), warnings)
+
+
+def _plan_plant(office: Office, zone: Zone, person: Person, site: Site) -> Iterator[Task | str]:
+    """Yield the registration of a member's plant, or the reason why it earns no certificates."""
+    name, plant = person.member.name, f"{person.id}-plant"
+    known = office.value(device_key(person.id, plant), Device)
+    if known is not None:
+        if (known.terms.capacity_w, known.terms.technology) != (site.plant_w, site.technology):
+            yield (
+                f"{name}'s plant stays registered with {known.terms.capacity_w / 1000:g} kW of "
+                f"{known.terms.technology}; a registered plant cannot be changed"
+            )
+    elif not site.plant_w:
+        if any(holding.gives for holding in person.member.holdings):
+            yield f"{name} earns no certificates; give the plant's power in a column 'plant kW'"
+    elif site.technology not in zone.scheme.technologies:
+        yield f"{name} earns no certificates: {zone.scheme.scheme} excludes {site.technology}"
+    else:
+        terms = DeviceTerms(
+            zone=MARKET,
+            meter=name_meter(person.id),
+            submetered=0,
+            technology=site.technology,
+            location=MARKET,
+            capacity_w=site.plant_w,
+            p_min_w=0,
+            p_max_w=site.plant_w,
+            q_min_var=0,
+            q_max_var=0,
+            power_factor_permille=PERMILLE,
+            commissioned="",
+            support=Support.NONE,
+            official_go=0,
+            efficiency_ppm=0,
+        )
+        body = RegisterDevice(plant, person.id, 0)
+        yield Task(Kind.REGISTER_DEVICE, body, DevicePayload(terms), f"plant of {name}")
+
+
+def _find_buses(office: Office, active: Sequence[tuple[Person, TableEntry]]) -> dict[str, str]:
+    if not office.genesis.network:
+        return {}
+    from gridpact.energy.grid.reference import load_network  # slow to import, and rarely needed
+
+    known = [bus.id for bus in load_network(office.genesis.network, office.folder).buses]
+    problems = [
+        Problem(
+            entry.place,
+            f"the grid model has no bus {entry.site.bus!r} for {person.member.name}; name one in "
+            f"a column 'bus'{closest(entry.site.bus, known)}",
+        )
+        for person, entry in active
+        if entry.site.bus not in known
+    ]
+    if problems:
+        raise InputError(problems)
+    return {person.id: entry.site.bus for person, entry in active}
+
+
+def write_buses(folder: Path, buses: Mapping[str, str]) -> None:
+    """Store each member's bus for the node that traces carbon."""
+    write_atomically(folder / BUSES, msgspec.json.encode(buses) + b"\n", OWNER_ONLY)

@@ -1,0 +1,186 @@
+"""The creation of a trading community's folder, with its keys and its genesis file."""
+
+from __future__ import annotations
+
+import shutil
+import time
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from datetime import date, datetime, timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from gridpact.community.office import (
+    KEY,
+    LIMITS,
+    MARKET,
+    OFFICE,
+    SETTINGS,
+    create_folder,
+    create_ledger,
+    require_empty,
+)
+from gridpact.community.settings import CO2_MAX, read_settings
+from gridpact.community.trading.terms import build_first_terms, change_terms
+from gridpact.community.trading.validators import Consortium, locate_local_validators
+from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.files import written_aside
+from gridpact.core.model import CarbonRules, Role
+from gridpact.core.registry import MARKETS, load
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.app import genesis5
+from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules.genesis import (
+    FallbackRule,
+    Genesis,
+    GenesisParty,
+    Market,
+    Rehearsal,
+    Validator,
+)
+from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.node.engine.identity import EMBEDDED
+from gridpact.node.signer.keyfile import public_key
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping
+
+    from gridpact.community.settings import Settings
+    from gridpact.ledger.rules.terms import MarketTerms
+
+GRID = "grid"
+"""Name of the community's copy of its grid model: a folder, or a file with `.json` added."""
+SPEED_MAX = 86_400
+_OFFICE_ROLES = Role.OPERATOR | Role.METERING_OPERATOR | Role.ISSUER
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Founding:
+    """The choices that go into a trading community's genesis file."""
+
+    mechanism: str
+    first_day: date | None = None
+    """First trading day; by default tomorrow."""
+    slot_minutes: int = 15
+    terms: Mapping[str, str] = field(default_factory=dict)
+    """Values that differ from the default terms; see `change_terms`."""
+    rehearsal_speed: int | None = None
+    """Market seconds per second: 0 for a stepped clock, or None for the wall clock."""
+    grid_g_per_kwh: float | None = None
+    """Emission factor of the grid, or None if no carbon is allocated."""
+    grid: str = ""
+    """Reference of the grid model on which carbon is traced."""
+    consortium: Consortium = field(default_factory=Consortium)
+
+    def list_problems(self) -> Iterator[Problem]:
+        """Yield the choices that are not allowed."""
+        if self.mechanism not in MARKETS:
+            hint = closest(self.mechanism, MARKETS)
+            yield Problem(
+                "--market", f"{self.mechanism!r} is not one of: {', '.join(MARKETS)}{hint}"
+            )
+        if self.slot_minutes < 1 or 60 % self.slot_minutes:
+            text = f"{self.slot_minutes} does not divide an hour; use 1, 5, 15, 30 or 60"
+            yield Problem("--slot-minutes", text)
+        if self.rehearsal_speed == 0 and self.consortium.engine != EMBEDDED:
+            yield Problem("--rehearsal", "validators cannot step a clock; give a speed such as 60")
+        if not 0 <= (self.rehearsal_speed or 0) <= SPEED_MAX:
+            yield Problem("--rehearsal", f"{self.rehearsal_speed} is too fast; use {SPEED_MAX}")
+        if not 0 <= (self.grid_g_per_kwh or 0) <= CO2_MAX:
+            text = f"{self.grid_g_per_kwh} is not allowed; give 0 to {CO2_MAX} g of CO2 per kWh"
+            yield Problem("--carbon", text)
+        if self.grid and self.grid_g_per_kwh is None:
+            yield Problem("--grid", "is used only to trace carbon; add --carbon")
+
+
+def create_trading_community(
+    folder: Path,
+    settings: str,
+    founding: Founding,
+    passphrase: bytes | None,
+    finish: Callable[[Path], None] = lambda _: None,
+    profile: Path | None = None,
+) -> Genesis:
+    """Create a trading community's folder atomically; see `gridpact.community.office.create`.
+
+    Raises:
+        InputError: a folder is not empty, or a choice or the grid model is wrong.
+    """
+    consortium, fellows = founding.consortium, locate_local_validators(folder.resolve())
+    with ExitStack() as stack:
+        if consortium.local_fellows:
+            require_empty(fellows)
+            fellows = stack.enter_context(written_aside(fellows))
+        aside = stack.enter_context(create_folder(folder, settings, passphrase, profile))
+        genesis = _build_genesis(aside, founding)
+        consortium.write_folders(aside, fellows, genesis)
+        create_ledger(aside, genesis, consortium.engine)
+        finish(aside)
+    return genesis
+
+
+def _build_genesis(folder: Path, founding: Founding) -> Genesis:
+    settings, market = read_settings(folder / SETTINGS), _define_market(founding)
+    terms = _choose_terms(founding, market, settings)
+    rehearsal = None
+    if founding.rehearsal_speed is not None and terms.timetable is not None:
+        opening_s = terms.start_s - terms.timetable.open_s
+        rehearsal = Rehearsal(opening_s, int(time.time()), founding.rehearsal_speed)
+    nodes = founding.consortium.list_parties()
+    return Genesis(
+        version=genesis5.VERSION,
+        app_version=RULES_VERSION,
+        chain=MARKET,
+        currency=settings.currency,
+        network=_copy_grid(founding.grid, folder) if founding.grid else "",
+        previous=b"",
+        markets=[market],
+        parties=[GenesisParty(OFFICE, public_key(folder / KEY), int(_OFFICE_ROLES)), *nodes],
+        validators=[Validator(node.party, 1) for node in nodes],
+        limits=LIMITS,
+        fallback=FallbackRule(quorum=len(nodes) // 2 + 1, delay_s=SECONDS_PER_DAY),
+        terms=[terms],
+        rehearsal=rehearsal,
+    )
+
+
+def _define_market(founding: Founding) -> Market:
+    length_s, definition = founding.slot_minutes * 60, MARKETS[founding.mechanism].definition
+    if definition:
+        market: Market = load(definition)(MARKET, length_s)
+    else:
+        market = book_market(MARKET, length_s, mechanism=founding.mechanism)
+    if founding.grid_g_per_kwh is None:
+        return market
+    return replace(market, carbon=CarbonRules(0, round(founding.grid_g_per_kwh * 1000)))
+
+
+def _choose_terms(founding: Founding, market: Market, settings: Settings) -> MarketTerms:
+    today = datetime.now(settings.zone).date()
+    first_day = founding.first_day or today + timedelta(days=1)
+    if not 2000 <= first_day.year < 2100:
+        raise InputError([Problem("--start", f"{first_day} is not in this century; correct it")])
+    if first_day < today and founding.rehearsal_speed is None:
+        text = f"{first_day} has passed; choose {today} or a later day, or add --rehearsal"
+        raise InputError([Problem("--start", text)])
+    terms = build_first_terms(market, first_day, settings.time_zone)
+    return change_terms(terms, founding.terms, market, settings.general_profile.max_price)
+
+
+def _copy_grid(reference: str, folder: Path) -> str:
+    """Check a grid model, copy its files into the folder, and return its reference there."""
+    from gridpact.energy.grid.reference import load_network  # slow to import, and rarely needed
+
+    load_network(reference, Path())
+    form, _, source = (part.strip() for part in reference.partition(":"))
+    if form == "simbench":
+        return f"{form}:{source}"
+    if form == "csv":
+        (folder / GRID).mkdir()
+        for path in Path(source).glob("*.csv"):
+            shutil.copyfile(path, folder / GRID / path.name)
+        return f"{form}:{GRID}"
+    shutil.copyfile(source, folder / f"{GRID}.json")
+    return f"{form}:{GRID}.json"

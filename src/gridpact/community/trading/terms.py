@@ -1,0 +1,128 @@
+"""Market terms as people write them, such as `retail=30` and `wait=3d`."""
+
+from __future__ import annotations
+
+import re
+from datetime import date, datetime, time
+from decimal import Decimal
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from gridpact.community.tariffs.prices import MICRO_PER_CENT, cents_text
+from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.energy.tables.calendar import parse_zone
+from gridpact.ledger.app.markets import MECHANISMS
+from gridpact.ledger.rules.terms import MarketTerms, ReadingSource
+from gridpact.ledger.rules.terms_changes import build_default_timetable, list_terms_problems
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from gridpact.ledger.rules.genesis import Market
+
+SOURCES = {"files": ReadingSource.METERING_OPERATOR, "devices": ReadingSource.DEVICES}
+_PRICES = {
+    "retail": "retail_micro_per_kwh",
+    "feed_in": "feed_in_micro_per_kwh",
+    "network_fee": "network_fee_micro_per_kwh",
+}
+_DURATIONS = {"opening": "open_s", "gate": "gate_s", "clearing": "clearing_s", "wait": "readings_s"}
+KEYS = (*_PRICES, *_DURATIONS, "readings", "correction_days")
+_UNITS_S = {"d": SECONDS_PER_DAY, "h": SECONDS_PER_HOUR, "min": 60, "s": 1}
+_DURATION_MAX_S = 31 * SECONDS_PER_DAY
+_CORRECTION_DAYS_MAX = 1100
+
+
+def build_first_terms(market: Market, first_day: date, time_zone: str) -> MarketTerms:
+    """Return the default terms of a new community, whose members keep their own suppliers."""
+    return MarketTerms(
+        market=market.market,
+        first_day=first_day.isoformat(),
+        start_s=compute_day_start_s(first_day, time_zone),
+        time_zone=time_zone,
+        timetable=build_default_timetable(market, MECHANISMS[market.mechanism]),
+        correction_days=90,
+        retail_micro_per_kwh=32 * MICRO_PER_CENT,
+        feed_in_micro_per_kwh=8 * MICRO_PER_CENT,
+        network_fee_micro_per_kwh=5 * MICRO_PER_CENT,
+        region=market.market,
+        own_supplier=1,
+        readings=ReadingSource.METERING_OPERATOR,
+    )
+
+
+def compute_day_start_s(day: date, time_zone: str) -> int:
+    """Return the start of a local day, in Unix seconds."""
+    return int(datetime.combine(day, time(), parse_zone(time_zone)).timestamp())
+
+
+def change_terms(
+    terms: MarketTerms, changes: Mapping[str, str], market: Market, max_price_cents: float
+) -> MarketTerms:
+    """Return the terms with the given values, by the names in `KEYS`.
+
+    Raises:
+        InputError: a name or value is wrong, or the result does not suit the market.
+    """
+    problems = []
+    for key, text in changes.items():
+        try:
+            terms = _change(terms, key, text, max_price_cents)
+        except ValueError as error:
+            problems.append(Problem(f"{key}={text}", str(error)))
+    if not problems:
+        texts = list_terms_problems(terms, market, MECHANISMS[market.mechanism])
+        problems = [Problem("terms", _use_own_names(text)) for text in texts]
+    if problems:
+        raise InputError(problems)
+    return terms
+
+
+def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> MarketTerms:
+    if key in _PRICES:
+        number = text.replace(",", ".")
+        if not re.fullmatch(r"[0-9]+(\.[0-9]{1,4})?", number) or float(number) > max_price_cents:
+            raise ValueError(f"give cents per kWh from 0 to {max_price_cents:g}, such as 12.5")
+        return replace(terms, **{_PRICES[key]: int(Decimal(number) * MICRO_PER_CENT)})
+    if key in _DURATIONS and terms.timetable is not None:
+        times = replace(terms.timetable, **{_DURATIONS[key]: _parse_duration_s(text)})
+        grace_s = min(times.readings_s, SECONDS_PER_HOUR)
+        return replace(terms, timetable=replace(times, grace_s=grace_s))
+    if key == "readings":
+        if text not in SOURCES:
+            raise ValueError(f"give one of: {', '.join(SOURCES)}")
+        return replace(terms, readings=SOURCES[text])
+    if key == "correction_days":
+        if not (re.fullmatch("[0-9]{1,4}", text) and 1 <= int(text) <= _CORRECTION_DAYS_MAX):
+            raise ValueError(f"give a number of days from 1 to {_CORRECTION_DAYS_MAX}")
+        return replace(terms, correction_days=int(text))
+    raise ValueError(f"{key!r} is not one of: {', '.join(KEYS)}{closest(key, KEYS)}")
+
+
+def _parse_duration_s(text: str) -> int:
+    match = re.fullmatch(r"([0-9]{1,7}) ?(d|h|min|s)", text)
+    if match is None or (seconds := int(match[1]) * _UNITS_S[match[2]]) > _DURATION_MAX_S:
+        raise ValueError("give a duration of up to 31 days, such as 3d, 12h, 15min or 30s")
+    return seconds
+
+
+def _use_own_names(text: str) -> str:
+    """Replace the ledger's field names in a message by those that the commands take."""
+    for key, field in _DURATIONS.items():
+        text = re.sub(rf"\b{field}\b", f"{key} (in seconds)", text)
+    return text
+
+
+def format_terms(terms: MarketTerms) -> dict[str, str]:
+    """Return the terms in the form that `change_terms` reads."""
+    values = {key: cents_text(getattr(terms, field)) for key, field in _PRICES.items()}
+    if terms.timetable is not None:
+        for key, field in _DURATIONS.items():
+            seconds = getattr(terms.timetable, field)
+            unit = next(unit for unit, size in _UNITS_S.items() if seconds % size == 0)
+            values[key] = f"{seconds // _UNITS_S[unit]}{unit}" if seconds else "0s"
+    values["readings"] = next(name for name in SOURCES if SOURCES[name] == terms.readings)
+    values["correction_days"] = str(terms.correction_days)
+    return values

@@ -1,0 +1,59 @@
+"""A small trading community on a stepped clock, with hourly slots from 1 November 2026 in Vienna.
+
+Ada (m1) and Ben (m3) each take a kWh an hour. Sun (m2) feeds in two from 8 to 16 o'clock.
+"""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from tests.support import community_folder
+from tests.support.community_folder import ADA, BEN, FIRST, SUN, with_sender
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.community.office import SETTINGS, Office
+
+TABLE = (
+    "Name;Zählpunkt;Richtung;von;bis;Anlage (kWp)\n"
+    f"Ada Moser;{ADA};Verbrauch;;;\nSun GmbH;{SUN};Erzeugung;;;5\nBen Kern;{BEN};Verbrauch;;;\n"
+)
+
+
+def run(*arguments):
+    """Run `gridpact` in this process, require success, and return its output."""
+    done = call(*arguments)
+    assert done.code == 0, done.out + done.err
+    return done.out
+
+
+def init(parent, market="auction", *options):
+    """Create the folder `parent/c` without members. Later options override the defaults."""
+    folder = parent / "c"
+    defaults = ("--start", FIRST, "--slot-minutes", 60, "--rehearsal", "stepped", "--unsealed")
+    run("community", "init", folder, "--name", "Sonnfeld", "--market", market, *defaults, *options)
+    path = folder / SETTINGS
+    path.write_text(with_sender(path.read_text("utf-8")), "utf-8")
+    return folder
+
+
+def admit(folder, table=TABLE):
+    path = folder.parent / "members.csv"
+    path.write_text(table, encoding="utf-8")
+    return run("community", "members", folder, path)
+
+
+def found(parent, market="auction", *options, table=TABLE):
+    """Create a community with its members, and return its office."""
+    folder = init(parent, market, *options)
+    admit(folder, table)
+    return Office.open(folder)
+
+
+def day_file(parent, day=FIRST, *, sun=2.0):
+    """Write the grid operator's file of a day, in which Sun feeds in `sun` kWh an hour."""
+    return community_folder.day_file(parent, day, sun=sun, ben=True)
+
+
+def day(number):
+    """Return a trading day; the first is 1."""
+    return FIRST + timedelta(days=number - 1)
