@@ -215,9 +215,16 @@ def engine_of(genesis: Genesis, name: str = "embedded") -> EngineState:
 class Bench:
     """An in-memory ledger with the keys of all parties."""
 
-    def __init__(self, genesis: Genesis | None = None, keys: SimulatedKeys | None = None) -> None:
+    def __init__(
+        self,
+        genesis: Genesis | None = None,
+        keys: SimulatedKeys | None = None,
+        rules: int | None = None,
+    ) -> None:
         self.keys = keys or SimulatedKeys(7)
         self.genesis = genesis or genesis_with(self.keys)
+        if rules is not None:
+            self.genesis = msgspec.structs.replace(self.genesis, app_version=rules)
         self.application = Application(self.genesis, engine_of(self.genesis), verify_once)
         self.application.init_chain()
         self.wallet = Wallet(self.keys, self.application.genesis_hash)
@@ -318,9 +325,15 @@ class Bench:
         return self.write(sender, Kind.ROTATE_KEY, RotateKey(public_key, submitted_ms))
 
     def deposit(
-        self, participant: str, amount_nano: int, *, sender: str = OPERATOR, submitted_ms: int = 0
+        self,
+        participant: str,
+        amount_nano: int,
+        *,
+        sender: str = OPERATOR,
+        submitted_ms: int = 0,
+        reference: str = "",
     ) -> Signed:
-        payload = MoneyPayload(amount_nano, "in")
+        payload = MoneyPayload(amount_nano, reference)
         return self.write(sender, Kind.DEPOSIT, Deposit(participant, submitted_ms), payload)
 
     def withdraw(self, sender: str, amount_nano: int, *, submitted_ms: int = 0) -> Signed:

@@ -39,7 +39,7 @@ class Transcript:
     """Runs the day and records a transcript of the results."""
 
     def __init__(self) -> None:
-        self.bench = Bench()
+        self.bench = Bench(rules=5)
         self.lines: list[str] = []
         self.documents: list[Document] = []
 

@@ -17,6 +17,7 @@ from tests.support import (
     certificate_cases,
     chain_cases,
     community_cases,
+    lifecycle_cases,
     participation_cases,
     path_cases,
     trace_cases,
@@ -730,8 +731,9 @@ TABLE: list[tuple[str, list[Row]]] = [
         for kind, rows in (path_cases.ROWS | chain_cases.ROWS | community_cases.ROWS).items()
     ),
     ("standing_instructions", standing_instructions()),
+    *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in lifecycle_cases.ROWS.items()),
 ]
-BY_KIND = (certificate_cases, path_cases, chain_cases, community_cases)
+BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)
 WORLDS = {kind.name.lower(): part.world for part in BY_KIND for kind in part.ROWS}
 WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
 WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_world)
@@ -777,6 +779,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     golden("verdicts.txt", "\n".join([*lines, *text, *more, *days]))
     elsewhere = {Verdict.MEMPOOL_FULL, Verdict.NO_ELECTION}  # by hosts; where nobody is elected
     elsewhere.add(Verdict.DAY_UNBALANCED)  # compared between rules 5 and 6 in test_days.py
+    elsewhere |= {Verdict.REFERENCE_BOOKED, Verdict.ACCOUNT_MODE_WRONG}  # test_money, test_meters
     unseen = set(Verdict) - shown - set(verdicts) - set(told_later) - set(told_of_days) - elsewhere
     assert not unseen, f"no row of TABLE shows {', '.join(verdict.name for verdict in unseen)}"
 

@@ -24,9 +24,10 @@ from gridpact.community.office import Task
 from gridpact.community.payments.balances import batches_of, entries_of
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Bill
+from gridpact.core.model import Bill, Clock
 from gridpact.core.text.translation import Message
 from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 
 if TYPE_CHECKING:
@@ -237,9 +238,11 @@ class Reconciliation:
         for name, record in self.office.entries.items():
             if isinstance(record.value, Bill) and (member := name.split("/")[1]) in target_nano:
                 target_nano[member] += record.value.total_nano
+        phase = (self.office.value(CLOCK, Clock) or Clock(0, [])).phase
         for member, nano in target_nano.items():
             account = self.office.value(account_key(member), Account)
             if account is not None and (missing_nano := nano - account.available_nano):
                 kind = Kind.DEPOSIT if missing_nano > 0 else Kind.PAYOUT
-                payload = MoneyPayload(abs(missing_nano), notes[member])
+                # The ledger books a reference once, and the phase differs after every booking.
+                payload = MoneyPayload(abs(missing_nano), f"{notes[member]}, phase {phase}")
                 yield Task(kind, Deposit(member, 0), payload, f"payment of {member}")

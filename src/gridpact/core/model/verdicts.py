@@ -373,7 +373,7 @@ class Verdict(IntEnum):
     TOTAL_WRONG = 229
     """The invoice totals do not sum to the bill."""
     KEY_FOREIGN = 230
-    """The member has a meter or another role, so the community cannot replace its key."""
+    """The member has another role, or trades with its own key whose replacement is not approved."""
     DAY_UNBALANCED = 231
     """A metering point's readings are reported for a member that did not hold it (from rules 6)."""
 
@@ -382,6 +382,12 @@ class Verdict(IntEnum):
     """The timetable or prices do not suit the market, or the dates contradict earlier terms."""
     TERMS_TOO_LATE = 251
     """The first day of the terms already has its tariff."""
+
+    # 260 and 261: the life of members' accounts.
+    REFERENCE_BOOKED = 260
+    """A deposit or payout with this bank reference is already booked for the member."""
+    ACCOUNT_MODE_WRONG = 261
+    """A ledger with market terms registers postpaid accounts only."""
 
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193

@@ -24,6 +24,7 @@ from gridpact.ledger.rules import (
     account_closure,
     cancellation,
     carbon_allocation,
+    meters,
     money,
     participation,
     paths,
@@ -60,6 +61,17 @@ CORE_KINDS: dict[int, KindRule] = {
         effect=registry.apply_register_meter,
         rank=60,
         enters=registry.enter_meter,
+    ),
+    Kind.METER_SERVICE: KindRule(
+        Role.OPERATOR, meters.set_service, effect=meters.apply_service, rank=62, since=6
+    ),
+    Kind.REPLACE_METER: KindRule(
+        Role.OPERATOR,
+        meters.replace_meter,
+        effect=meters.apply_replacement,
+        rank=81,  # after `rotate_key`: a thief of the old key must not replace the new one
+        enters=meters.enter_replacement,
+        since=6,
     ),
     Kind.GRANT_ROLE: KindRule(
         Role.OPERATOR,
@@ -183,6 +195,8 @@ REGISTER_KINDS = (
 """Transaction types of the registries, which are available with any market."""
 REGISTER_LEAVES = (
     terms_changes.TERMS_LEAVES,
+    meters.LEAVES,
+    money.LEAVES,
     paths.LEAVES,
     (standing_instructions.INSTRUCTIONS_LEAF,),
     CERTIFICATE_LEAVES,

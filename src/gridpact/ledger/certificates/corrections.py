@@ -38,6 +38,7 @@ from gridpact.ledger.certificates.withdrawal import withdraw
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.certificates.zones import (
     certified_market,
+    may_issue,
     require_zone,
     zone_of,
     zones_of,
@@ -47,7 +48,7 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
 from gridpact.ledger.rules.keys import CLOCK, slot_key
 from gridpact.ledger.rules.postings import SlotPostings
-from gridpact.ledger.rules.readings import may_report
+from gridpact.ledger.rules.readings import may_correct
 from gridpact.ledger.settlement.sharing import with_grid
 
 
@@ -67,7 +68,7 @@ def correct_reading(call: Call, body: CorrectReading, payload: CorrectionPayload
     """
     if call.draft.get(slot_key(body.market, body.slot_start_s), SlotState) is None:
         return Verdict.UNKNOWN_SLOT
-    if not may_report(call, body.owner, payload.meter):
+    if not may_correct(call, body.owner, payload.meter):
         return Verdict.METER_FOREIGN
     location = _find(call.rules, call.draft, body, payload)
     return location if isinstance(location, Verdict) else Verdict.ACCEPTED
@@ -313,7 +314,7 @@ def _validate_official(
     zone = zone_of(rules, draft, body.zone)
     if zone is None:
         return Verdict.UNKNOWN_ZONE
-    if zone.issuer != sender:
+    if not may_issue(rules, draft, zone, sender):
         return Verdict.ISSUER_FOREIGN
     for key in draft.group("device"):
         _, owner, name = key.split("/")

@@ -10,7 +10,7 @@ from gridpact.core.model.certificates import Device, DeviceTerms, ListedDevice, 
 from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR, ceil_divide, floor_divide
 from gridpact.ledger.certificates.keys import device_key, listed_key
 from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
-from gridpact.ledger.certificates.zones import zone_of
+from gridpact.ledger.certificates.zones import may_issue, zone_of
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.interfaces import Call, Claimed
 from gridpact.ledger.rules.keys import metering_key, power_key
@@ -52,7 +52,7 @@ def register_device(call: Call | Claimed, body: RegisterDevice, payload: DeviceP
     if draft.entry(listed_key(body.device)) is not None:
         return Verdict.ALREADY_REGISTERED
     zone = zone_of(call.rules, draft, terms.zone)
-    if zone is not None and zone.issuer != call.sender:
+    if zone is not None and not may_issue(call.rules, draft, zone, call.sender):
         return Verdict.ISSUER_FOREIGN
     behind = [
         device.terms

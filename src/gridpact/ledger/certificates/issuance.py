@@ -31,7 +31,7 @@ from gridpact.ledger.certificates.sales import Takers
 from gridpact.ledger.certificates.storage import certifiable_output, is_closed
 from gridpact.ledger.certificates.transactions import IssueCertificates, IssuePayload
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
-from gridpact.ledger.certificates.zones import certified_market, require_zone, zone_of
+from gridpact.ledger.certificates.zones import certified_market, may_issue, require_zone, zone_of
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
 
@@ -117,7 +117,7 @@ def _pending_outputs(
     zone, market = zone_of(rules, draft, body.zone), certified_market(rules, draft)
     if zone is None or market is None:
         return Verdict.UNKNOWN_ZONE
-    if zone.issuer != sender:
+    if not may_issue(rules, draft, zone, sender):
         return Verdict.ISSUER_FOREIGN
     devices = {
         name: (owner, device)

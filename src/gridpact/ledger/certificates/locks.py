@@ -16,7 +16,7 @@ from gridpact.ledger.certificates.transactions import (
     LockPayload,
 )
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
-from gridpact.ledger.certificates.zones import zone_of
+from gridpact.ledger.certificates.zones import may_issue, zone_of
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.interfaces import Call, Claimed
 
@@ -80,7 +80,7 @@ def expire_certificates(call: Call | Claimed, body: ExpireCertificates, _: None)
     zone = zone_of(rules, draft, body.zone)
     if zone is None:
         return Verdict.UNKNOWN_ZONE
-    if zone.issuer != call.sender:
+    if not may_issue(rules, draft, zone, call.sender):
         return Verdict.ISSUER_FOREIGN
     any_held = any(
         bundle.origin.zone == body.zone

@@ -10,6 +10,7 @@ from gridpact.ledger.certificates.transactions import OpenZone
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
 from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.terms import is_real_market
 
 
 def apply_open_zone(claimed: Claimed, body: OpenZone, _: None) -> Verdict:
@@ -55,6 +56,14 @@ def _is_valid_scheme(scheme: Scheme) -> bool:
     return scheme.technologies == technologies and not (
         scheme.with_trades and scheme.certificate_wh > 1
     )
+
+
+def may_issue(rules: Rules, draft: Draft, zone: Zone, sender: str) -> bool:
+    """Return whether a sender with the issuer role may act for a zone.
+
+    In a real market the issuers are the office and the nodes, which stand in for each other.
+    """
+    return zone.issuer == sender or is_real_market(draft, certified_market(rules, draft) or "")
 
 
 def certified_market(rules: Rules, draft: Draft) -> str | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.core.model import Role
-from gridpact.ledger.days import invoices, memberships, readings, records
+from gridpact.ledger.days import invoices, member_keys, memberships, readings, records
 from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
@@ -11,6 +11,7 @@ from gridpact.ledger.days.types import (
     DocumentCount,
     Issued,
     MemberDay,
+    MemberKey,
     Membership,
 )
 from gridpact.ledger.kernel import Privacy
@@ -34,8 +35,25 @@ DAY_KINDS: dict[int, KindRule] = {
     Kind.END_DAY: KindRule(
         Role.OPERATOR, records.end_day, effect=records.apply_end, rank=99, since=5
     ),
+    Kind.REQUEST_KEY: KindRule(
+        Role.OPERATOR | Role.VALIDATOR | Role.MEMBER,
+        member_keys.request_key,
+        effect=member_keys.apply_request,
+        rank=84,
+        since=6,
+    ),
+    Kind.MEMBER_KEY: KindRule(
+        Role.OPERATOR,
+        member_keys.set_member_key,
+        effect=member_keys.apply_member_key,
+        rank=85,  # after `rotate_key`: a thief of the old key must not replace the new one
+        enters=member_keys.enter_member_key,
+        since=5,
+    ),
 }
 DAY_LEAVES = (
+    Leaf("member-key", MemberKey, Privacy.OWNED),
+    Leaf("key-requests", member_keys.KeyRequests, Privacy.OWNED),
     Leaf("membership", Membership, Privacy.OWNED, of_slot),
     Leaf("energy", DayEnergy, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("marks", DayMarks, Privacy.OWNED, of_slot, of_a_slot=True),

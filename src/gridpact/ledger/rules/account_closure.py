@@ -7,13 +7,16 @@ import msgspec
 from gridpact.core.codec import Wire
 from gridpact.core.model import Closure, Metering, Party, Phase, SlotState, Verdict
 from gridpact.core.model.trace_jobs import TraceJob
-from gridpact.ledger.kernel import Account, Draft, Leg, Privacy, account_key, owner_of
+from gridpact.ledger.kernel import Account, Draft, Leg, Privacy, account_key, owner_of, secret_key
 from gridpact.ledger.kernel.trees import leaf_hash, merkle_root
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
 from gridpact.ledger.rules.keys import closure_key, metering_key, party_key
+from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.money import BANK
 from gridpact.ledger.rules.transactions import CloseAccount
 
+OWNED_ONLY_SINCE = 6
+"""First version of the rules in which a closure never deletes a market's entries."""
 _SUBJECT_FIELDS = ("participant", "party", "owner", "meter")
 """Fields of public bodies that identify the subject of a transaction."""
 
@@ -42,7 +45,7 @@ def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdic
         or account.available_nano < 0
         or account.escrow_nano
         or _has_positions(claimed.rules, draft, present, member)
-        or _owes_readings(draft, present, metering)
+        or _owes_readings(draft, present, member)
         or _has_jobs(draft, member)
     ):
         return Verdict.ACCOUNT_IN_USE
@@ -50,7 +53,7 @@ def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdic
         amount = account.available_nano
         draft.post(Leg(account_key(member), -amount, 0), Leg(BANK, amount, 0))
     leaves = []
-    for key in _keys_to_delete(draft, present, member):
+    for key in _keys_to_delete(claimed.rules, draft, present, member):
         entry = draft.entry(key)
         if entry is not None:
             leaves.append(leaf_hash(key.encode() + b"\x00" + entry.content()))
@@ -108,13 +111,10 @@ def _has_positions(rules: Rules, draft: Draft, present: set[str], member: str) -
     return False
 
 
-def _owes_readings(draft: Draft, present: set[str], metering: Metering) -> bool:
+def _owes_readings(draft: Draft, present: set[str], member: str) -> bool:
     """Whether a slot that is not final needs readings of the member's meters."""
-    if not metering.meters:
-        return False
-    since = min(meter.since_phase for meter in metering.meters)
     slots = (draft.require(key, SlotState) for key in present if key.startswith("slot/"))
-    return any(slot.phase < Phase.FINAL and slot.opened_phase >= since for slot in slots)
+    return any(slot.phase < Phase.FINAL and active_meters(draft, member, slot) for slot in slots)
 
 
 def _has_jobs(draft: Draft, member: str) -> bool:
@@ -125,16 +125,19 @@ def _has_jobs(draft: Draft, member: str) -> bool:
     )
 
 
-def _keys_to_delete(draft: Draft, present: set[str], member: str) -> list[str]:
+def _keys_to_delete(rules: Rules, draft: Draft, present: set[str], member: str) -> list[str]:
     """Return the sorted keys to delete: the member's meter list and its owned and sealed entries.
 
-    Deferred transactions are skipped because the barrier removes them anyway. Clearings are skipped
-    because the second segment of their keys is a market, not an owner.
+    Deferred transactions are skipped because the barrier removes them anyway. The other sealed
+    entries, except secrets, belong to a market, whose id may equal the member's.
     """
-    leaving = {metering_key(member)}
+    # Older rules also deleted the routes and paths of such a market, and replays must do the same.
+    strict = rules_version(rules, draft) >= OWNED_ONLY_SINCE
+    deleted = {Privacy.OWNED} if strict else {Privacy.OWNED, Privacy.SEALED}
+    leaving = {metering_key(member), secret_key(member)}
     for key in present:
         if "/" not in key or key.startswith(("claim/", "clearing/")) or owner_of(key) != member:
             continue
-        if draft.state.namespace(key).privacy is not Privacy.PUBLIC:
+        if draft.state.namespace(key).privacy in deleted:
             leaving.add(key)
     return sorted(leaving)

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from gridpact.core.model import Metering, Phase, SlotState, Verdict
+from gridpact.core.model import Phase, SlotState, Verdict
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call
-from gridpact.ledger.rules.keys import metering_key, slot_key
+from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.meters import active_meters
 
 
 class Admission(NamedTuple):
@@ -40,5 +41,4 @@ def admit(call: Call, market_id: str, start_s: int) -> Admission | Verdict:
 
 def is_metered(call: Call, slot: SlotState) -> bool:
     """Whether the sender has a meter that was active when the slot opened."""
-    metering = call.draft.require(metering_key(call.sender), Metering)
-    return any(meter.since_phase <= slot.opened_phase for meter in metering.meters)
+    return bool(active_meters(call.draft, call.sender, slot))

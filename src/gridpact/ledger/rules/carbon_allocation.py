@@ -241,7 +241,7 @@ def _validate_parts(
     """Check that the members' parts are complete, match the readings and sum to the totals."""
     draft = claimed.draft
     states = [draft.require(slot_key(market.market, start_s), SlotState) for start_s in starts]
-    first_by_opening = {state.opened_phase: state for state in states}.values()
+    first_by_opening = {(s.opened_phase, s.tariff.billing_day): s for s in states}.values()
     if any(set(metered_owners(draft, state)) != set(parts) for state in first_by_opening) or any(
         len(member_parts) != len(slots) for member_parts in parts.values()
     ):

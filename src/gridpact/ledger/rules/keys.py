@@ -40,6 +40,8 @@ CLOCK = "clock"
 RULES = "rules"
 VOTING = "voting"
 PREFERENCE = "preference"
+UNBILLED = "unbilled"
+"""Namespace of a slot's readings that another reading outranks, or whose source is not billed."""
 
 
 class RulesInForce(Wire, frozen=True):
@@ -293,6 +295,7 @@ CORE_LEAVES = (
     Leaf("participation", Participation, Privacy.PUBLIC),
     Leaf("closure", Closure, Privacy.PUBLIC),
     Leaf("readings", SlotReadings, Privacy.OWNED, of_slot, of_a_slot=True),
+    Leaf(UNBILLED, SlotReadings, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("tracing", TraceJob, Privacy.PUBLIC, of_kind, held_nano=_hired_nano),
     Leaf("traced", TraceJob, Privacy.PUBLIC, held_nano=_hired_nano),
     Leaf("provider", ProviderStanding, Privacy.PUBLIC),

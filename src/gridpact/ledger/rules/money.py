@@ -2,12 +2,37 @@
 
 from __future__ import annotations
 
+from gridpact.core.codec import Natural, Wire
 from gridpact.core.model import Verdict
-from gridpact.ledger.kernel import Account, AmountOverflowError, Leg, account_key, system_key
-from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.kernel import (
+    Account,
+    AmountOverflowError,
+    Draft,
+    Leg,
+    Privacy,
+    Secret,
+    account_key,
+    secret_key,
+    system_key,
+)
+from gridpact.ledger.kernel.state import hmac_of
+from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
+from gridpact.ledger.rules.keys import Leaf
 from gridpact.ledger.rules.transactions import Deposit, MoneyPayload, Withdraw
 
 BANK = system_key("bank")
+UNIQUE_REFERENCES_SINCE = 6
+"""First version of the rules that books a member's bank reference only once."""
+
+
+class BookedTransfer(Wire, frozen=True):
+    """The record that a bank reference has been booked for a member."""
+
+    phase: Natural
+    """Number of the barrier that booked it."""
+
+
+LEAVES = (Leaf("booked", BookedTransfer, Privacy.OWNED),)
 
 
 def deposit(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
@@ -16,14 +41,10 @@ def deposit(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
 
 
 def apply_deposit(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Verdict:
-    """Credit the participant against the bank. Rejections: UNKNOWN_PARTY."""
-    draft = claimed.draft
-    account = account_key(body.participant)
-    if draft.get(account, Account) is None:
-        return Verdict.UNKNOWN_PARTY
-    amount = payload.amount_nano
-    draft.post(Leg(BANK, -amount, 0), Leg(account, amount, 0))
-    return Verdict.ACCEPTED
+    """Credit the participant against the bank. Rejections: UNKNOWN_PARTY, REFERENCE_BOOKED."""
+    account, amount = account_key(body.participant), payload.amount_nano
+    legs = Leg(BANK, -amount, 0), Leg(account, amount, 0)
+    return _book(claimed, body.participant, "in", payload.reference, legs)
 
 
 def pay_out(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
@@ -32,13 +53,34 @@ def pay_out(call: Call, body: Deposit, _: MoneyPayload) -> Verdict:
 
 
 def apply_payout(claimed: Claimed, body: Deposit, payload: MoneyPayload) -> Verdict:
-    """Debit the participant, even below zero. Rejections: UNKNOWN_PARTY."""
-    draft, account = claimed.draft, account_key(body.participant)
-    if draft.get(account, Account) is None:
+    """Debit the participant, even below zero. Rejections: UNKNOWN_PARTY, REFERENCE_BOOKED."""
+    account, amount = account_key(body.participant), payload.amount_nano
+    legs = Leg(account, -amount, 0), Leg(BANK, amount, 0)
+    return _book(claimed, body.participant, "out", payload.reference, legs)
+
+
+def _book(
+    claimed: Claimed, member: str, direction: str, reference: str, legs: tuple[Leg, Leg]
+) -> Verdict:
+    """Post a bank transfer, unless its reference was booked in the same direction before."""
+    draft = claimed.draft
+    if draft.get(account_key(member), Account) is None:
         return Verdict.UNKNOWN_PARTY
-    amount = payload.amount_nano
-    draft.post(Leg(account, -amount, 0), Leg(BANK, amount, 0))
+    key = None
+    if reference and rules_version(claimed.rules, draft) >= UNIQUE_REFERENCES_SINCE:
+        key = _booked_key(draft, member, f"{direction}/{reference}")
+        if draft.entry(key) is not None:
+            return Verdict.REFERENCE_BOOKED
+    draft.post(*legs)  # first, because an overflow must leave the reference unused
+    if key is not None:
+        draft.put(key, BookedTransfer(draft.phase))
     return Verdict.ACCEPTED
+
+
+def _booked_key(draft: Draft, member: str, transfer: str) -> str:
+    """Return the key of a transfer, hashed with the member's secret because keys are public."""
+    secret = draft.require(secret_key(member), Secret).secret
+    return f"booked/{member}/{hmac_of(secret)(f'booked/{transfer}'.encode()).hex()[:32]}"
 
 
 def withdraw(call: Call, body: Withdraw, payload: MoneyPayload) -> Verdict:

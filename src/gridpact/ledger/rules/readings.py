@@ -1,19 +1,25 @@
-"""Meter readings, signed by the meter or by its metering operator."""
+"""Meter readings, signed by the meter or by a metering operator.
+
+Before rules 6, the readings of all senders are stored together and the highest version is billed.
+From rules 6, `readings/` holds only the billed reading of each meter and `unbilled/` the others.
+"""
 
 from __future__ import annotations
 
 from gridpact.core.model import (
-    Metering,
+    Meter,
     Phase,
+    Quality,
     Reading,
     Role,
     SlotReadings,
     SlotState,
     Verdict,
 )
-from gridpact.core.units import INT64_MAX
-from gridpact.ledger.rules.interfaces import Call, slots_of_range
-from gridpact.ledger.rules.keys import metering_key, position_key, slot_carbon_key, slot_key
+from gridpact.ledger.rules.interfaces import Call, rules_version, slots_of_range
+from gridpact.ledger.rules.keys import UNBILLED, position_key, slot_carbon_key, slot_key
+from gridpact.ledger.rules.meters import active_meters, find_meter
+from gridpact.ledger.rules.terms import ReadingSource, get_terms, is_real_market
 from gridpact.ledger.rules.transactions import (
     BatchPayload,
     ReadingPayload,
@@ -22,17 +28,21 @@ from gridpact.ledger.rules.transactions import (
     SlotReading,
 )
 from gridpact.ledger.settlement import choose_readings
+from gridpact.ledger.settlement.readings import rank_readings
+
+RANKED_SOURCES_SINCE = 6
+"""First version of the rules that ranks readings by quality and source before their version."""
+_NO_READINGS = SlotReadings([], [])
 
 
 def report_reading(call: Call, body: ReportReading, payload: ReadingPayload) -> Verdict:
     """Store the sender's latest version of the reading for this meter and slot.
 
-    Versions from different senders are kept side by side until a barrier selects one, so their
-    order of arrival does not matter.
+    The versions of all senders are kept, so their order of arrival does not matter.
 
     Rejections: UNKNOWN_SLOT, NOT_DELIVERED, METER_FOREIGN, VERSION_STALE, READING_CLOSED.
     """
-    verdict = _validate(call, body, payload.version)
+    verdict = _validate(call, body, payload.version, payload.quality)
     if verdict == Verdict.ACCEPTED:
         _store_reading(
             call,
@@ -62,7 +72,10 @@ def report_batch(call: Call, body: ReportBatch, payload: BatchPayload) -> Verdic
     if starts is None:
         return Verdict.RANGE_WRONG
     slots = [ReportReading(body.market, start_s, body.owner, body.meter) for start_s in starts]
-    verdicts = [_validate(call, slot, payload.version) for slot in slots]
+    verdicts = [
+        _validate(call, slot, payload.version, reading.quality)
+        for slot, reading in zip(slots, payload.readings, strict=True)
+    ]
     rejections = [verdict for verdict in verdicts if verdict != Verdict.ACCEPTED]
     if rejections:
         return min(rejections)
@@ -77,15 +90,17 @@ def _reading_of(call: Call, body: ReportBatch, version: int, measured: SlotReadi
     )
 
 
-def _validate(call: Call, body: ReportReading, version: int) -> Verdict:
+def _validate(call: Call, body: ReportReading, version: int, quality: Quality) -> Verdict:
     slot = call.draft.get(slot_key(body.market, body.slot_start_s), SlotState)
     if slot is None:
         return Verdict.UNKNOWN_SLOT
     if slot.phase < Phase.DELIVERED:
         return Verdict.NOT_DELIVERED
-    if not may_report(call, body.owner, body.meter, slot.opened_phase):
+    active = active_meters(call.draft, body.owner, slot)
+    meter = next((meter for meter in active if meter.meter == body.meter), None)
+    if meter is None or not (_is_own(call, meter) or _may_stand_in(call, body.market, quality)):
         return Verdict.METER_FOREIGN
-    for reading in _stored_readings(call, body).readings:
+    for reading in _all_readings(call, body):
         same_source = reading.meter == body.meter and reading.sender == call.sender
         if same_source and reading.version >= version:
             return Verdict.VERSION_STALE
@@ -94,40 +109,87 @@ def _validate(call: Call, body: ReportReading, version: int) -> Verdict:
     return Verdict.READING_CLOSED if closed else Verdict.ACCEPTED
 
 
-def may_report(call: Call, owner: str, name: str, phase: int = INT64_MAX) -> bool:
-    """Return whether the sender is the owner's meter or that meter's metering operator.
+def may_report(call: Call, owner: str, name: str) -> bool:
+    """Return whether the sender is the owner's meter or that meter's metering operator."""
+    meter = find_meter(call.draft, owner, name)
+    return meter is not None and _is_own(call, meter)
 
-    Args:
-        phase: latest phase in which the meter may have been registered.
-    """
-    metering = call.draft.get(metering_key(owner), Metering)
-    return metering is not None and any(
-        meter.meter == name
-        and meter.since_phase <= phase
-        and (
-            call.sender == meter.meter
-            or (call.sender == meter.reporter and Role.METERING_OPERATOR in call.roles)
-        )
-        for meter in metering.meters
+
+def may_correct(call: Call, owner: str, name: str) -> bool:
+    """Return whether the sender may correct a final reading of the owner's meter."""
+    meter = find_meter(call.draft, owner, name)
+    if meter is None or not _is_own(call, meter):
+        return False
+    # A correction replaces the billed reading, and a device must not override its operator.
+    return call.sender == meter.reporter or not _ranks_sources(call)
+
+
+def _is_own(call: Call, meter: Meter) -> bool:
+    return call.sender == meter.meter or (
+        call.sender == meter.reporter and Role.METERING_OPERATOR in call.roles
     )
 
 
-def _stored_readings(call: Call, body: ReportReading) -> SlotReadings:
-    key = position_key("readings", body.owner, body.market, body.slot_start_s)
-    return call.draft.get(key, SlotReadings) or SlotReadings([], [])
+def _may_stand_in(call: Call, market: str, quality: Quality) -> bool:
+    """Return whether the sender may report for a meter that names another metering operator.
+
+    Estimates keep a silent meter from blocking the slot. In a real market all metering operators
+    work from the same daily readings, so each can take over from the others.
+    """
+    return (
+        Role.METERING_OPERATOR in call.roles
+        and _ranks_sources(call)
+        and (quality != Quality.MEASURED or is_real_market(call.draft, market))
+    )
+
+
+def _ranks_sources(call: Call) -> bool:
+    return rules_version(call.rules, call.draft) >= RANKED_SOURCES_SINCE
+
+
+def _stored_readings(call: Call, namespace: str, body: ReportReading) -> SlotReadings:
+    key = position_key(namespace, body.owner, body.market, body.slot_start_s)
+    return call.draft.get(key, SlotReadings) or _NO_READINGS
+
+
+def _all_readings(call: Call, body: ReportReading) -> list[Reading]:
+    """Return the latest reading of each sender for all of the owner's meters."""
+    billed = _stored_readings(call, "readings", body).readings
+    return billed + _stored_readings(call, UNBILLED, body).readings
 
 
 def _store_reading(call: Call, body: ReportReading, reading: Reading) -> None:
     """Store a reading, replacing the sender's earlier version."""
-    stored = _stored_readings(call, body)
-    slot = call.draft.require(slot_key(body.market, body.slot_start_s), SlotState)
+    draft, position = call.draft, (body.owner, body.market, body.slot_start_s)
+    stored = _stored_readings(call, "readings", body)
+    slot = draft.require(slot_key(body.market, body.slot_start_s), SlotState)
     settled = stored.settled
     # The first late reading preserves the readings that were billed, so that `final` can compute
     # the correction against them.
     if slot.phase == Phase.SETTLED and not settled:
         settled = choose_readings(stored.readings)
     source = (reading.meter, reading.sender)
-    others = [other for other in stored.readings if (other.meter, other.sender) != source]
+    others = [other for other in _all_readings(call, body) if (other.meter, other.sender) != source]
     readings = sorted([*others, reading], key=lambda r: (r.meter, r.sender))
-    key = position_key("readings", body.owner, body.market, body.slot_start_s)
-    call.draft.put(key, SlotReadings(readings, settled))
+    if _ranks_sources(call):
+        billed = _select_billed(call, body, slot, readings)
+        unbilled = [other for other in readings if other not in billed]
+        key = position_key(UNBILLED, *position)
+        draft.put_or_delete(key, SlotReadings(unbilled, []) if unbilled else None)
+        readings = billed
+    if readings:
+        draft.put(position_key("readings", *position), SlotReadings(readings, settled))
+
+
+def _select_billed(
+    call: Call, body: ReportReading, slot: SlotState, readings: list[Reading]
+) -> list[Reading]:
+    """Return the billed reading of each meter that has one, sorted by meter."""
+    terms = get_terms(call.draft, body.market, body.slot_start_s)
+    bills_devices = terms is None or terms.readings == ReadingSource.DEVICES
+    billed = []
+    for meter in active_meters(call.draft, body.owner, slot):
+        of_meter = [reading for reading in readings if reading.meter == meter.meter]
+        ranked = rank_readings(of_meter, meter.reporter if terms is None else None)
+        billed += [r for r in ranked if bills_devices or r.sender != r.meter][:1]
+    return billed

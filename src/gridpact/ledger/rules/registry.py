@@ -13,6 +13,7 @@ from gridpact.core.model import AccountMode, Meter, Metering, Party, Role, Verdi
 from gridpact.ledger.kernel import Account, Draft, Secret, account_key, secret_key
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
 from gridpact.ledger.rules.keys import metering_key, party_key
+from gridpact.ledger.rules.terms import is_real_market
 from gridpact.ledger.rules.transactions import (
     GrantRole,
     ParticipantPayload,
@@ -45,10 +46,17 @@ def _may_join(rules: Rules, draft: Draft, body: RegisterParticipant) -> bool:
 def apply_register_participant(
     claimed: Claimed, body: RegisterParticipant, payload: ParticipantPayload
 ) -> Verdict:
-    """Create the member with its account and secret. Rejections: ALREADY_REGISTERED."""
+    """Create the member with its account and secret.
+
+    Rejections: ALREADY_REGISTERED, ACCOUNT_MODE_WRONG.
+    """
     draft = claimed.draft
     if not _may_join(claimed.rules, draft, body):
         return Verdict.ALREADY_REGISTERED
+    # A real market invoices after the billing period, so no member has funds in advance.
+    is_real = any(is_real_market(draft, market) for market in claimed.rules.markets)
+    if is_real and payload.mode != AccountMode.POSTPAID:
+        return Verdict.ACCOUNT_MODE_WRONG
     draft.put(secret_key(body.participant), Secret(payload.secret), claimed.salt)
     limit = {
         AccountMode.PREPAID: 0,

@@ -7,10 +7,11 @@ from itertools import chain
 
 import msgspec
 
-from gridpact.core.model import LineKind, Metering, Phase, SlotReadings, SlotState
+from gridpact.core.model import LineKind, Phase, SlotReadings, SlotState
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.keys import position_group, position_key
+from gridpact.ledger.rules.keys import UNBILLED, position_group, position_key
+from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.postings import SlotPostings
 
 NO_REFERENCE_PRICE = -1
@@ -30,13 +31,9 @@ def metered_owners(draft: Draft, slot: SlotState) -> dict[str, set[str]]:
     """Return the meters that owe a reading for this slot, by owner in id order."""
     owners: dict[str, set[str]] = {}
     for key in sorted(draft.group("metering"), key=owner_of):
-        active = {
-            meter.meter
-            for meter in draft.require(key, Metering).meters
-            if meter.since_phase <= slot.opened_phase
-        }
-        if active:
-            owners[owner_of(key)] = active
+        owner = owner_of(key)
+        if active := active_meters(draft, owner, slot):
+            owners[owner] = {meter.meter for meter in active}
     return owners
 
 
@@ -73,7 +70,8 @@ def archived(
             markets.
     """
     groups = [
-        draft.group(position_group(namespace, market.market, start_s)) for namespace in leaves
+        draft.group(position_group(namespace, market.market, start_s))
+        for namespace in (*leaves, UNBILLED)  # empty before rules 6, so older roots are unchanged
     ]
     return msgspec.structs.replace(
         slot,

@@ -127,6 +127,9 @@ class Kind(IntEnum):
     MARKET_TERMS = 140
     STANDING_INSTRUCTIONS = 165
     BILL_DAY = 155
+    METER_SERVICE = 145
+    REPLACE_METER = 146
+    REQUEST_KEY = 147
 
 
 class RegisterParticipant(Wire, frozen=True):

@@ -35,6 +35,27 @@ def _rank(reading: Reading) -> tuple[int, int, str]:
     return (-reading.version, reading.quality, reading.sender)
 
 
+def rank_readings(readings: Sequence[Reading], reporter: str | None) -> list[Reading]:
+    """Sort one meter's readings from different senders so that the one to bill comes first.
+
+    The better quality wins, so an estimate never outranks a measurement. At equal quality the
+    metering operator precedes the device, and the device precedes a stand-in. The version decides
+    only after that, because senders count their versions independently.
+
+    Args:
+        reporter: the meter's metering operator; None if all metering operators rank equally.
+    """
+
+    def rank(reading: Reading) -> tuple[int, int, int, str]:
+        if reading.sender == reading.meter:
+            source = 1
+        else:
+            source = 0 if reporter in (None, reading.sender) else 2
+        return (reading.quality, source, -reading.version, reading.sender)
+
+    return sorted(readings, key=rank)
+
+
 def metered_net_wh(readings: Sequence[Reading]) -> int:
     """Return the metered net injection in Wh."""
     return sum(reading.export_wh - reading.import_wh for reading in readings)

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from gridpact.core.model import Metering, Party, Phase, Role, SlotState, Verdict
+from gridpact.core.model import Party, Phase, Role, SlotState, Verdict
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.keys import metering_key, party_key, slot_key
+from gridpact.ledger.rules.meters import active_meters
 from gridpact.markets.bilateral.rules import price_band
 
 
-def metering_of(draft: Draft, name: str) -> Metering | None:
-    """Return a member's meters, or None if the party is not, or no longer, a member."""
+def is_member(draft: Draft, name: str) -> bool:
+    """Return whether a party is a member with an open account."""
     party = draft.get(party_key(name), Party)
-    if party is None or Role.MEMBER not in Role(party.roles):
-        return None
-    return draft.get(metering_key(name), Metering)
+    has_role = party is not None and Role.MEMBER in Role(party.roles)
+    return has_role and draft.entry(metering_key(name)) is not None
 
 
 def check_slot(
@@ -23,7 +23,7 @@ def check_slot(
     market: str,
     start_s: int,
     price_micro_per_kwh: int,
-    metered: Collection[Metering | None],
+    members: Collection[str],
 ) -> set[Verdict]:
     """Return the reasons why these members cannot trade in a slot at a price, if any.
 
@@ -37,10 +37,6 @@ def check_slot(
         rejections.add(Verdict.GATE_CLOSED)
     if price_micro_per_kwh not in price_band(slot.tariff):
         rejections.add(Verdict.PRICE_OUT_OF_BAND)
-    if not all(metering is None or _is_metered(metering, slot) for metering in metered):
+    if not all(active_meters(draft, member, slot) for member in members):
         rejections.add(Verdict.METER_MISSING)
     return rejections
-
-
-def _is_metered(metering: Metering, slot: SlotState) -> bool:
-    return any(meter.since_phase <= slot.opened_phase for meter in metering.meters)

@@ -26,7 +26,7 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, slots_of_range
 from gridpact.ledger.rules.keys import party_key, position_key, slot_key
 from gridpact.ledger.rules.postings import SlotPostings
-from gridpact.markets.bilateral.admission import check_slot, metering_of
+from gridpact.markets.bilateral.admission import check_slot, is_member
 from gridpact.markets.bilateral.defaults import (
     loss_micro_per_kwh,
     max_penalty_nano,
@@ -91,13 +91,14 @@ def _validate_terms(call: Call, body: ContractBody, terms: ContractTerms) -> Ver
     starts = slots_of_range(call.rules, market, body.first_start_s, len(terms.energy_wh))
     if starts is None:
         rejections.add(Verdict.RANGE_WRONG)
-    metered = [metering_of(draft, name) for name in (terms.seller, terms.buyer)]
-    if None in metered:
+    parties = [terms.seller, terms.buyer]
+    members = [name for name in parties if is_member(draft, name)]
+    if members != parties:
         rejections.add(Verdict.UNKNOWN_PARTY)
     for start_s, energy_wh in zip(starts or (), terms.energy_wh, strict=False):
         if energy_wh:
             price = terms.price_micro_per_kwh
-            rejections |= check_slot(draft, body.market, start_s, price, metered)
+            rejections |= check_slot(draft, body.market, start_s, price, members)
     if not isinstance(market.rules, BilateralRules):
         rejections.add(Verdict.MECHANISM_WRONG)
     if not _is_party(call.sender, terms):

@@ -17,7 +17,7 @@ from gridpact.ledger.rules.interfaces import Call, slots_of_range
 from gridpact.ledger.rules.keys import position_group, position_key
 from gridpact.ledger.rules.slots import advance
 from gridpact.ledger.rules.transactions import CancelOrder
-from gridpact.markets.bilateral.admission import check_slot, metering_of
+from gridpact.markets.bilateral.admission import check_slot, is_member
 from gridpact.markets.bilateral.rules import BilateralRules
 
 OFFERS = "contract-offers"
@@ -69,11 +69,11 @@ def publish_offer(call: Call, body: ContractOffer, _: None) -> Verdict:
     starts = slots_of_range(call.rules, market, body.first_start_s, body.slots)
     if starts is None:
         rejections.add(Verdict.RANGE_WRONG)
-    metering = metering_of(draft, call.sender)
-    if metering is None:
+    members = [call.sender] if is_member(draft, call.sender) else []
+    if not members:
         rejections.add(Verdict.UNKNOWN_PARTY)
     for start_s in starts or ():
-        rejections |= check_slot(draft, body.market, start_s, body.price_micro_per_kwh, [metering])
+        rejections |= check_slot(draft, body.market, start_s, body.price_micro_per_kwh, members)
     if not isinstance(market.rules, BilateralRules):
         rejections.add(Verdict.MECHANISM_WRONG)
     key = position_key(OFFERS, call.sender, body.market, body.first_start_s)

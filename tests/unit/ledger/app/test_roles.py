@@ -14,6 +14,7 @@ from tests.support.certificate_cases import CERTIFICATE_BODIES
 from tests.support.chain_harness import CHAIN_BODIES
 from tests.support.community_cases import COMMUNITY_BODIES
 from tests.support.ledger_harness import MARKET, METERING, SLOT, TARIFF, Bench, Signed, genesis_with
+from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.path_cases import PATH_BODIES
 from tests.support.request_harness import request, supply
 from tests.support.trace_cases import TRACE_BODIES
@@ -130,6 +131,9 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.MARKED_DAY_ENERGY: {Role.METERING_OPERATOR},
     Kind.END_DAY: {Role.OPERATOR},
     Kind.MEMBER_KEY: {Role.OPERATOR},
+    Kind.METER_SERVICE: {Role.OPERATOR},
+    Kind.REPLACE_METER: {Role.OPERATOR},
+    Kind.REQUEST_KEY: {Role.OPERATOR, Role.VALIDATOR, Role.MEMBER},
 }
 """Permitted roles according to docs/reference/transactions.md."""
 ORDER = OrderPayload(Side.BID, 200_000, 1, 200_000, 0)
@@ -138,6 +142,7 @@ MICROGRID = bids_of()["ann"]
 STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
+WRITTEN |= LIFECYCLE_BODIES
 WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     Kind.REGISTER_PARTICIPANT: lambda bench, sender: bench.register(f"of-{sender}", sender=sender),
     Kind.REGISTER_METER: lambda bench, sender: bench.meter("ann", f"m-{sender}", sender=sender),

@@ -13,6 +13,7 @@ from tests.support.ledger_harness import (
     DAY,
     KWH,
     LENGTH_S,
+    MARKET,
     METERING,
     OPERATOR,
     SLOT,
@@ -22,6 +23,8 @@ from tests.support.ledger_harness import (
     Signed,
     genesis_with,
 )
+from tests.support.lifecycle_cases import apply
+from tests.support.path_cases import PATH_BODIES
 
 from gridpact.core.codec import sha256
 from gridpact.core.model import OPEN_PHASES, AccountMode, Closure, Phase, Role, Verdict
@@ -278,3 +281,13 @@ def test_transactions_that_concern_a_member() -> None:
         assert not isinstance(read, Verdict)
         assert read.id == sha256(transaction[0])
         assert concerns(read.envelope.sender, read.body, mine) == expected
+
+
+@pytest.mark.parametrize("rules", [5, 6])
+def test_closing_a_member_named_like_a_market_keeps_its_routes_from_rules_6(rules):
+    bench = Bench(rules=rules)
+    bench.accept(*map(bench.register, ("ann", "dan", MARKET)))
+    assert apply(bench, bench.write(OPERATOR, Kind.ROUTES, *PATH_BODIES[Kind.ROUTES])) == 0
+    assert apply(bench, close(bench, MARKET)) == Verdict.ACCEPTED
+    assert (bench.entry(f"routes/{MARKET}") is not None) == (rules == 6)
+    assert bench.entry(secret_key(MARKET)) is None

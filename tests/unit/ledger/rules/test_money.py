@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import pytest
-from tests.support.ledger_harness import AUDITOR, OPERATOR, SLOT, UNIT, Bench
+from tests.support.ledger_harness import AUDITOR, OPERATOR, SLOT, UNIT, Bench, genesis_with
+from tests.support.lifecycle_cases import apply, pass_barrier
 
 from gridpact.core.codec import Wire
-from gridpact.core.model import AccountMode, Phase, Verdict
+from gridpact.core.model import AccountMode, Phase, Role, Verdict
 from gridpact.core.units import INT64_MAX, INT64_MIN
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import (
@@ -22,6 +23,7 @@ from gridpact.ledger.rules.interfaces import Claimed
 from gridpact.ledger.rules.keys import claim_key
 from gridpact.ledger.rules.money import apply_withdraw
 from gridpact.ledger.rules.transactions import Claim, Deposit, Kind, MoneyPayload, Withdraw
+from gridpact.node import SimulatedKeys
 
 MOST = 2**62
 """Largest amount of one payment."""
@@ -189,3 +191,21 @@ def test_an_account_is_salted_with_its_owners_secret(bench: Bench) -> None:
     assert entries[1] is not None
     assert entries[0].value == entries[1].value
     assert entries[0].content() != entries[1].content()
+
+
+@pytest.mark.parametrize(("rules", "booked"), [(5, 3), (6, 1)])
+def test_bank_reference_is_booked_once_from_rules_6(rules, booked):
+    keys = SimulatedKeys(7)
+    bench = Bench(genesis_with(keys, parties=[("second", Role.OPERATOR)]), keys, rules)
+    bench.join("ann", "bob")
+    for senders in ((OPERATOR, "second"), (OPERATOR,)):
+        bench.accept(*(bench.deposit("ann", 10, sender=s, reference="stmt-7") for s in senders))
+        pass_barrier(bench)
+    assert bench.account("ann") == (10 * booked, 0)
+    assert not [key for key in bench.application.state.entries if "stmt" in key]
+    # One transfer may pay for two members, and a returned transfer keeps its reference.
+    assert apply(bench, bench.deposit("bob", 10, reference="stmt-7")) == Verdict.ACCEPTED
+    payout = OPERATOR, Kind.PAYOUT, Deposit("bob", 0), MoneyPayload(10, "stmt-7")
+    assert apply(bench, bench.write(*payout)) == Verdict.ACCEPTED
+    again = Verdict.REFERENCE_BOOKED if rules == 6 else Verdict.ACCEPTED
+    assert apply(bench, bench.write(*payout)) == again

@@ -51,6 +51,10 @@ def by(sender: str, version: int = 1, import_wh: int = 0, export_wh: int = 0) ->
     return Reading("ann.meter", sender, version, MEASURED, import_wh, export_wh)
 
 
+def unbilled(bench: Bench, start_s: int = SLOT) -> list[Reading]:
+    return bench.value(f"unbilled/ann/{MARKET}/{start_s}", SlotReadings).readings
+
+
 def test_reading_is_stored_as_sent(bench: Bench) -> None:
     bench.accept(bench.reading("ann", 250, 0, version=3, quality=ESTIMATED))
     kept = Reading("ann.meter", "ann.meter", 3, ESTIMATED, 250, 0)
@@ -75,7 +79,8 @@ def test_readings_of_meter_and_metering_operator_coexist(bench: Bench, swapped: 
         bench.reading("ann", 300, sender=METERING),
     ]
     bench.accept(*(reversed(transactions) if swapped else transactions))
-    assert bench.readings("ann").readings == [by("ann.meter", 1, 250), by(METERING, 1, 300)]
+    assert bench.readings("ann").readings == [by(METERING, 1, 300)]
+    assert unbilled(bench) == [by("ann.meter", 1, 250)]
 
 
 def test_a_second_meter_has_a_reading_of_its_own(bench: Bench) -> None:
@@ -288,7 +293,8 @@ def test_later_batch_replaces_the_earlier_and_coexists_with_the_meters_reading()
     bench.accept(bench.batch("ann", [-1, -2]), bench.batch("ann", [-3, -4], version=2))
     bench.accept(bench.reading("ann", 9, slot_s=nth(1)))
     assert bench.readings("ann").readings == [by(METERING, 2, 3)]
-    assert bench.readings("ann", nth(1)).readings == [by("ann.meter", 1, 9), by(METERING, 2, 4)]
+    assert bench.readings("ann", nth(1)).readings == [by(METERING, 2, 4)]
+    assert unbilled(bench, nth(1)) == [by("ann.meter", 1, 9)]
 
 
 @pytest.mark.parametrize("swapped", [False, True])
@@ -296,7 +302,8 @@ def test_a_batch_and_the_meters_readings_commute(swapped: bool) -> None:
     bench = day(2)
     sent = [bench.batch("ann", [-1, -2]), bench.reading("ann", 9, slot_s=nth(1))]
     bench.accept(*(reversed(sent) if swapped else sent))
-    assert bench.readings("ann", nth(1)).readings == [by("ann.meter", 1, 9), by(METERING, 1, 2)]
+    assert bench.readings("ann", nth(1)).readings == [by(METERING, 1, 2)]
+    assert unbilled(bench, nth(1)) == [by("ann.meter", 1, 9)]
 
 
 @pytest.mark.parametrize(

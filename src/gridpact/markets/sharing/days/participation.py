@@ -1,21 +1,13 @@
-"""Transactions for a community's sharing terms and member keys."""
+"""The sharing terms of a community's members."""
 
 from __future__ import annotations
 
-import msgspec
-
-from gridpact.core.model import Metering, Party, Role, Verdict
 from gridpact.ledger.days.types import (
-    MemberKey,
     Membership,
-    SetMemberKey,
-    member_key_key,
-    membership_key,
 )
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
-from gridpact.ledger.rules.keys import metering_key, party_key
+from gridpact.ledger.rules.interfaces import Rules
 from gridpact.markets.sharing.rules import SharingRules, rule_problems, sharing_rules
 
 
@@ -42,35 +34,3 @@ def terms_of(draft: Draft, market: Market) -> SharingRules:
 def membership_problems(draft: Draft, market: Market) -> list[str]:
     """Return the inconsistencies between the members' terms and the sharing key."""
     return rule_problems(terms_of(draft, market))
-
-
-def set_member_key(call: Call, body: SetMemberKey, _: None) -> Verdict:
-    """Validate a request to replace a member's key. Rejections: UNKNOWN_MARKET."""
-    market_exists = is_community(call.rules, body.market)
-    return Verdict.ACCEPTED if market_exists else Verdict.UNKNOWN_MARKET
-
-
-def apply_member_key(claimed: Claimed, body: SetMemberKey, _: None) -> Verdict:
-    """Replace the key and record its custody.
-
-    Orders and contracts in all markets require a meter, so a member with a meter trades with its
-    own key, which no operator may replace. The same applies to validators and all other roles.
-
-    Rejections: UNKNOWN_PARTY, KEY_FOREIGN.
-    """
-    draft, member = claimed.draft, body.participant
-    if draft.get(membership_key(member, body.market), Membership) is None:
-        return Verdict.UNKNOWN_PARTY
-    has_meter = bool(draft.require(metering_key(member), Metering).meters)
-    if has_meter or draft.require(party_key(member), Party).roles != Role.MEMBER:
-        return Verdict.KEY_FOREIGN
-    draft.put(member_key_key(member, body.market), MemberKey(body.public_key, body.own))
-    enter_member_key(draft, claimed.sender, body)
-    return Verdict.ACCEPTED
-
-
-def enter_member_key(draft: Draft, _: str, body: SetMemberKey) -> None:
-    """Write the member's new key."""
-    key = party_key(body.participant)
-    party = draft.require(key, Party)
-    draft.put(key, msgspec.structs.replace(party, public_key=body.public_key))
