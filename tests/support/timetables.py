@@ -2,6 +2,7 @@
 
 from msgspec.structs import replace
 from tests.support.ledger_harness import (
+    AUDITOR,
     DAY,
     LENGTH_S,
     MARKET,
@@ -19,6 +20,7 @@ from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.slots import all_have_reported
 from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, Timetable
+from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.timetable import find_next_phase, find_next_tariff, find_plan
 from gridpact.ledger.rules.transactions import Barrier, Kind, SetDayTariff
 from gridpact.node import SimulatedKeys
@@ -46,6 +48,18 @@ TERMS = MarketTerms(
 def with_terms(genesis, *terms, rehearsal=None):
     """Return the genesis as version 5, with these terms."""
     return replace(genesis, version=genesis5.VERSION, terms=list(terms), rehearsal=rehearsal)
+
+
+def list_terms_rows(make):
+    """Return the verdict table's rows for terms of a market that already has tariffs."""
+    without_spread = replace(TERMS, retail_micro_per_kwh=1)
+    unknown = SetTerms(replace(without_spread, market="nowhere"), 0)
+    return [
+        make("no role, no such market", AUDITOR, unknown),
+        make("no such market, no price spread", OPERATOR, unknown),
+        make("no price spread, after a tariff", OPERATOR, SetTerms(without_spread, 0)),
+        make("after a tariff", OPERATOR, SetTerms(TERMS, 0)),
+    ]
 
 
 class TimedBench(Bench):

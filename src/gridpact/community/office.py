@@ -25,7 +25,6 @@ from gridpact.core.model import Clock, Party, Role, Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
 from gridpact.ledger.days.types import CommunityDay
-from gridpact.ledger.rules.clock import compute_market_time_s
 from gridpact.ledger.rules.genesis import (
     FallbackRule,
     Genesis,
@@ -41,6 +40,7 @@ from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
 from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingKey, SharingRules, sharing_rules
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written
+from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.signer.keyfile import SigningKey, new_key, public_key

@@ -19,6 +19,7 @@ from tests.support.chain_harness import CHAIN_BODIES, VALIDATORS
 from tests.support.community_cases import COMMUNITY_BODIES, COMMUNITY_VALUES
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES, LIFECYCLE_VALUES
 from tests.support.path_cases import PATH_BODIES, ROUTES, SENT
+from tests.support.timetables import TERMS as MARKET_TERMS
 
 from gridpact.core.codec import Wire, decode, encode, sha256, tagged_hash
 from gridpact.core.model import (
@@ -146,6 +147,7 @@ from gridpact.ledger.rules.genesis import (
     FallbackRule,
     GenesisParty,
     Limits,
+    Rehearsal,
     Validator,
 )
 from gridpact.ledger.rules.interfaces import SIMULATION_RULES
@@ -161,6 +163,9 @@ from gridpact.ledger.rules.participation import ReportParticipation
 from gridpact.ledger.rules.paths import Connection
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
+from gridpact.ledger.rules.terms import TermsHistory
+from gridpact.ledger.rules.terms_changes import SetTerms
+from gridpact.ledger.rules.timetable import Lapse, Schedule, TradingDay
 from gridpact.ledger.rules.transactions import (
     AllotMemberCarbon,
     AllotSlotCarbon,
@@ -328,6 +333,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.TARIFF: (SetTariff("lv1", SLOT, 96, TARIFF, TIME_MS), None),
     Kind.RAISE_RULES: (RaiseRules(6, TIME_MS), None),
     Kind.BALLOT: (CastBallot(), Ballot(["val-4", "val-1"])),
+    Kind.MARKET_TERMS: (SetTerms(MARKET_TERMS, TIME_MS), None),
     Kind.STANDING_INSTRUCTIONS: (SetInstructions(), StoredInstructions(b'{"sell_above":9}')),
     Kind.PREFERENCE: (StatePreference("ann", TIME_MS), Preference("elm-street", 1, 0)),
     Kind.PARTICIPATION: (
@@ -476,6 +482,11 @@ case(SENT)
 case(VotingWeights(2, [("operator", 4), ("zoe", 5)]))
 case(Ballot(["val-4", "val-1"]))
 case(Preference("elm-street", 1, 0))
+case(TermsHistory([MARKET_TERMS]))
+TRADING_DAY = TradingDay("2023-11-14", SLOT, SLOT + 1_800, 2, [2, 1, *[0] * 5], [7, 9, *[0] * 5])
+case(Schedule(SLOT + 1_800, "2023-11-14", [TRADING_DAY]))
+case(Lapse(SLOT))
+case(Rehearsal(SLOT, SLOT + 1, 60))
 case(StoredInstructions(b'{"sell_above":9}'))
 case(Calendar([Run(SLOT, 6, 10_800)]))
 case(Receipt(HASH, 41, b""))

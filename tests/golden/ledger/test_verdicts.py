@@ -56,6 +56,7 @@ from tests.support.ledger_harness import (
 )
 from tests.support.reading_cases import batches, reports
 from tests.support.request_cases import request_table, request_world
+from tests.support.timetables import list_terms_rows
 
 from gridpact.core.codec import Wire, decode, encode, sha256
 from gridpact.core.model import (
@@ -730,6 +731,7 @@ TABLE: list[tuple[str, list[Row]]] = [
         (kind.name.lower(), rows(row(kind), Odd(1)))
         for kind, rows in (path_cases.ROWS | chain_cases.ROWS | community_cases.ROWS).items()
     ),
+    ("market_terms", list_terms_rows(row(Kind.MARKET_TERMS))),
     ("standing_instructions", standing_instructions()),
     *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in lifecycle_cases.ROWS.items()),
 ]

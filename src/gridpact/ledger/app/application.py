@@ -61,7 +61,7 @@ from gridpact.ledger.rules.interfaces import (
 )
 from gridpact.ledger.rules.keys import CLOCK, RULES, VOTING, RulesInForce, VotingWeights, party_key
 from gridpact.ledger.rules.terms_changes import store_terms
-from gridpact.ledger.rules.timetable import schedule_key
+from gridpact.ledger.rules.timetable import find_plan, schedule_key
 from gridpact.ledger.rules.transactions import Kind, MovePhase, RaiseRules
 
 _ACCEPTED = Verdict.ACCEPTED
@@ -263,22 +263,38 @@ class Application:
         verdict = judge_payload(candidate.transaction, candidate.sealed, self.rules)
         return verdict if verdict != _ACCEPTED else self.check_tx(candidate, last_nonce)
 
+    def is_early(self, transaction: Transaction, time_s: int) -> bool:
+        """Return whether the transaction is a phase that is not yet due at this header time."""
+        body = transaction.body
+        if not isinstance(body, MovePhase):
+            return False
+        if body.not_before_s > time_s:
+            return True
+        market = self.rules.markets.get(body.market)
+        if market is None:
+            return False
+        last_s = body.first_start_s + (body.slots - 1) * market.slot_length_s
+        plan = find_plan(Draft(self.state, self.phase), market, last_s)
+        # Earlier transactions of the block can only postpone this time; the handler checks again.
+        return plan is not None and time_s < plan.compute_due_s(body.phase, last_s)
+
     def prepare_proposal(
         self, candidates: Sequence[Candidate], time_s: int
     ) -> tuple[Proposal, list[Candidate]]:
         """Select the next block's transactions from the pending ones, preserving their order.
 
-        A transaction is skipped if its payload is missing, `check_tx` rejects it, its
-        `not_before_s` is in the future, or the block is full. Its sender's later transactions are
-        then skipped too, because of the nonce gap.
+        A transaction is skipped if its payload is missing, `check_tx` rejects it, it is a phase
+        that is not yet due, or the block is full. Its sender's later transactions are then skipped
+        too, because of the nonce gap.
         """
+        time_s = max(time_s, self.time_s) if self.is_timed else time_s
         chosen: list[Candidate] = []
         nonces: dict[str, int] = {}
         for candidate in candidates:
             if len(chosen) >= self.genesis.limits.block_transactions:
                 break
             envelope = candidate.transaction.envelope
-            if is_early(candidate.transaction, time_s):
+            if self.is_early(candidate.transaction, time_s):
                 continue
             if self._validate_candidate(candidate, nonces.get(envelope.sender)) != _ACCEPTED:
                 continue
@@ -295,13 +311,14 @@ class Application:
             proposal.version != FORMAT_VERSION
             or proposal.height != self.height + 1
             or proposal.parent != self.last_hash
+            or (proposal.time_s < self.time_s and self.is_timed)
             or not _match_proposal(candidates, proposal)
             or len(candidates) > self.genesis.limits.block_transactions
         ):
             return False
         nonces: dict[str, int] = {}
         for candidate in candidates:
-            if isinstance(candidate, Unreadable) or is_early(
+            if isinstance(candidate, Unreadable) or self.is_early(
                 candidate.transaction, proposal.time_s
             ):
                 return False
@@ -482,12 +499,6 @@ def _match_proposal(candidates: Sequence[Candidate | Unreadable], proposal: Prop
         else candidate.transaction_id == sha256(raw)
         for candidate, raw in zip(candidates, proposal.transactions, strict=True)
     )
-
-
-def is_early(transaction: Transaction, time_s: int) -> bool:
-    """Whether the transaction is a phase that may not be in a block with this header time."""
-    body = transaction.body
-    return isinstance(body, MovePhase) and body.not_before_s > time_s
 
 
 def _use_nonce(draft: Draft, sender: str, nonce: int) -> int:

@@ -10,6 +10,7 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.meters import active_meters
+from gridpact.ledger.rules.timetable import find_plan, schedule_key
 
 
 class Admission(NamedTuple):
@@ -34,9 +35,25 @@ def admit(call: Call, market_id: str, start_s: int) -> Admission | Verdict:
     account = call.draft.get(account_key(call.sender), Account)
     if account is None:
         return Verdict.UNKNOWN_PARTY
-    if slot.phase != Phase.OPEN:
+    if not is_gate_open(call, market_id, start_s, slot):
         return Verdict.GATE_CLOSED
     return Admission(market, slot, account)
+
+
+def is_gate_open(call: Call, market: str, start_s: int, slot: SlotState) -> bool:
+    """Return whether a slot accepts orders and cancellations.
+
+    A timetable closes the gate by header time, even if nobody has sent the phase `closed` yet.
+    """
+    return slot.phase == Phase.OPEN and not is_phase_due(call, market, start_s, Phase.CLOSED)
+
+
+def is_phase_due(call: Call, market: str, start_s: int, phase: Phase) -> bool:
+    """Return whether the block's header time has reached the timetable's time for a phase."""
+    if call.draft.entry(schedule_key(market)) is None:
+        return False
+    plan = find_plan(call.draft, call.rules.markets[market], start_s)
+    return plan is not None and call.time_s >= plan.compute_due_s(phase, start_s)
 
 
 def is_metered(call: Call, slot: SlotState) -> bool:

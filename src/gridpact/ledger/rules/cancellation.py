@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from gridpact.core.model import Phase, SlotState, Verdict
+from gridpact.core.model import SlotState, Verdict
+from gridpact.ledger.rules.admission import is_gate_open
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.transactions import CancelOrder
@@ -16,7 +17,7 @@ def cancel_order(call: Call, body: CancelOrder, _: None) -> Verdict:
     slot = call.draft.get(slot_key(body.market, body.slot_start_s), SlotState)
     if slot is None:
         return Verdict.UNKNOWN_SLOT
-    if slot.phase != Phase.OPEN:
+    if not is_gate_open(call, body.market, body.slot_start_s, slot):
         return Verdict.GATE_CLOSED
     cancelled = call.rules.mechanism(body.market).cancel(call, body)
     return Verdict.ACCEPTED if cancelled else Verdict.UNKNOWN_ORDER

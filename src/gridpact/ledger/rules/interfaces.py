@@ -274,7 +274,7 @@ class Mechanism:
     """Whether solver results or offers arrive between gate closure and clearing."""
     clears_whole_days: bool = False
     """Whether the slots that opened together must be closed and cleared together."""
-    solution_key: Callable[[str, int], str] | None = None
-    """Returns the state key of the best solver result, given market and slot start."""
+    window_key: Callable[[str, int], str] | None = None
+    """Returns the key of a slot's solver result or call for offers, which a lapse deletes."""
     since: int = 5
     """Version of the rules that introduced the mechanism."""

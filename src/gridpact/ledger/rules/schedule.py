@@ -84,7 +84,7 @@ def _lapse_late_slots(call: Call, plan: DayPlan, starts: range) -> None:
 
 
 def _empty_book(draft: Draft, market: Market, mechanism: Mechanism, start_s: int) -> None:
-    """Delete a closed slot's orders and solver result, and release the orders' deposits."""
+    """Delete a closed slot's orders and `window_key`, and release the orders' deposits."""
     for leaf in mechanism.leaves:
         if not leaf.of_a_slot:
             continue
@@ -94,5 +94,5 @@ def _empty_book(draft: Draft, market: Market, mechanism: Mechanism, start_s: int
             if held_nano:
                 draft.post(Leg(account_key(owner_of(key)), held_nano, -held_nano))
             draft.delete(key)
-    if mechanism.solution_key is not None:
-        draft.put_or_delete(mechanism.solution_key(market.market, start_s), None)
+    if mechanism.window_key is not None:
+        draft.put_or_delete(mechanism.window_key(market.market, start_s), None)

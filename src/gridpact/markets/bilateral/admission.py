@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from gridpact.core.model import Party, Phase, Role, SlotState, Verdict
+from gridpact.core.model import Party, Role, SlotState, Verdict
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.admission import is_gate_open
+from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import metering_key, party_key, slot_key
 from gridpact.ledger.rules.meters import active_meters
 from gridpact.markets.bilateral.rules import price_band
@@ -19,7 +21,7 @@ def is_member(draft: Draft, name: str) -> bool:
 
 
 def check_slot(
-    draft: Draft,
+    call: Call,
     market: str,
     start_s: int,
     price_micro_per_kwh: int,
@@ -29,14 +31,14 @@ def check_slot(
 
     Rejections: UNKNOWN_SLOT, GATE_CLOSED, PRICE_OUT_OF_BAND, METER_MISSING.
     """
-    slot = draft.get(slot_key(market, start_s), SlotState)
+    slot = call.draft.get(slot_key(market, start_s), SlotState)
     if slot is None:
         return {Verdict.UNKNOWN_SLOT}
     rejections = set()
-    if slot.phase != Phase.OPEN:
+    if not is_gate_open(call, market, start_s, slot):
         rejections.add(Verdict.GATE_CLOSED)
     if price_micro_per_kwh not in price_band(slot.tariff):
         rejections.add(Verdict.PRICE_OUT_OF_BAND)
-    if not all(active_meters(draft, member, slot) for member in members):
+    if not all(active_meters(call.draft, member, slot) for member in members):
         rejections.add(Verdict.METER_MISSING)
     return rejections

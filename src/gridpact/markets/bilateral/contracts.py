@@ -13,7 +13,6 @@ from gridpact.core.model import (
     BillLine,
     LineKind,
     Party,
-    Phase,
     Side,
     SlotState,
     SlotTariff,
@@ -21,6 +20,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.units import money_nano
 from gridpact.ledger.kernel import Account, Draft, Leg, account_key
+from gridpact.ledger.rules.admission import is_gate_open
 from gridpact.ledger.rules.device_limits import can_do
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, slots_of_range
@@ -98,7 +98,7 @@ def _validate_terms(call: Call, body: ContractBody, terms: ContractTerms) -> Ver
     for start_s, energy_wh in zip(starts or (), terms.energy_wh, strict=False):
         if energy_wh:
             price = terms.price_micro_per_kwh
-            rejections |= check_slot(draft, body.market, start_s, price, members)
+            rejections |= check_slot(call, body.market, start_s, price, members)
     if not isinstance(market.rules, BilateralRules):
         rejections.add(Verdict.MECHANISM_WRONG)
     if not _is_party(call.sender, terms):
@@ -245,10 +245,10 @@ def end_contract(call: Call, body: ContractBody, signed: SignedTerms) -> Verdict
     market = call.rules.markets.get(body.market)
     if market is None:
         return Verdict.UNKNOWN_MARKET
-    starts = _starts(market, body.first_start_s, terms)
-    slots = [draft.get(slot_key(body.market, start_s), SlotState) for start_s in starts]
-    if any(slot is not None and slot.phase != Phase.OPEN for slot in slots):
-        return Verdict.GATE_CLOSED
+    for start_s in _starts(market, body.first_start_s, terms):
+        slot = draft.get(slot_key(body.market, start_s), SlotState)
+        if slot is not None and not is_gate_open(call, body.market, start_s, slot):
+            return Verdict.GATE_CLOSED
     if not _is_party(call.sender, terms):
         return Verdict.CONTRACT_PARTIES_WRONG
     contract = contract_id(body.market, body.first_start_s, terms)

@@ -73,7 +73,7 @@ def publish_offer(call: Call, body: ContractOffer, _: None) -> Verdict:
     if not members:
         rejections.add(Verdict.UNKNOWN_PARTY)
     for start_s in starts or ():
-        rejections |= check_slot(draft, body.market, start_s, body.price_micro_per_kwh, members)
+        rejections |= check_slot(call, body.market, start_s, body.price_micro_per_kwh, members)
     if not isinstance(market.rules, BilateralRules):
         rejections.add(Verdict.MECHANISM_WRONG)
     key = position_key(OFFERS, call.sender, body.market, body.first_start_s)

@@ -133,7 +133,7 @@ MICROGRID = Mechanism(
     unmetered_wh=_unmetered_wh,
     deliveries=_deliveries,
     needs_clearing_window=True,
-    solution_key=clearing_key,
+    window_key=clearing_key,
     problems=rule_problems,
     kinds={
         Kind.BID: KindRule(Role.MEMBER, place_bid),

@@ -19,7 +19,7 @@ from gridpact.markets.requests.delivery import deliveries, divide
 from gridpact.markets.requests.orders import cancel, place_offer, place_request
 from gridpact.markets.requests.rules import RequestRules
 from gridpact.markets.requests.suggested_price import call_for_offers
-from gridpact.markets.requests.terms import Asked, RecentTrades, SupplyCall
+from gridpact.markets.requests.terms import Asked, RecentTrades, SupplyCall, call_key
 
 _METERED = MeteredMarket(
     divide, archived=("requests", "supplies", "contracts", "readings", "parts")
@@ -41,6 +41,7 @@ REQUESTS = Mechanism(
     sales=_METERED.sales,
     deliveries=deliveries,
     needs_clearing_window=True,
+    window_key=call_key,
     any_tariff=lambda _: True,
     kinds={
         Kind.CURTAILMENT: CURTAILMENT,

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import msgspec
 
-from gridpact.core.model import FeePayer, Side, SlotState, Verdict
+from gridpact.core.model import FeePayer, Phase, Side, SlotState, Verdict
 from gridpact.ledger.kernel import Account, account_key
-from gridpact.ledger.rules.admission import admit, is_metered
+from gridpact.ledger.rules.admission import admit, is_metered, is_phase_due
 from gridpact.ledger.rules.device_limits import can_do
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import position_key, slot_key
@@ -45,8 +45,8 @@ def place_request(call: Call, body: RequestBody, payload: RequestPayload) -> Ver
 def place_offer(call: Call, body: RequestBody, payload: RequestPayload) -> Verdict:
     """Offer energy to the requesting members, replacing the sender's earlier offer.
 
-    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, PRICE_OUT_OF_BAND, METER_MISSING,
-    MECHANISM_WRONG, BEYOND_DEVICES, ENERGY_MISSING, NOT_CALLED, OWN_REQUEST.
+    Rejections: UNKNOWN_MARKET, UNKNOWN_SLOT, UNKNOWN_PARTY, GATE_CLOSED, PRICE_OUT_OF_BAND,
+    METER_MISSING, MECHANISM_WRONG, BEYOND_DEVICES, ENERGY_MISSING, NOT_CALLED, OWN_REQUEST.
     """
     if body.market not in call.rules.markets:
         return Verdict.UNKNOWN_MARKET
@@ -55,6 +55,8 @@ def place_offer(call: Call, body: RequestBody, payload: RequestPayload) -> Verdi
         return Verdict.UNKNOWN_SLOT
     if call.draft.get(account_key(call.sender), Account) is None:
         return Verdict.UNKNOWN_PARTY
+    if is_phase_due(call, body.market, body.slot_start_s, Phase.CLEARED):
+        return Verdict.GATE_CLOSED
     verdict = _validate(call, body, payload, slot, Side.OFFER)
     if verdict != Verdict.ACCEPTED:
         return verdict

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import asyncio
 import shutil
+import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -30,7 +31,6 @@ from gridpact.ledger.app.application import (
     BlockResult,
     Candidate,
     Unreadable,
-    is_early,
 )
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.kernel.blocks import (
@@ -47,6 +47,7 @@ from gridpact.node.cometbft.protobuf import Message
 from gridpact.node.cometbft.queries import answer_query
 from gridpact.node.cometbft.snapshots import Snapshots
 from gridpact.node.cometbft.weights import weight_changes
+from gridpact.node.engine import clock
 from gridpact.node.engine.candidates import CandidateCache
 from gridpact.node.engine.identity import COMETBFT, require_engine
 from gridpact.node.engine.local import LiveLedger
@@ -59,6 +60,8 @@ PROPOSAL_WAITS_S = 2.0
 """Time allowed for fetching a proposal's payloads; it is then rejected and proposed again."""
 DECIDED_WAITS_S = 5.0
 """Interval at which a decided block's missing payloads are requested again, with a warning."""
+FRESH_S = 5.0
+"""Maximum interval between two proposals for which the second one's time counts as current."""
 
 _log = structlog.get_logger(__name__)
 
@@ -114,6 +117,10 @@ class Adapter(LiveLedger):
         """Called with the receipts of a block once it is durable."""
         self.refused: Callable[[bytes, Verdict], None] = lambda _id, _verdict: None
         """Called for each transaction that the mempool rejects or evicts."""
+        self.clock_offset_s = 0.0
+        """The local clock minus the validators' median time, when that was last fresh."""
+        self._last_proposal = (-1, 0.0)
+        """Height of the latest proposal, and the monotonic time at which it arrived."""
         self._keys = keys
         self._changed_at = 0
         """CometBFT height of the last block if it changed the voting weights, otherwise 0."""
@@ -283,7 +290,7 @@ class Adapter(LiveLedger):
         A forged one does not count as early, since it would block its alleged sender's
         transactions.
         """
-        if not is_early(transaction, time_s):
+        if not self.application.is_early(transaction, time_s):
             return False
         candidate = self._candidate(transaction.raw)
         party = self.application.party(transaction.envelope.sender)
@@ -324,11 +331,14 @@ class Adapter(LiveLedger):
         self, request: abci.RequestPrepareProposal
     ) -> abci.ResponsePrepareProposal:
         """Select valid transactions; those without their payload stay in the mempool."""
-        if self._is_transition(request.height):
+        # A CometBFT block is dated by the votes for its predecessor. After a pause that time is
+        # old and would let late orders pass a gate, so an empty block refreshes it first.
+        is_stale = clock.read_wall_s() - request.time.seconds > clock.CLOCK_TOLERANCE_S
+        if self._is_transition(request.height) or (is_stale and self.application.is_timed):
             return abci.ResponsePrepareProposal(())
         candidates = [self._candidate(raw) for raw in request.txs]
         readable = [candidate for candidate in candidates if isinstance(candidate, Candidate)]
-        time_s = max(0, request.time.seconds)
+        time_s = clock.read_header_time_s(self.application, max(0, request.time.seconds))
         _, chosen = self.application.prepare_proposal(readable, time_s)
         return abci.ResponsePrepareProposal(tuple(c.transaction.raw for c in chosen))
 
@@ -338,6 +348,7 @@ class Adapter(LiveLedger):
         rejected = abci.ResponseResult(abci.REJECT_PROPOSAL)
         if request.height != self.height + 1 or request.time.seconds < 0:
             return rejected
+        self._compare_clock(request)
         if not request.txs:
             return accepted
         if self._is_transition(request.height):
@@ -355,6 +366,14 @@ class Adapter(LiveLedger):
         # committed block can be executed from the disks of its voters.
         self.payloads.keep(map(sha256, request.txs), self.application.height + 1, request.height)
         return accepted
+
+    def _compare_clock(self, request: abci.RequestBlock) -> None:
+        """Measure the clock's offset. It never decides a vote, which could halt the chain."""
+        height, arrived_s = self._last_proposal
+        self._last_proposal = (request.height, time.monotonic())
+        # The votes that date this block were cast after the previous proposal arrived.
+        if request.height == height + 1 and time.monotonic() - arrived_s < FRESH_S:
+            self.clock_offset_s = clock.read_wall_s() - request.time.seconds
 
     async def _finalize_block(self, request: abci.RequestBlock) -> abci.ResponseFinalizeBlock:
         """Execute a decided block, waiting indefinitely for missing payloads."""
@@ -422,7 +441,7 @@ class Adapter(LiveLedger):
 
     def _proposal(self, request: abci.RequestBlock) -> Proposal:
         application = self.application
-        time_s = max(0, request.time.seconds)
+        time_s = clock.read_header_time_s(application, max(0, request.time.seconds))
         transactions = list(request.txs)
         return Proposal(
             FORMAT_VERSION, application.height + 1, time_s, application.last_hash, transactions

@@ -23,7 +23,7 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.cometbft.adapter import Adapter
 from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.rpc import BATCH_MAX, RpcClient, RpcError
-from gridpact.node.engine.embedded import wall_time
+from gridpact.node.engine import clock
 from gridpact.node.engine.intake import Waiting
 from gridpact.node.engine.local import LocalEngine
 
@@ -47,9 +47,9 @@ class CometbftEngine(LocalEngine):
         adapter: Adapter,
         link: PayloadLink,
         rpc: RpcClient,
-        now: Callable[[], int] = wall_time,
+        now: Callable[[], float] = clock.read_wall_s,
     ) -> None:
-        """Start the broadcast task; `now` returns the time in Unix seconds."""
+        """Start the broadcast task; `now` returns the wall-clock time in Unix seconds."""
         self._adapter, self._link, self._rpc, self._now = adapter, link, rpc, now
         super().__init__(adapter)
         self._outbox: deque[bytes] = deque()
@@ -70,9 +70,20 @@ class CometbftEngine(LocalEngine):
         await asyncio.gather(self._task, return_exceptions=True)
         self.fail(StoreError(f"{self.store.folder}: the engine was stopped"))
 
+    def read_time_s(self) -> int:
+        """Return the market time by this computer's clock."""
+        return clock.read_header_time_s(self.application, self._now())
+
+    def describe_clock_problem(self) -> str:
+        """Return a warning if a timed ledger's validators disagree with the clock, otherwise ""."""
+        offset_s = self._adapter.clock_offset_s
+        if self.application.is_timed and abs(offset_s) > clock.CLOCK_TOLERANCE_S:
+            return clock.describe_offset(offset_s)
+        return super().describe_clock_problem()
+
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
         """Admit a transaction and queue it for broadcast, or return its rejection."""
-        admission = self._intake.admit(envelope, payload, self._now())
+        admission = self._intake.admit(envelope, payload, self.read_time_s())
         if isinstance(admission, Verdict):
             return admission
         if payload and not self._adapter.take(envelope, payload):
@@ -103,7 +114,7 @@ class CometbftEngine(LocalEngine):
         height, is_taken = -1, True
         while True:
             if not all(
-                self._adapter.is_early(phase, self._now()) for phase in self._early.values()
+                self._adapter.is_early(phase, self.read_time_s()) for phase in self._early.values()
             ):
                 self._offer_all()  # it is due, or another transaction has used its nonce
             try:
@@ -142,7 +153,7 @@ class CometbftEngine(LocalEngine):
         phase = self._early.get(waiting.sender)
         if phase is not None and transaction.envelope.nonce > phase.envelope.nonce:
             return True
-        if self._adapter.is_early(transaction, self._now()):
+        if self._adapter.is_early(transaction, self.read_time_s()):
             self._early[waiting.sender] = transaction
             return True
         return False

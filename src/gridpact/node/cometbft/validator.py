@@ -116,7 +116,7 @@ class CometbftValidator(Validator):
 
     def health(self) -> Health:
         """Report whether the validator is running and CometBFT accepts transactions."""
-        reason = str(self.failure or self.process.trouble)
+        reason = str(self.failure or self.process.trouble or self.engine.describe_clock_problem())
         return Health(is_well=not reason, reason=reason)
 
     async def _start_signer(self, folder: Path, passphrase_file: Path | None) -> None:

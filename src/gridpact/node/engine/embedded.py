@@ -16,8 +16,8 @@ from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import Candidate
 from gridpact.ledger.kernel.blocks import Proposal
 from gridpact.ledger.kernel.envelope import Transaction
-from gridpact.ledger.rules.clock import compute_market_time_s, is_stepped
 from gridpact.ledger.rules.genesis import Genesis
+from gridpact.node.engine.clock import is_stepped, read_header_time_s
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.local import LiveLedger, LocalEngine
 from gridpact.node.engine.verifier import VerifierProcess
@@ -85,14 +85,11 @@ class EmbeddedEngine(LocalEngine):
         return await cls.start(LedgerStore.create(folder, genesis), header_time)
 
     def read_time_s(self) -> int:
-        """Return the market time, which a block built now would have in its header."""
-        application = self.application
-        if not application.is_timed:
+        """Return the market time; a timed ledger has it even if started without a clock."""
+        if not self.application.is_timed:
             return self._clock()
-        # A timed ledger has a clock even if the engine was started without one.
-        wall_s = time.time() if self._clock in {simulated_time, wall_time} else self._clock()
-        floor_s = max(application.time_s, self._jumped_s)
-        return compute_market_time_s(application.genesis, wall_s, floor_s)
+        wall_s = None if self._clock in {simulated_time, wall_time} else self._clock()
+        return max(self._jumped_s, read_header_time_s(self.application, wall_s))
 
     def jump_to(self, time_s: int) -> None:
         """Advance the clock of a stepped rehearsal; the next block or `close` stores the time.

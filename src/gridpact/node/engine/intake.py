@@ -15,10 +15,11 @@ import msgspec
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Verdict
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.ledger.app.application import Application, is_early
+from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.kernel.envelope import Transaction
+from gridpact.node.engine.clock import compute_tolerance_s
 from gridpact.node.engine.port import Refusal
 
 WAITING_MAX = 100_000
@@ -98,8 +99,11 @@ class Intake:
         verdict = judge_payload(transaction, payload, application.rules)
         if verdict != Verdict.ACCEPTED:
             return verdict
-        if is_early(transaction, time_s + EARLY_MAX_S):
-            return Verdict.TOO_EARLY
+        if application.is_early(transaction, time_s):
+            # Under a timetable a waiting phase would hold up its sender's phases that are due.
+            wait_s = compute_tolerance_s(application) if application.is_timed else EARLY_MAX_S
+            if application.is_early(transaction, time_s + wait_s):
+                return Verdict.TOO_EARLY
         sender = transaction.envelope.sender
         party = application.party(sender)
         if party is None:

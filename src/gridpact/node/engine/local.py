@@ -11,6 +11,7 @@ from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.node.engine.clock import describe_lag, read_header_time_s
 from gridpact.node.engine.identity import engine_state
 from gridpact.node.engine.intake import Intake, Outcome
 from gridpact.node.engine.port import QueryResult
@@ -84,6 +85,14 @@ class LocalEngine(ABC):
     def waiting(self) -> int:
         """Number of admitted transactions without an outcome."""
         return len(self._intake)
+
+    def read_time_s(self) -> int:
+        """Return the market time, which a block built now would have in its header."""
+        return read_header_time_s(self.application)
+
+    def describe_clock_problem(self) -> str:
+        """Return a warning if a timed ledger shows that the clock is wrong, otherwise ""."""
+        return describe_lag(self.application)
 
     def fail(self, error: Exception) -> None:
         """Fail all pending requests and keep the first error."""

@@ -15,7 +15,7 @@ from nacl.bindings import crypto_sign_BYTES
 from gridpact.core.codec import Wire, WireType
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import LedgerResult, Verdict, uses_nonce
-from gridpact.ledger.app.application import Application, Candidate, is_early
+from gridpact.ledger.app.application import Application, Candidate
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import Receipt
@@ -73,7 +73,7 @@ class MemoryEngine:
         verdict = judge_payload(transaction, payload, application.rules)
         if verdict != Verdict.ACCEPTED:
             return verdict
-        if is_early(transaction, 0):
+        if application.is_early(transaction, 0):
             return Verdict.TOO_EARLY
         candidate = Candidate(transaction, payload, b"", signature_good=True)
         verdict, draft, postings = application.execute(candidate)

@@ -28,23 +28,25 @@ from gridpact.consensus.state_machine import (
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.errors import StoreError, invariant
 from gridpact.core.model import Verdict
-from gridpact.ledger.app.application import BlockResult, Candidate, is_early
+from gridpact.ledger.app.application import BlockResult, Candidate
 from gridpact.ledger.rules.keys import party_key
-from gridpact.node.engine.embedded import wall_time
+from gridpact.node.engine import clock
 from gridpact.node.engine.intake import Waiting
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.replica.blocks import (
     Block,
+    ClockSent,
     Offered,
     Point,
     ReadAnswered,
     ReadAsked,
     decode_message,
+    encode_message,
 )
 from gridpact.node.replica.host import ReplicaOutput
 from gridpact.node.replica.proposal_checks import ProposalChecks
 from gridpact.node.replica.proposals import Proposals, Weights
-from gridpact.node.replica.reads import AGAIN, Read, Reads
+from gridpact.node.replica.reads import AGAIN, APPLICATION_CHANNEL, Read, Reads
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.retained_blocks import RetainedBlocks
 from gridpact.node.replica.rounds import LedRounds
@@ -59,6 +61,8 @@ PATIENT_LOOKS = 10
 """Every so many ticks, transactions pending since the previous such tick are forwarded again."""
 LEADERLESS_LOOKS = 20
 """Number of ticks without a leader after which a warning is logged."""
+CLOCK_LOOKS = 2
+"""Every so many ticks, the clock of a timed ledger is sent to the other validators."""
 _PARTY = party_key("")
 
 _log = structlog.get_logger(__name__)
@@ -128,6 +132,7 @@ class ReplicaEngine(LocalEngine):
         """Height at the previous tick."""
         self._leaderless = 0
         """Number of ticks since a leader was last known."""
+        self._has_clock_problem = False
         self._ticker = asyncio.create_task(self._run_ticks())
 
     async def close(self) -> None:
@@ -159,6 +164,11 @@ class ReplicaEngine(LocalEngine):
         """The current leader and voters."""
         return self._proposals.leadership
 
+    def describe_clock_problem(self) -> str:
+        """Return a warning if the clock disagrees with the voters' or the ledger, otherwise ""."""
+        problem = self._proposals.clocks.describe_problem(self.leadership.weights)
+        return problem or super().describe_clock_problem()
+
     # Engine port
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
@@ -169,10 +179,10 @@ class ReplicaEngine(LocalEngine):
         restarted without its ledger. Once forwarded, a transaction behind a nonce gap waits until
         the gap is filled or it expires.
         """
-        admission = self._intake.admit(envelope, payload, wall_time())
+        admission = self._intake.admit(envelope, payload, self.read_time_s())
         if admission == Verdict.UNKNOWN_SENDER:
             await self._until_readable()
-            admission = self._intake.admit(envelope, payload, wall_time())
+            admission = self._intake.admit(envelope, payload, self.read_time_s())
         if isinstance(admission, Verdict):
             return admission
         candidate = self.ledger.checked.candidate(envelope, payload)
@@ -234,6 +244,8 @@ class ReplicaEngine(LocalEngine):
             self._reads.on_request(peer, message.token)
         elif isinstance(message, ReadAnswered):
             self._reads.on_response(message.token, message.height)
+        elif isinstance(message, ClockSent):
+            self._proposals.clocks.record(peer, message.wall_s)
         elif self.catch_up is not None:
             self.catch_up.on_message(peer, message)
 
@@ -357,6 +369,8 @@ class ReplicaEngine(LocalEngine):
         for tick in itertools.count(1):
             await asyncio.sleep(LOOK_S)
             self._warn_if_leaderless()
+            if tick % CLOCK_LOOKS == 1 and self.application.is_timed:
+                self._exchange_clocks()
             height = self.application.height
             if (len(self._intake) or len(self._proposals.pool)) and height == self._tick_height:
                 self._recheck(lambda _sender: True)
@@ -381,11 +395,12 @@ class ReplicaEngine(LocalEngine):
         Phase changes that are not yet due, and later transactions of their senders, do not count:
         the leader is not at fault for them and must not be replaced.
         """
-        time_s = wall_time()
+        time_s = self.read_time_s()
         proposals = self._proposals
         if proposals.leaders_lie and proposals.pool.next_block(self.application, time_s):
             return True
         waiting = self._validated_pending()
+        is_early = self.application.is_early
         early = {pending.sender for pending in waiting if is_early(pending.transaction, time_s)}
         return any(pending.sender not in early for pending in waiting)
 
@@ -399,6 +414,16 @@ class ReplicaEngine(LocalEngine):
         for name in self._others:
             if name != self.leadership.leader:
                 self._proposals.send(name, waiting)
+
+    def _exchange_clocks(self) -> None:
+        """Send the local time to all validators, and warn once if it differs from theirs."""
+        message = encode_message(ClockSent(int(clock.read_wall_s())))
+        for name in self._others:
+            self._network.send(name, APPLICATION_CHANNEL, message)
+        problem = self.describe_clock_problem()
+        if problem and not self._has_clock_problem:
+            _log.warning("clock is wrong", reason=problem)
+        self._has_clock_problem = bool(problem)
 
     def _warn_if_leaderless(self) -> None:
         """Warn once when there has been no leader for longer than an election takes."""

@@ -11,12 +11,13 @@ from collections.abc import Callable, Iterable, Iterator
 import structlog
 
 from gridpact.consensus.protocol import Leadership
-from gridpact.consensus.state_machine import Propose, Reconfigure
+from gridpact.consensus.state_machine import Propose, Reconfigure, TransferLeadership
 from gridpact.core.codec import encode
 from gridpact.ledger.app.application import Candidate
-from gridpact.node.engine.embedded import wall_time
+from gridpact.node.engine.clock import read_header_time_s
 from gridpact.node.replica.blocks import Item, Offered, encode_message
 from gridpact.node.replica.mempool import Pool
+from gridpact.node.replica.peer_clocks import PeerClocks
 from gridpact.node.replica.reads import APPLICATION_CHANNEL
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.thread import NetworkThread
@@ -54,6 +55,7 @@ class Proposals:
         self.leadership = Leadership(0, "", ready=False)
         self.leaders_lie = leaders_lie
         self.pool = Pool()
+        self.clocks = PeerClocks(name)
         self._name, self._ledger, self._network = name, ledger, network
         self._weights, self._tokens, self._is_behind = weights, tokens, is_behind
         self._proposed = 0
@@ -132,13 +134,27 @@ class Proposals:
             self._proposed = next(self._tokens)
             self._network.feed(Reconfigure(self._proposed, wanted))
             return
-        block = self.pool.next_block(self._ledger.application, wall_time())
+        if not self._may_set_time():
+            return  # retried at the next tick
+        time_s = read_header_time_s(self._ledger.application)
+        block = self.pool.next_block(self._ledger.application, time_s)
         if block is None and idle:
-            block = self._ledger.closing_block(wall_time())
+            block = self._ledger.closing_block(time_s)
         if block is None:
             return  # retried at the next tick
         self._proposed = next(self._tokens)
         self._network.feed(Propose(self._proposed, encode(block)))
+
+    def _may_set_time(self) -> bool:
+        """Return whether this leader's clock may date a block; if not, hand over the leadership."""
+        if self.leaders_lie or not self._ledger.application.is_timed:
+            return True  # Byzantine replicas compare the header time with their own clocks
+        trusted = self.clocks.list_trusted(self.leadership.weights)
+        if trusted and self._name not in trusted:
+            # The choice rotates, because a peer with a good clock may have stopped since.
+            target = trusted[next(self._tokens) % len(trusted)]
+            self._network.feed(TransferLeadership(target))
+        return self._name in trusted
 
     def _send_and_propose(self) -> None:
         self._is_scheduled = False

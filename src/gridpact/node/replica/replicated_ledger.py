@@ -17,6 +17,7 @@ from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.kernel.blocks import header_hash, header_of
 from gridpact.node.engine.candidates import CandidateCache
+from gridpact.node.engine.clock import is_plausible
 from gridpact.node.engine.identity import require_engine
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.replica.blocks import Block, Point, proposal_of
@@ -122,6 +123,9 @@ class ReplicatedLedger(LiveLedger):
             return None
         if not block.items and not self._is_unproved:
             return b""  # otherwise a leader could flood the chain with empty blocks
+        # The clock is compared here and not in `process_proposal`, which an audit replays later.
+        if not is_plausible(application, block.time_s):
+            return b""
         candidates = [self.checked.candidate(raw, sealed) for raw, sealed in block.items]
         proposal = proposal_of(block)
         if not all(self._has_payload(candidate) for candidate in candidates):

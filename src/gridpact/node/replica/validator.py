@@ -133,7 +133,7 @@ class ReplicaValidator(Validator):
             fact = "gets the blocks that it lacks from the others"
         elif not majority(reached, sum(weights.values())):
             fact = "too few validators are reached to decide anything"
-        else:
+        elif not (fact := self.engine.describe_clock_problem()):
             return Health(is_well=True, reason="; ".join(away), voters=sorted(weights))
         return Health(is_well=False, reason="; ".join([fact, *away]), voters=sorted(weights))
 

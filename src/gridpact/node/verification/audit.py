@@ -200,7 +200,7 @@ class _Replay:
             text = f"payloads up to block {base.height} were removed since the snapshot"
             self.report_violation(f"{text}; audit without it, then take a new one")
         else:
-            self.application.restore(since.entries.items(), height, record)
+            self.application.restore(since.entries.items(), height, record, stored.time_s)
             self.report.since_height = height
             self.report.first_height = height + 1
             self._record_progress(since.record)
@@ -218,7 +218,7 @@ class _Replay:
         history = PublicHistory(self.store, base, self.application, self.report_violation)
         await history.run(verifier, entries)
         record = self.store.record(base.height)
-        self.application.restore(entries.items(), base.height, base.record)
+        self.application.restore(entries.items(), base.height, base.record, record.time_s)
         report = self.report
         report.base_height, report.first_height = base.height, base.first
         report.pruned_payloads = history.pruned

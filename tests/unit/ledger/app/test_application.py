@@ -27,11 +27,12 @@ from tests.support.ledger_harness import (
     genesis_with,
     verify_once,
 )
+from tests.support.timetables import TERMS, with_terms
 
 from gridpact.core.codec import encode, sha256
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import AccountMode, Clock, Party, Phase, Side, Verdict, uses_nonce
-from gridpact.ledger.app.application import Application, Candidate, Info, Unreadable, is_early
+from gridpact.ledger.app.application import Application, Candidate, Info, Unreadable
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.kernel import Account, account_key, system_key
 from gridpact.ledger.kernel.blocks import (
@@ -48,6 +49,7 @@ from gridpact.ledger.kernel.blocks import (
     validators_id,
 )
 from gridpact.ledger.kernel.statemap import verify_map_proof
+from gridpact.ledger.rules.genesis import Rehearsal
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, party_key, slot_key, tariff_key
 from gridpact.ledger.rules.transactions import (
@@ -120,8 +122,11 @@ def test_every_genesis_field_affects_the_chain_id() -> None:
         "voting": "turns",
     }.items():
         names.add(genesis_hash(msgspec.structs.replace(genesis, **{field: value})))
+    names.add(genesis_hash(with_terms(genesis)))
+    names.add(genesis_hash(with_terms(genesis, TERMS)))
+    names.add(genesis_hash(with_terms(genesis, rehearsal=Rehearsal(0, 0, 0))))
     named = set(genesis.__struct_fields__) - {"released"}  # a released file is hashed as it is
-    assert len(names) == 1 + len(named)
+    assert len(names) == 2 + len(named)
 
 
 # Mempool admission
@@ -238,7 +243,7 @@ def test_replica_accepts_an_honest_proposal(bench: Bench, seed: int) -> None:
             before = senders.get(envelope.sender, bench.party(envelope.sender).nonce)
             assert envelope.nonce == before + 1
             senders[envelope.sender] = envelope.nonce
-            assert not is_early(candidate.transaction, time_s)
+            assert not application.is_early(candidate.transaction, time_s)
 
 
 def test_proposer_skips_transactions_without_a_matching_payload(bench: Bench) -> None:
@@ -273,6 +278,7 @@ def test_a_phase_before_its_time_is_in_no_valid_block(bench: Bench) -> None:
         assert bench.application.process_proposal(proposal, candidates) is accepted
     transaction = bench.application.readable(early[0])
     assert not isinstance(transaction, Verdict)
+    is_early = bench.application.is_early
     assert (is_early(transaction, 999), is_early(transaction, 1_000)) == (True, False)
 
 

@@ -15,6 +15,7 @@ from tests.support.community_cases import COMMUNITY_BODIES
 from tests.support.ledger_harness import MARKET, SLOT, TARIFF, Bench, genesis_with
 from tests.support.path_cases import PATH_BODIES
 from tests.support.request_harness import request, supply
+from tests.support.timetables import TERMS
 from tests.support.trace_cases import TRACE_BODIES
 
 from gridpact.core.codec import Wire, decode, encode, sha256
@@ -27,6 +28,7 @@ from gridpact.ledger.kernel.envelope import Envelope, Transaction, signing_diges
 from gridpact.ledger.rules.participation import ReportParticipation
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
+from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import (
     Ballot,
     Barrier,
@@ -157,6 +159,7 @@ def bodies() -> dict[Kind, Wire]:
         bench.meter("ann"),
         bench.grant("ann", 1),
         bench.write("ann", Kind.RAISE_RULES, RaiseRules(6, 0)),
+        bench.write("ann", Kind.MARKET_TERMS, SetTerms(TERMS, 0)),
         bench.write("ann", Kind.STANDING_INSTRUCTIONS, SetInstructions(), StoredInstructions(b"")),
         bench.write("ann", Kind.BALLOT, CastBallot(), Ballot(["val-1"])),
         bench.write("ann", Kind.PREFERENCE, StatePreference("ann", 0), Preference("", 1, 0)),

@@ -17,6 +17,7 @@ from tests.support.ledger_harness import MARKET, METERING, SLOT, TARIFF, Bench, 
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.path_cases import PATH_BODIES
 from tests.support.request_harness import request, supply
+from tests.support.timetables import TERMS
 from tests.support.trace_cases import TRACE_BODIES
 
 from gridpact.core.codec import decode
@@ -29,6 +30,7 @@ from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.participation import ReportParticipation
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
+from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import (
     Ballot,
     Barrier,
@@ -51,6 +53,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.GRANT_ROLE: {Role.OPERATOR},
     Kind.ROTATE_KEY: set(Role),
     Kind.RAISE_RULES: {Role.OPERATOR},
+    Kind.MARKET_TERMS: {Role.OPERATOR},
     Kind.STANDING_INSTRUCTIONS: {Role.MEMBER},
     Kind.BALLOT: {Role.MEMBER},
     Kind.PREFERENCE: {Role.MEMBER, Role.OPERATOR},
@@ -162,6 +165,9 @@ WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     ),
     Kind.RAISE_RULES: lambda bench, sender: bench.write(
         sender, Kind.RAISE_RULES, RaiseRules(RULES_VERSION, 0)
+    ),
+    Kind.MARKET_TERMS: lambda bench, sender: bench.write(
+        sender, Kind.MARKET_TERMS, SetTerms(TERMS, 0)
     ),
     Kind.STANDING_INSTRUCTIONS: lambda bench, sender: bench.write(
         sender, Kind.STANDING_INSTRUCTIONS, SetInstructions(), StoredInstructions(b"{}")

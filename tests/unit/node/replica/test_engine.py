@@ -28,6 +28,7 @@ from gridpact.core.model import OPERATOR, Phase, Verdict
 from gridpact.ledger.kernel.blocks import Receipt, header_hash, header_of
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
 from gridpact.node import Refusal
+from gridpact.node.engine import clock
 from gridpact.node.replica import engine as engine_module
 from gridpact.node.replica import proposals
 from gridpact.node.replica.blocks import (
@@ -272,7 +273,7 @@ def test_phase_that_is_not_due_does_not_count_against_the_leader(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(engine_module, "LOOK_S", 0)
-    monkeypatch.setattr(engine_module, "wall_time", lambda: 1_000)
+    monkeypatch.setattr(clock, "read_wall_s", lambda: 1_000)
 
     async def work(rig: Rig) -> None:
         rig.follow()
