@@ -49,6 +49,7 @@ from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
 from gridpact.ledger.rules.keys import CLOCK, slot_key
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.readings import may_correct
+from gridpact.ledger.rules.terms import is_real_market
 from gridpact.ledger.settlement.sharing import with_grid
 
 
@@ -131,7 +132,8 @@ def _correct(
         taken_wh=_replace_at(before.taken_wh, location.slot_index, payload.import_wh),
         given_wh=_replace_at(before.given_wh, location.slot_index, payload.export_wh),
     )
-    if payload.device is None:
+    # In a real market `BILL_DAY` posts the money for corrected readings.
+    if payload.device is None and not is_real_market(draft, body.market):
         _settle(draft, body, measured, before, after, location.slot_index)
     devices = devices_of(draft, body.owner)
     for name, device in devices.items():

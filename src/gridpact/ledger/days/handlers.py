@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from gridpact.core.model import Role
-from gridpact.ledger.days import invoices, member_keys, memberships, readings, records
+from gridpact.ledger.days import billing, invoices, member_keys, memberships, readings, records
+from gridpact.ledger.days.trading import DayPrices, TradedDay
 from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
@@ -29,6 +30,9 @@ DAY_KINDS: dict[int, KindRule] = {
     ),
     Kind.DAY_ENERGY: KindRule(Role.METERING_OPERATOR, readings.report_day, since=5),
     Kind.MARKED_DAY_ENERGY: KindRule(Role.METERING_OPERATOR, readings.report_marked_day, since=6),
+    Kind.BILL_DAY: KindRule(
+        Role.OPERATOR, billing.bill_day, effect=billing.apply_bill_day, rank=88, since=6
+    ),
     Kind.ISSUE_DOCUMENTS: KindRule(
         Role.OPERATOR, invoices.issue_documents, effect=invoices.apply_documents, rank=98, since=5
     ),
@@ -59,6 +63,14 @@ DAY_LEAVES = (
     Leaf("marks", DayMarks, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("member-day", MemberDay, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("day", CommunityDay, Privacy.PUBLIC),
+    Leaf(
+        "traded-day",
+        TradedDay,
+        Privacy.OWNED,
+        of_slot,
+        keeps_open=lambda day: bool(day.has_membership),
+    ),
+    Leaf("day-prices", DayPrices, Privacy.PUBLIC),
     Leaf("issued", Issued, Privacy.OWNED, of_kind),
     Leaf("documents", DocumentCount, Privacy.PUBLIC),
 )

@@ -7,6 +7,7 @@ import msgspec
 from gridpact.core.codec import WireType
 from gridpact.core.model import BillLine, Verdict
 from gridpact.ledger.days.memberships import keeps_days
+from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import CommunityDay, EndDay, MemberDay, day_key
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.interfaces import Call, Claimed
@@ -50,8 +51,9 @@ def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
     day = draft.get(key, CommunityDay)
     if day is None or day.ended:
         return Verdict.DAY_ENDED
-    for what in ("energy", "marks", "member-day"):
+    for what in ("energy", "marks", "member-day", "traded-day"):
         for state_key in draft.group(f"{what}/{body.market}/{body.day}"):
             draft.delete(state_key)
+    draft.put_or_delete(day_prices_key(body.market, body.day), None)
     draft.put(key, msgspec.structs.replace(day, ended=1))
     return Verdict.ACCEPTED

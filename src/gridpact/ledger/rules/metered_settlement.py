@@ -14,7 +14,15 @@ from typing import NamedTuple
 
 import msgspec
 
-from gridpact.core.model import BillLine, LineKind, Phase, Reading, SharedEnergy, SlotState
+from gridpact.core.model import (
+    BillLine,
+    LineKind,
+    Phase,
+    Reading,
+    SharedEnergy,
+    SlotState,
+    SlotTariff,
+)
 from gridpact.core.model.preferences import SellerChoice
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
@@ -149,32 +157,39 @@ class MeteredMarket(Settling):
     ) -> tuple[dict[str, list[BillLine]], SharedEnergy]:
         """Complete each member's share of the division with its grid import and export."""
         division = self.divide(draft, market, start_s, slot, readings)
-        lines: dict[str, list[BillLine]] = {}
-        surplus_wh = need_wh = shared_wh = turnover_nano = 0
-        purchase, sale = LineKind.PURCHASE, LineKind.SALE
-        for owner, member_readings in readings.items():
-            member_lines = division.lines.get(owner, [])
-            export_wh, import_wh = registers_of(member_readings)
-            surplus_wh += export_wh
-            need_wh += import_wh
-            for line in member_lines:
-                if line.kind == purchase:
-                    import_wh -= line.energy_wh
-                    shared_wh += line.energy_wh
-                    turnover_nano -= line.amount_nano
-                elif line.kind == sale:
-                    export_wh -= line.energy_wh
-            reference = reading_reference(member_readings)
-            grid_lines = with_grid(start_s, reference, import_wh, export_wh, slot.tariff)
-            lines[owner] = [*member_lines, *grid_lines]
-        return lines, SharedEnergy(
-            surplus_wh,
-            need_wh,
-            shared_wh,
-            division.contracted_wh,
-            turnover_nano,
-            division.price_micro_per_kwh,
-        )
+        return add_grid_lines(division, start_s, slot.tariff, readings)
+
+
+def add_grid_lines(
+    division: Division, start_s: int, tariff: SlotTariff, readings: Readings
+) -> tuple[dict[str, list[BillLine]], SharedEnergy]:
+    """Return each member's lines including its grid import and export, and the public totals."""
+    lines: dict[str, list[BillLine]] = {}
+    surplus_wh = need_wh = shared_wh = turnover_nano = 0
+    purchase, sale = LineKind.PURCHASE, LineKind.SALE
+    for owner, member_readings in readings.items():
+        member_lines = division.lines.get(owner, [])
+        export_wh, import_wh = registers_of(member_readings)
+        surplus_wh += export_wh
+        need_wh += import_wh
+        for line in member_lines:
+            if line.kind == purchase:
+                import_wh -= line.energy_wh
+                shared_wh += line.energy_wh
+                turnover_nano -= line.amount_nano
+            elif line.kind == sale:
+                export_wh -= line.energy_wh
+        reference = reading_reference(member_readings)
+        grid_lines = with_grid(start_s, reference, import_wh, export_wh, tariff)
+        lines[owner] = [*member_lines, *grid_lines]
+    return lines, SharedEnergy(
+        surplus_wh,
+        need_wh,
+        shared_wh,
+        division.contracted_wh,
+        turnover_nano,
+        division.price_micro_per_kwh,
+    )
 
 
 def sales_of(

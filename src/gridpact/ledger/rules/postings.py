@@ -40,6 +40,16 @@ class SlotPostings:
     def enter(self, owner: str, escrow_nano: int, lines: Sequence[BillLine]) -> None:
         """Add a participant's lines to its daily bill and release its escrow."""
         self._book(owner, escrow_nano, lines)
+        self.add_to_bill(owner, lines)
+
+    def book_difference(
+        self, owner: str, before: Sequence[BillLine], after: Sequence[BillLine]
+    ) -> None:
+        """Post the amount by which a participant's lines have changed, without billing it."""
+        self._book(owner, 0, [*map(_reversal, before), *after])
+
+    def add_to_bill(self, owner: str, lines: Sequence[BillLine]) -> None:
+        """Add lines to a participant's bill without posting their amounts."""
         if not lines:
             return
         key = bill_key(owner, self.tariff.billing_day)

@@ -7,6 +7,7 @@ signed, and the meter readings determine the settlement.
 from __future__ import annotations
 
 from gridpact.core.model import Phase, Role, SlotState
+from gridpact.ledger.days.slot_settlement import RealSettlement
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules import interfaces
 from gridpact.ledger.rules.genesis import Market
@@ -97,7 +98,7 @@ _STEPS = _METERED.steps(
     (Phase.CLOSED, close_gate),
     (Phase.CLEARED, clear_slot),
 )
-BILATERAL = Mechanism(
+_MECHANISM = Mechanism(
     name="bilateral",
     rules=BilateralRules,
     steps=lambda _: _STEPS,
@@ -136,3 +137,4 @@ BILATERAL = Mechanism(
         Leaf("pairs", Partners, Privacy.OWNED, of_slot, of_a_slot=True),
     ),
 )
+BILATERAL = RealSettlement(_METERED, divide, on_readings=_escrow_defaults).extend(_MECHANISM)

@@ -6,6 +6,7 @@ open --orders--> closed --proposals--> cleared --> delivered --> metered --> set
 from __future__ import annotations
 
 from gridpact.core.model import Phase, Role
+from gridpact.ledger.days.slot_settlement import RealSettlement
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.rules.interfaces import KindRule, Mechanism
 from gridpact.ledger.rules.keys import Leaf, of_slot
@@ -28,7 +29,7 @@ _STEPS = _METERED.steps(
     (Phase.CLOSED, advance(Phase.CLOSED)),
     (Phase.CLEARED, clear_slot),
 )
-BLOCKS = Mechanism(
+_MECHANISM = Mechanism(
     name="blocks",
     rules=BlockRules,
     steps=lambda _: _STEPS,
@@ -52,3 +53,4 @@ BLOCKS = Mechanism(
         Leaf("outcome", SlotOutcome, Privacy.PUBLIC),
     ),
 )
+BLOCKS = RealSettlement(_METERED, divide).extend(_MECHANISM)

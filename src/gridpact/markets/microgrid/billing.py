@@ -7,13 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from gridpact.core.model import Agreement, BillLine, Reading, SlotState
+from gridpact.core.model import Agreement, BillLine, LineKind, Reading, SlotState
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_group, position_key
-from gridpact.ledger.rules.metered_settlement import Readings, Settling
+from gridpact.ledger.rules.metered_settlement import Division, Readings, Settling
 from gridpact.ledger.settlement import reading_reference
-from gridpact.markets.microgrid.settlement import Metered, bargain_lines
+from gridpact.ledger.settlement.sharing import exchanged_wh
+from gridpact.markets.microgrid.settlement import Metered, bargain_lines, confirmed_lines
 
 
 class BargainSettlement(Settling):
@@ -34,6 +35,20 @@ class BargainSettlement(Settling):
             metered={owner: metered_in(own_readings) for owner, own_readings in readings.items()},
         )
         return lines, None
+
+
+def confirm_flows(
+    draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
+) -> Division:
+    """Return the lines of the agreements in a real market."""
+    lines = confirmed_lines(
+        market=market.market,
+        slot_start_s=start_s,
+        tariff=slot.tariff,
+        agreements=agreements_of(draft, market.market, start_s),
+        metered={owner: metered_in(own_readings) for owner, own_readings in readings.items()},
+    )
+    return Division(lines, sum(exchanged_wh(own, LineKind.SALE) for own in lines.values()), None)
 
 
 def agreements_of(draft: Draft, market: str, start_s: int) -> dict[str, Agreement]:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from gridpact.core.model import Agreement, Clearing, Phase, Reading, Role, SlotBid, SlotState
 from gridpact.core.model.microgrids import SlotSteps
+from gridpact.ledger.days.slot_settlement import RealSettlement, has_terms
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import RELEASED_RULES, KindRule, Mechanism, Sale
 from gridpact.ledger.rules.keys import Leaf, of_slot, position_group, position_key
-from gridpact.ledger.rules.metered_settlement import latest_readings
+from gridpact.ledger.rules.metered_settlement import latest_readings, shared_residual_wh
 from gridpact.ledger.rules.slots import advance, readings_of
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.settlement import choose_readings, metered_net_wh
@@ -24,11 +25,12 @@ from gridpact.markets.microgrid.bargaining import (
 from gridpact.markets.microgrid.billing import (
     BargainSettlement,
     agreements_of,
+    confirm_flows,
     escrow_nano,
     metered_in,
 )
 from gridpact.markets.microgrid.rules import BargainRules, rule_problems
-from gridpact.markets.microgrid.settlement import charged_wh, deliver
+from gridpact.markets.microgrid.settlement import charged_wh, deliver, deliver_export
 
 
 def _bid_nano(bid: SlotBid, phase: Phase) -> int:
@@ -95,11 +97,12 @@ def _sales(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Sal
 def _deliveries(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Delivery]:
     """Return the delivered energy of each sale; buyers always accept the full amount."""
     chosen = latest_readings(draft, market, start_s)
+    send = deliver_export if has_terms(draft, market.market, start_s) else deliver
     return [
         Delivery(seller, flow.counterparty, flow.energy_wh, sent_wh, flow.energy_wh)
         for seller, agreement in agreements_of(draft, market.market, start_s).items()
         for flow, sent_wh in zip(
-            agreement.sales, deliver(agreement, metered_in(chosen[seller])).sent_wh, strict=True
+            agreement.sales, send(agreement, metered_in(chosen[seller])).sent_wh, strict=True
         )
     ]
 
@@ -112,7 +115,8 @@ def _residual_wh(draft: Draft, market: str, start_s: int, slot: SlotState) -> in
         sold += sum(flow.energy_wh for flow in agreement.sales)
         bought += sum(flow.energy_wh for flow in agreement.purchases)
         transferred += agreement.transfer_nano
-    return abs(sold - bought) + abs(sold - slot.traded_wh) + abs(transferred)
+    agreed_wh = abs(sold - bought) + abs(sold - slot.traded_wh) + abs(transferred)
+    return agreed_wh + shared_residual_wh(draft, market, start_s, slot)
 
 
 _SETTLEMENT = BargainSettlement(
@@ -122,7 +126,7 @@ _STEPS = _SETTLEMENT.steps(
     (Phase.CLOSED, advance(Phase.CLOSED)),
     (Phase.CLEARED, clear_bargain),
 )
-MICROGRID = Mechanism(
+_MECHANISM = Mechanism(
     name="microgrid",
     rules=BargainRules,
     steps=lambda _: _STEPS,
@@ -150,3 +154,4 @@ MICROGRID = Mechanism(
     ),
     since=RELEASED_RULES,
 )
+MICROGRID = RealSettlement(_SETTLEMENT, confirm_flows).extend(_MECHANISM)

@@ -16,6 +16,7 @@ from gridpact.core.model import (
     SlotState,
 )
 from gridpact.core.registry import MARKETS
+from gridpact.ledger.days.slot_settlement import RealSettlement
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.orderbook.rules import OrderBookRules, book_rules
 from gridpact.ledger.rules.genesis import Market
@@ -27,7 +28,12 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.order_book.ledger.clearing import clear_with
 from gridpact.markets.order_book.ledger.curtailment import apply_curtail, curtail
 from gridpact.markets.order_book.ledger.gates import EarlierGates, open_another_gate
-from gridpact.markets.order_book.ledger.metered_volume import deliveries, divide, escrow_nano
+from gridpact.markets.order_book.ledger.metered_volume import (
+    confirm_contracts,
+    deliveries,
+    divide,
+    escrow_nano,
+)
 from gridpact.markets.order_book.ledger.orders import cancel, place_order
 from gridpact.markets.order_book.ledger.sealed_orders import end_revealing, reveal_order, seal_order
 from gridpact.markets.order_book.ledger.settlement import FirmMarket
@@ -77,6 +83,10 @@ _SETTLING: dict[Settlement, FirmMarket | MeteredMarket] = {
     Settlement.FIRM: FirmMarket(archived=_ARCHIVED, held_nano=escrow_nano),
     Settlement.METERED: MeteredMarket(divide, archived=_ARCHIVED, held_nano=escrow_nano),
 }
+_REAL = RealSettlement(
+    _SETTLING[Settlement.METERED], confirm_contracts, lambda market: book_rules(market).fee_payer
+)
+"""A real market is always settled by meter, because it has no account with members' suppliers."""
 
 
 def order_book(name: str, *, since: int) -> Mechanism:
@@ -102,7 +112,7 @@ def order_book(name: str, *, since: int) -> Mechanism:
         variant = step_tables[rules.settlement, rules.sealed_deposit_nano > 0]
         return variant if rules.fee_payer is FeePayer.EACH_BUYER else {**variant, **_ANOTHER_GATE}
 
-    return Mechanism(
+    mechanism = Mechanism(
         name=name,
         rules=OrderBookRules,
         steps=steps,
@@ -116,6 +126,7 @@ def order_book(name: str, *, since: int) -> Mechanism:
         any_tariff=lambda market: book_rules(market).settlement is Settlement.METERED,
         since=since,
     )
+    return _REAL.extend(mechanism)
 
 
 def _purchases_wh(

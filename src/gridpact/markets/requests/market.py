@@ -7,6 +7,7 @@ open --requests--> closed --offers--> cleared --> delivered --> metered --> sett
 from __future__ import annotations
 
 from gridpact.core.model import Phase, Role
+from gridpact.ledger.days.slot_settlement import RealSettlement
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.rules.interfaces import KindRule, Mechanism
 from gridpact.ledger.rules.keys import Leaf, of_slot
@@ -17,7 +18,7 @@ from gridpact.markets.order_book.market import CONTRACTS, CURTAILMENT, contracts
 from gridpact.markets.requests.clearing import clear_gate
 from gridpact.markets.requests.delivery import deliveries, divide
 from gridpact.markets.requests.orders import cancel, place_offer, place_request
-from gridpact.markets.requests.rules import RequestRules
+from gridpact.markets.requests.rules import RequestRules, request_rules
 from gridpact.markets.requests.suggested_price import call_for_offers
 from gridpact.markets.requests.terms import Asked, RecentTrades, SupplyCall, call_key
 
@@ -31,7 +32,7 @@ _STEPS = {
     ),
     (Phase.CLEARED, Phase.OPEN): advance(Phase.OPEN),
 }
-REQUESTS = Mechanism(
+_MECHANISM = Mechanism(
     name="requests",
     rules=RequestRules,
     steps=lambda _: _STEPS,
@@ -55,4 +56,7 @@ REQUESTS = Mechanism(
         Leaf("call", SupplyCall, Privacy.PUBLIC),
         Leaf("recent", RecentTrades, Privacy.PUBLIC),
     ),
+)
+REQUESTS = RealSettlement(_METERED, divide, lambda market: request_rules(market).fee_payer).extend(
+    _MECHANISM
 )

@@ -25,6 +25,7 @@ from gridpact.ledger.certificates.balance import (
     days_of,
     zone_residuals,
 )
+from gridpact.ledger.days.balance import find_billing_violations
 from gridpact.ledger.kernel import Document, Entry
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Record, record_hash
 from gridpact.ledger.kernel.envelope import Transaction
@@ -343,6 +344,8 @@ class _Replay:
         for mechanism in MECHANISMS.values():
             for text in mechanism.audit(state, result.changes):
                 self.report_violation(f"{where}: {text}")
+        for text in find_billing_violations(state, result.changes):
+            self.report_violation(f"{where}: {text}")
         days = days_of(result.changes)
         certified = certificate_residuals(state, days)
         for text in certified + beyond_capacity(self.application.rules, state, days):

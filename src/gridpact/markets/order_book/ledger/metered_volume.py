@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from gridpact.core.model import (
     BillLine,
@@ -39,15 +40,25 @@ from gridpact.markets.order_book.ledger.gates import ordered_wh
 NOTHING_SHARED = Division({}, 0, None)
 
 
-def divide(
+def confirm_contracts(
     draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
 ) -> Division:
-    """Allocate a slot's metered energy among the members of an order-book market.
+    """Return the lines of the contracts, for the energy that the meters of both sides confirm."""
+    return _confirm(draft, market, start_s, slot, readings).division
 
-    Ours.
-    """
-    if not leaves_room(slot.tariff):
-        return NOTHING_SHARED
+
+class _Confirmed(NamedTuple):
+    """A slot's confirmed contracts and the energy that they leave."""
+
+    division: Division
+    residual_wh: dict[Side, dict[str, int]]
+    doubled_nano: int
+    """Twice the value of the confirmed energy."""
+
+
+def _confirm(
+    draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
+) -> _Confirmed:
     offer = Side.OFFER
     surplus_wh, need_wh = {}, {}
     for owner, member_readings in readings.items():
@@ -65,14 +76,28 @@ def divide(
             residual_wh[contract.side][owner] -= wh
             if contract.side == offer:
                 doubled_nano += contract.price_sum_micro_per_kwh * wh
-    total_wh = sum(counted_wh.values())
+    return _Confirmed(Division(lines, sum(counted_wh.values()), None), residual_wh, doubled_nano)
+
+
+def divide(
+    draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
+) -> Division:
+    """Allocate a slot's metered energy among the members of an order-book market.
+
+    Ours.
+    """
+    if not leaves_room(slot.tariff):
+        return NOTHING_SHARED
+    confirmed, residual_wh, doubled_nano = _confirm(draft, market, start_s, slot, readings)
+    lines, total_wh = defaultdict(list, confirmed.lines), confirmed.contracted_wh
+    payer = book_rules(market).fee_payer
     price = (
         doubled_nano // (2 * total_wh) if total_wh else sum(price_limits(payer, slot.tariff)) // 2
     )
     reference = shared_id(market.market, start_s)
     # Share the residual surplus with the residual demand, pro rata on both sides.
-    for side, others_wh in ((offer, need_wh), (Side.BID, surplus_wh)):
-        for owner, wh in in_proportion(sum(others_wh.values()), residual_wh[side]).items():
+    for side, other in ((Side.OFFER, Side.BID), (Side.BID, Side.OFFER)):
+        for owner, wh in in_proportion(sum(residual_wh[other].values()), residual_wh[side]).items():
             if wh:
                 lines[owner] += exchange_lines(
                     start_s, side, reference, wh, 2 * price, slot.tariff, payer

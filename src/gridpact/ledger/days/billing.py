@@ -1,0 +1,224 @@
+"""Billing of a real market's final days by period, with corrections.
+
+The slots have already posted their amounts and put them on daily bills. `BILL_DAY` copies the sums
+onto the period's bills, and posts only the amounts by which later readings change them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+import msgspec
+
+from gridpact.core.model import (
+    Bill,
+    BillLine,
+    CreditNote,
+    LineKind,
+    Phase,
+    SlotState,
+    SlotTariff,
+    Verdict,
+)
+from gridpact.core.units import floor_divide, split_by_largest_remainder
+from gridpact.ledger.days.corrections import SlotShare, divide_day
+from gridpact.ledger.days.intervals import DayReadings
+from gridpact.ledger.days.lines import ENERGY_KINDS, sum_energy_lines, sum_other_lines
+from gridpact.ledger.days.records import diff_lines, read_by_member
+from gridpact.ledger.days.trading import DayPrices, day_prices_key
+from gridpact.ledger.days.types import (
+    BillDay,
+    CommunityDay,
+    Issued,
+    MemberDay,
+    PointDay,
+    day_key,
+    issued_key,
+    member_day_key,
+)
+from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.rules.calendar import end_of_slot_s
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.keys import bill_key, credit_key, slot_key
+from gridpact.ledger.rules.postings import SlotPostings
+from gridpact.ledger.rules.terms import is_real_market
+
+_DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
+
+
+class _Billing(NamedTuple):
+    """The result of billing a day now."""
+
+    totals: CommunityDay
+    members: dict[str, MemberDay]
+    """The members whose result is new or has changed."""
+    posted: dict[str, list[BillLine]]
+    """The energy lines whose amounts are on these members' accounts so far."""
+    region: str
+
+
+def bill_day(call: Call, body: BillDay, _: None) -> Verdict:
+    """Validate a request to bill a day.
+
+    Rejections: UNKNOWN_MARKET unless the market has terms; RANGE_WRONG if the period is named like
+    a day, because it would share the key of a daily bill.
+    """
+    if not is_real_market(call.draft, body.market):
+        return Verdict.UNKNOWN_MARKET
+    return Verdict.RANGE_WRONG if _DATE.fullmatch(body.period) else Verdict.ACCEPTED
+
+
+def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
+    """Put a day on the period's bills, or only its corrections if it was billed before.
+
+    Rejections: DAY_ENDED, DAY_NOT_FINAL, DAY_UNBALANCED if the records of a member with a closed
+    account are missing, BILL_ISSUED, OVERFLOW.
+    """
+    draft = claimed.draft
+    billing = _compute_billing(draft, claimed.rules.markets[body.market], body.day)
+    if isinstance(billing, Verdict):
+        return billing
+    changes = {
+        owner: diff_lines(draft.get(member_day_key(owner, body.market, body.day), MemberDay), now)
+        for owner, now in billing.members.items()
+    }
+    if any(
+        lines and draft.get(issued_key(owner, body.period), Issued) is not None
+        for owner, lines in changes.items()
+    ):
+        return Verdict.BILL_ISSUED
+    # An overflow is detected only after lines are written, so write to a scratch copy first.
+    for into in (draft.fork(), draft):
+        postings = SlotPostings(into, SlotTariff(0, 0, 0, billing.region, body.period))
+        for owner, now in billing.members.items():
+            postings.add_to_bill(owner, changes[owner])
+            postings.book_difference(owner, billing.posted[owner], _select_energy(now.lines))
+            into.put(member_day_key(owner, body.market, body.day), now)
+        postings.close()
+        if into.get(day_key(body.market, body.day), CommunityDay) != billing.totals:
+            into.put(day_key(body.market, body.day), billing.totals)
+    return Verdict.ACCEPTED
+
+
+def is_due(draft: Draft, market: Market, day: str) -> bool:
+    """Return whether `BILL_DAY` would change anything; False if the day cannot be billed."""
+    billing = _compute_billing(draft, market, day)
+    if isinstance(billing, Verdict):
+        return False
+    totals = draft.get(day_key(market.market, day), CommunityDay)
+    return bool(billing.members) or billing.totals != totals
+
+
+def _compute_billing(draft: Draft, market: Market, day: str) -> _Billing | Verdict:
+    name = market.market
+    billed = draft.get(day_key(name, day), CommunityDay)
+    if billed is not None and billed.ended:
+        return Verdict.DAY_ENDED
+    prices = draft.get(day_prices_key(name, day), DayPrices)
+    if prices is None or not _is_final(draft, market, prices):
+        return Verdict.DAY_NOT_FINAL
+    readings = DayReadings.read(draft, name, prices)
+    settled, corrected = divide_day(draft, market, readings)
+    if _sum_bought_wh(settled, len(prices.slots)) != [slot.shared_wh for slot in prices.slots]:
+        return Verdict.DAY_UNBALANCED
+    before = read_by_member(draft, "member-day", name, day, MemberDay)
+    members, posted = {}, {}
+    for owner in sorted({*corrected, *before, *map(owner_of, draft.group(f"bill/{day}"))}):
+        settled_lines = sum_energy_lines(name, prices, settled.get(owner, []))
+        shares = corrected.get(owner, [])
+        lines = sum_energy_lines(name, prices, shares)
+        lines += sum_other_lines(name, day, _read_daily_bills(draft, owner, day), settled_lines)
+        points = _split_by_point(readings, owner, shares)
+        previous = before.get(owner)
+        now = MemberDay(1, readings.versions.get(owner, 0), lines, points)
+        if previous is None:
+            if lines or points:
+                members[owner], posted[owner] = now, settled_lines
+        elif msgspec.structs.replace(previous, settled=1) != now:
+            members[owner] = msgspec.structs.replace(now, settled=previous.settled + 1)
+            posted[owner] = _select_energy(previous.lines)
+    region = draft.require(slot_key(name, prices.start_s), SlotState).tariff.region
+    return _Billing(_sum_day(readings, corrected), members, posted, region)
+
+
+def _is_final(draft: Draft, market: Market, prices: DayPrices) -> bool:
+    """Return whether settled slots cover the whole day, and all of them are final."""
+    starts = [slot.start_s for slot in prices.slots]
+    return (
+        starts == list(range(prices.start_s, starts[-1] + 1, market.slot_length_s))
+        and end_of_slot_s(draft, market, starts[-1]) == prices.end_s
+        and all(
+            draft.require(slot_key(market.market, start_s), SlotState).phase == Phase.FINAL
+            for start_s in starts
+        )
+    )
+
+
+def _select_energy(lines: Sequence[BillLine]) -> list[BillLine]:
+    return [line for line in lines if line.kind in ENERGY_KINDS]
+
+
+def _read_daily_bills(draft: Draft, owner: str, day: str) -> list[Bill]:
+    """Return the totals of a member's daily bill and of its credit note, as far as they exist."""
+    bill, note = (
+        draft.get(bill_key(owner, day), Bill),
+        draft.get(credit_key(owner, day), CreditNote),
+    )
+    return [totals for totals in (bill, note.change if note else None) if totals is not None]
+
+
+def _sum_bought_wh(shares: Mapping[str, Sequence[SlotShare]], slots: int) -> list[int]:
+    return [sum(own[index].bought.total_wh for own in shares.values()) for index in range(slots)]
+
+
+def _sum_day(day: DayReadings, shares: Mapping[str, Sequence[SlotShare]]) -> CommunityDay:
+    """Return the public totals of each slot, and the mean prices of the day."""
+    members = [own for owner, own in shares.items() if day.takes_part(owner)]
+    indices = range(len(day.prices.slots))
+    shared_wh = _sum_bought_wh(shares, len(indices))
+    amounts = dict.fromkeys((LineKind.PURCHASE, LineKind.SALE), 0)
+    for share in (share for own in members for share in own):
+        amounts[LineKind.PURCHASE] -= share.bought.traded_nano + share.bought.shared_nano
+        amounts[LineKind.SALE] += share.sold.traded_nano + share.sold.shared_nano
+    # The public record has no field for a negative price; the members' lines are exact.
+    price, paid = (
+        max(0, floor_divide(amount_nano, sum(shared_wh))) if any(shared_wh) else 0
+        for amount_nano in amounts.values()
+    )
+    return CommunityDay(
+        [sum(own[index].energy.import_wh for own in members) for index in indices],
+        [sum(own[index].energy.export_wh for own in members) for index in indices],
+        shared_wh,
+        price,
+        paid,
+        int(day.is_stated),
+        ended=0,
+    )
+
+
+def _split_by_point(day: DayReadings, owner: str, shares: Sequence[SlotShare]) -> list[PointDay]:
+    """Split a member's sums of a day among its metering points, in proportion to their readings.
+
+    Without the metering operator's readings, the sums stay with the member's first point.
+    """
+    if not shares or not day.takes_part(owner):
+        return []
+    names = sorted(day.percents.get(owner, [owner]))
+    points = day.points.get(owner, [])
+    taken, given = [point.taken_wh for point in points], [point.given_wh for point in points]
+    allocated = [point.allocated_wh for point in points] if day.is_stated else taken
+    sold = [point.sold_wh for point in points] if day.is_stated else given
+    columns = []
+    for total_wh, registers in (
+        (sum(share.energy.import_wh for share in shares), taken),
+        (sum(share.energy.export_wh for share in shares), given),
+        (sum(share.bought.total_wh for share in shares), allocated),
+        (sum(share.sold.total_wh for share in shares), sold),
+    ):
+        weights = [sum(register) for register in registers]
+        weights = weights if any(weights) else [1, *[0] * (len(names) - 1)]
+        columns.append(split_by_largest_remainder(total_wh, weights))
+    return [PointDay(*row) for row in zip(names, *columns, strict=True)]

@@ -1,0 +1,126 @@
+"""Division of a final day's energy by the latest readings, at the prices that were frozen."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from gridpact.core.model import SlotState, SlotTariff
+from gridpact.core.units import floor_divide, money_nano
+from gridpact.ledger.days.intervals import DayReadings
+from gridpact.ledger.days.records import read_by_member
+from gridpact.ledger.days.trading import SlotEnergy, TradedDay, TradedSlot
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.calendar import end_of_slot_s
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.settlement.remainder import match_pro_rata
+
+
+class Exchange(NamedTuple):
+    """Energy that a member bought or sold in a slot; amounts are + if the member receives them."""
+
+    traded_wh: int
+    traded_nano: int
+    shared_wh: int
+    shared_nano: int
+
+    @property
+    def total_wh(self) -> int:
+        """Traded and shared energy together."""
+        return self.traded_wh + self.shared_wh
+
+
+class SlotShare(NamedTuple):
+    """A member's result in a slot."""
+
+    tariff: SlotTariff
+    energy: SlotEnergy
+    bought: Exchange
+    sold: Exchange
+
+
+class DividedDay(NamedTuple):
+    """Every member's result in each slot of a day."""
+
+    settled: dict[str, list[SlotShare]]
+    """The results on the daily bills."""
+    corrected: dict[str, list[SlotShare]]
+    """The results according to the latest readings and memberships."""
+
+
+def divide_day(draft: Draft, market: Market, day: DayReadings) -> DividedDay:
+    """Divide each slot of a final day, as it was settled and as it is known now."""
+    traded = read_by_member(draft, "traded-day", market.market, day.prices.day, TradedDay)
+    owners = sorted({*traded, *filter(day.takes_part, day.percents)})
+    by_start = {
+        owner: {record.start_s: record for record in own.slots} for owner, own in traded.items()
+    }
+    divided = DividedDay({owner: [] for owner in owners}, {owner: [] for owner in owners})
+    for frozen in day.prices.slots:
+        start_s, price = frozen.start_s, frozen.price_micro_per_kwh
+        tariff = draft.require(slot_key(market.market, start_s), SlotState).tariff
+        seconds = range(start_s, end_of_slot_s(draft, market, start_s))
+        absent = TradedSlot(start_s, 0, 0, 0, 0, 1, 0, 0, 0, 0)
+        records = {owner: by_start.get(owner, {}).get(start_s, absent) for owner in owners}
+        settled = {owner: record.energy for owner, record in records.items()}
+        latest = {owner: day.correct(owner, seconds, own) for owner, own in settled.items()}
+        before = divide_slot(records, settled, price, tariff)
+        after = before if latest == settled else divide_slot(records, latest, price, tariff)
+        for owner in owners:
+            divided.settled[owner].append(before[owner])
+            divided.corrected[owner].append(after[owner])
+    return divided
+
+
+def divide_slot(
+    records: Mapping[str, TradedSlot],
+    energies: Mapping[str, SlotEnergy],
+    price_micro_per_kwh: int | None,
+    tariff: SlotTariff,
+) -> dict[str, SlotShare]:
+    """Keep the trades that the energies still confirm, and share the rest at the frozen price.
+
+    With the recorded energies, the result equals the slot's settlement. It depends on no earlier
+    correction, so returning to those energies undoes all corrections exactly.
+    """
+    bought_wh, sold_wh = match_pro_rata(
+        {owner: min(own.bought_wh, energies[owner].need_wh) for owner, own in records.items()},
+        {owner: min(own.sold_wh, energies[owner].surplus_wh) for owner, own in records.items()},
+    )
+    has_price, price = price_micro_per_kwh is not None, price_micro_per_kwh or 0
+    received_wh, supplied_wh = match_pro_rata(
+        {owner: own.need_wh - bought_wh[owner] for owner, own in energies.items()},
+        {
+            owner: own.surplus_wh - sold_wh[owner] if has_price else 0
+            for owner, own in energies.items()
+        },
+    )
+    return {
+        owner: SlotShare(
+            tariff,
+            energies[owner],
+            Exchange(
+                bought_wh[owner],
+                _reduce_nano(record.bought_nano, record.bought_wh, bought_wh[owner]),
+                received_wh[owner],
+                -money_nano(price, received_wh[owner]),
+            ),
+            Exchange(
+                sold_wh[owner],
+                _reduce_nano(record.sold_nano, record.sold_wh, sold_wh[owner]),
+                supplied_wh[owner],
+                money_nano(price, supplied_wh[owner]),
+            ),
+        )
+        for owner, record in records.items()
+    }
+
+
+def _reduce_nano(amount_nano: int, traded_wh: int, kept_wh: int) -> int:
+    """Return the amount for the part of a member's trades that is kept.
+
+    Energy is taken back at the member's own price. At the slot's mean price, a member whose
+    consumption is corrected to zero would still owe money. The market fund takes the difference.
+    """
+    return floor_divide(amount_nano * kept_wh, traded_wh) if traded_wh else amount_nano

@@ -1,0 +1,89 @@
+"""The summary lines of a member's trading day on the bill of a period."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from gridpact.core.model import Bill, BillLine, LineKind, Side
+from gridpact.core.units import floor_divide, money_nano
+from gridpact.ledger.days.corrections import SlotShare
+from gridpact.ledger.days.trading import DayPrices
+from gridpact.ledger.days.types import midnight_s
+from gridpact.ledger.settlement import NO_BILL, add_lines
+from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
+
+ENERGY_KINDS = (
+    LineKind.PURCHASE,
+    LineKind.SALE,
+    LineKind.NETWORK_FEE,
+    LineKind.GRID_IMPORT,
+    LineKind.GRID_EXPORT,
+)
+"""Line kinds that follow from the readings, and that a correction can therefore change."""
+_Row = tuple[LineKind, str, int, int]
+"""The kind of a line, the last part of its reference, its energy and its amount."""
+
+
+def get_part(line: BillLine) -> str:
+    """Return the part of a day that a summary line covers, such as `traded` or `shared`."""
+    return line.reference.rpartition(".")[2]
+
+
+def sum_energy_lines(market: str, prices: DayPrices, shares: Sequence[SlotShare]) -> list[BillLine]:
+    """Return the lines for a member's energy of a day, each with its mean price."""
+    rows: list[_Row] = []
+    for tariff, energy, bought, sold in shares:
+        for kind, exchange in ((LineKind.PURCHASE, bought), (LineKind.SALE, sold)):
+            rows.append((kind, "traded", exchange.traded_wh, exchange.traded_nano))
+            rows.append((kind, "shared", exchange.shared_wh, exchange.shared_nano))
+        if prices.own_supplier:
+            continue
+        for side, energy_wh in ((Side.BID, bought.total_wh), (Side.OFFER, sold.total_wh)):
+            if fee := fee_micro_per_kwh(prices.payer, side, tariff):
+                rows.append(
+                    (LineKind.NETWORK_FEE, "network", energy_wh, -money_nano(fee, energy_wh))
+                )
+        import_wh, export_wh = energy.import_wh - bought.total_wh, energy.export_wh - sold.total_wh
+        import_nano = -money_nano(tariff.retail_micro_per_kwh, import_wh)
+        export_nano = money_nano(tariff.feed_in_micro_per_kwh, export_wh)
+        rows.append((LineKind.GRID_IMPORT, "grid", import_wh, import_nano))
+        rows.append((LineKind.GRID_EXPORT, "grid", export_wh, export_nano))
+    return _sum_rows(market, prices.day, rows)
+
+
+def sum_other_lines(
+    market: str, day: str, bills: Iterable[Bill], energy_lines: Sequence[BillLine]
+) -> list[BillLine]:
+    """Return the lines for everything on a member's daily bill that is not energy.
+
+    Args:
+        bills: the totals of the daily bill and of its credit note.
+        energy_lines: the lines for the energy on them.
+    """
+    rows: list[_Row] = []
+    signed = [(1, bill) for bill in bills] + [(-1, add_lines(NO_BILL, energy_lines, []))]
+    for sign, bill in signed:
+        rows += [
+            (LineKind.HANDLING_FEE, "fees", 0, sign * bill.fees_nano),
+            (LineKind.DAMAGES, "penalties", 0, sign * bill.lost_deposits_nano),
+            (LineKind.PREMIUM, "premiums-paid", 0, sign * bill.purchases_nano),
+            (LineKind.PREMIUM, "premiums-received", 0, sign * bill.sales_nano),
+        ]
+    return _sum_rows(market, day, rows)
+
+
+def _sum_rows(market: str, day: str, rows: Iterable[_Row]) -> list[BillLine]:
+    sums: dict[tuple[LineKind, str], tuple[int, int]] = {}
+    for kind, part, energy_wh, amount_nano in rows:
+        sum_wh, sum_nano = sums.get((kind, part), (0, 0))
+        sums[kind, part] = sum_wh + energy_wh, sum_nano + amount_nano
+    lines = []
+    for (kind, part), (energy_wh, amount_nano) in sums.items():
+        if energy_wh or amount_nano:
+            sign = 1 if kind in {LineKind.SALE, LineKind.GRID_EXPORT} else -1
+            price_sum = floor_divide(2 * sign * amount_nano, energy_wh) if energy_wh else 0
+            reference = f"{market}.{day}.{part}"
+            lines.append(
+                BillLine(midnight_s(day), kind, 0, reference, energy_wh, price_sum, amount_nano)
+            )
+    return lines

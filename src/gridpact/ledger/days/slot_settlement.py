@@ -1,0 +1,298 @@
+"""Settlement of a real market's slots, which is the same for every mechanism.
+
+The mechanism says which part of its trades the meters confirm. The remaining energy is shared, and
+the result is kept by member and day, so that the day can be billed and corrected later.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections import Counter
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import NamedTuple, TypeVar
+
+import msgspec
+
+from gridpact.core.model import (
+    BillLine,
+    FeePayer,
+    LineKind,
+    Phase,
+    Quality,
+    Reading,
+    SharedEnergy,
+    Side,
+    SlotState,
+    SlotTariff,
+)
+from gridpact.ledger.days.intervals import DayReadings
+from gridpact.ledger.days.trading import (
+    DayPrices,
+    SlotEnergy,
+    SlotPrice,
+    TradedDay,
+    TradedSlot,
+    day_prices_key,
+    traded_key,
+)
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.calendar import end_of_slot_s
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.interfaces import Mechanism, Sale, Steps
+from gridpact.ledger.rules.keys import shared_key, slot_key, tariff_key
+from gridpact.ledger.rules.metered_settlement import (
+    Divide,
+    Division,
+    Readings,
+    Settling,
+    add_grid_lines,
+    latest_readings,
+    sales_of,
+)
+from gridpact.ledger.rules.postings import SlotPostings
+from gridpact.ledger.rules.preferences import standings
+from gridpact.ledger.rules.slots import archived, readings_of
+from gridpact.ledger.rules.tariffs import leaves_room
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.ledger.settlement import NO_BILL, add_lines, registers_of
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.ledger.settlement.remainder import match_pro_rata, price_remainder
+from gridpact.ledger.settlement.sharing import exchange_lines, exchanged_wh, shared_id
+
+BILLED_BY_OTHERS = (LineKind.GRID_IMPORT, LineKind.GRID_EXPORT, LineKind.NETWORK_FEE)
+"""Line kinds that a member's own supplier and the grid operator bill."""
+_NO_ENERGY = SlotEnergy(0, 0, 0, 0, 0)
+_Result = TypeVar("_Result")
+_SlotFunction = Callable[[Draft, Market, int, SlotState], _Result]
+
+
+class _Settlement(NamedTuple):
+    """The result of a slot for one set of readings."""
+
+    lines: dict[str, list[BillLine]]
+    totals: SharedEnergy
+    records: dict[str, TradedSlot]
+
+
+def has_terms(draft: Draft, market: str, start_s: int) -> bool:
+    """Return whether a slot belongs to a real market, which it does from the first terms on."""
+    history = draft.get(terms_key(market), TermsHistory)
+    return history is not None and history.terms[0].start_s <= start_s
+
+
+@dataclass(frozen=True, slots=True)
+class RealSettlement:
+    """The `settled` and `final` transitions of a mechanism in a real market."""
+
+    positions: Settling
+    """The mechanism's settlement without terms, which names its escrow and archived entries."""
+    confirm: Divide
+    """Returns the lines of the trades, as far as the readings of both sides confirm them."""
+    get_payer: Callable[[Market], FeePayer] = lambda _: FeePayer.BUYER
+    on_readings: _SlotFunction[None] = lambda *_: None
+    """Hook for the mechanism's own records, called when a slot is settled and before `final`."""
+
+    def extend(self, mechanism: Mechanism) -> Mechanism:
+        """Return the mechanism with this settlement for all slots that have terms."""
+
+        def steps(market: Market) -> Steps:
+            table = dict(mechanism.steps(market))
+            settled, final = (Phase.METERED, Phase.SETTLED), (Phase.SETTLED, Phase.FINAL)
+            table[settled] = _choose(self.settle, table[settled])
+            table[final] = _choose(self.finalize, table[final])
+            return table
+
+        def unmetered_wh(
+            draft: Draft, market: str, start_s: int, owner: str, readings: list[Reading]
+        ) -> int:
+            if has_terms(draft, market, start_s):
+                return 0  # a real meter sits at the connection, so nothing bypasses it
+            return mechanism.unmetered_wh(draft, market, start_s, owner, readings)
+
+        return dataclasses.replace(
+            mechanism,
+            steps=steps,
+            purchases_wh=_choose(self.compute_purchases_wh, mechanism.purchases_wh),
+            sales=_choose(self.list_sales, mechanism.sales),
+            unmetered_wh=unmetered_wh,
+        )
+
+    def settle(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
+        """Post all bill lines, and return the slot in phase `settled`."""
+        day, result = self._settle_latest(draft, market, start_s, slot)
+        postings = SlotPostings(draft, slot.tariff)
+        for owner, lines in result.lines.items():
+            escrow_nano = self.positions.held_nano(draft, owner, market.market, start_s)
+            postings.enter(owner, escrow_nano, lines)
+        postings.close()
+        _store(draft, market.market, start_s, day, result)
+        self.on_readings(draft, market, start_s, slot)
+        return msgspec.structs.replace(
+            slot,
+            phase=Phase.SETTLED,
+            grid_import_wh=postings.energy_wh[LineKind.GRID_IMPORT],
+            grid_export_wh=postings.energy_wh[LineKind.GRID_EXPORT],
+        )
+
+    def finalize(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
+        """Put the changes from late readings or allocations on credit notes, and archive."""
+        self.on_readings(draft, market, start_s, slot)
+        day, after = self._settle_latest(draft, market, start_s, slot)
+        latest = latest_readings(draft, market, start_s)
+        used = {
+            owner: stored.settled or latest[owner]
+            for owner, stored in readings_of(draft, market.market, start_s).items()
+        }
+        energies = {}
+        for owner in used:
+            stored = draft.get(traded_key(owner, market.market, day.prices.day), TradedDay)
+            records = stored.slots if stored is not None else []
+            energies[owner] = next((r.energy for r in records if r.start_s == start_s), _NO_ENERGY)
+        before = self._divide(draft, market, start_s, slot, day.prices, used, energies)
+        postings = SlotPostings(draft, slot.tariff)
+        for owner, lines in after.lines.items():
+            # A member can have two equal lines, such as the fees on both sides of the remainder.
+            old, new = Counter(before.lines[owner]), Counter(lines)
+            postings.replace(owner, list((old - new).elements()), list((new - old).elements()))
+        postings.close()
+        _store(draft, market.market, start_s, day, after)
+        return archived(draft, market, start_s, slot, postings, self.positions.archived)
+
+    def compute_purchases_wh(
+        self, draft: Draft, market: Market, start_s: int, slot: SlotState
+    ) -> Mapping[str, tuple[int, int]]:
+        """Return each member's energy from other members and from the grid, by latest readings."""
+        _, result = self._settle_latest(draft, market, start_s, slot)
+        return {
+            owner: (exchanged_wh(own, LineKind.PURCHASE), exchanged_wh(own, LineKind.GRID_IMPORT))
+            for owner, own in result.lines.items()
+        }
+
+    def list_sales(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> list[Sale]:
+        """Return the sales between members according to the latest readings."""
+        _, result = self._settle_latest(draft, market, start_s, slot)
+        return sales_of(result.lines, standings(draft, result.lines))
+
+    def _settle_latest(
+        self, draft: Draft, market: Market, start_s: int, slot: SlotState
+    ) -> tuple[DayReadings, _Settlement]:
+        prices = _read_prices(draft, market, start_s, slot, self.get_payer(market))
+        day = DayReadings.read(draft, market.market, prices)
+        seconds = range(start_s, end_of_slot_s(draft, market, start_s))
+        readings, energies = latest_readings(draft, market, start_s), {}
+        for owner, own in readings.items():
+            export_wh, import_wh = registers_of(own)
+            estimated = int(any(reading.quality != Quality.MEASURED for reading in own))
+            energies[owner] = day.limit(owner, seconds, import_wh, export_wh, estimated)
+        return day, self._divide(draft, market, start_s, slot, prices, readings, energies)
+
+    def _divide(
+        self,
+        draft: Draft,
+        market: Market,
+        start_s: int,
+        slot: SlotState,
+        prices: DayPrices,
+        readings: Readings,
+        energies: Mapping[str, SlotEnergy],
+    ) -> _Settlement:
+        """Confirm the trades, share the remainder, and leave the rest to the grid."""
+        limited = {
+            owner: [Reading(owner, owner, 0, Quality.MEASURED, own.need_wh, own.surplus_wh)]
+            for owner, own in energies.items()
+        }
+        trades = self.confirm(draft, market, start_s, slot, limited)
+        lines = {owner: list(trades.lines.get(owner, ())) for owner in energies}
+        records = {}
+        for owner, energy in energies.items():
+            sums = add_lines(NO_BILL, lines[owner], [])
+            amounts = sums.bought_wh, sums.purchases_nano, sums.sold_wh, sums.sales_nano
+            records[owner] = TradedSlot(start_s, *energy, *amounts)
+        price, tariff = None, slot.tariff
+        if leaves_room(tariff):
+            bought_wh, sold_wh = match_pro_rata(
+                {owner: own.need_wh - own.bought_wh for owner, own in records.items()},
+                {owner: own.surplus_wh - own.sold_wh for owner, own in records.items()},
+            )
+            paid_nano = -sum(record.bought_nano for record in records.values())
+            band, remainder_wh = price_limits(prices.payer, tariff), sum(sold_wh.values())
+            price = price_remainder(band, trades.contracted_wh, paid_nano, remainder_wh)
+            reference = shared_id(market.market, start_s)
+            for side, parts_wh in ((Side.OFFER, sold_wh), (Side.BID, bought_wh)):
+                for owner, energy_wh in parts_wh.items():
+                    lines[owner] += exchange_lines(
+                        start_s, side, reference, energy_wh, 2 * price, tariff, prices.payer
+                    )
+        division = Division(lines, trades.contracted_wh, price)
+        lines, totals = add_grid_lines(division, start_s, tariff, readings)
+        if prices.own_supplier:
+            lines = {owner: list(map(_for_comparison, own)) for owner, own in lines.items()}
+        return _Settlement(lines, totals, records)
+
+
+def _choose(real: _SlotFunction[_Result], other: _SlotFunction[_Result]) -> _SlotFunction[_Result]:
+    """Return a function that calls `real` for slots with terms and `other` for the rest."""
+
+    def call(draft: Draft, market: Market, start_s: int, slot: SlotState) -> _Result:
+        chosen = real if has_terms(draft, market.market, start_s) else other
+        return chosen(draft, market, start_s, slot)
+
+    return call
+
+
+def _for_comparison(line: BillLine) -> BillLine:
+    """Keep the energy and price of a line that somebody else bills, but not its amount."""
+    return msgspec.structs.replace(line, amount_nano=0) if line.kind in BILLED_BY_OTHERS else line
+
+
+def _read_prices(
+    draft: Draft, market: Market, start_s: int, slot: SlotState, payer: FeePayer
+) -> DayPrices:
+    """Return the record of a slot's day; the day's first settlement creates it."""
+    day = slot.tariff.billing_day
+    stored = draft.get(day_prices_key(market.market, day), DayPrices)
+    if stored is not None and stored.start_s <= start_s < stored.end_s:
+        return stored
+
+    def is_of_day(at_s: int) -> bool:
+        opened = draft.get(slot_key(market.market, at_s), SlotState)
+        tariff = opened.tariff if opened else draft.get(tariff_key(market.market, at_s), SlotTariff)
+        return tariff is not None and tariff.billing_day == day
+
+    first_s, last_s, length_s = start_s, start_s, market.slot_length_s
+    while is_of_day(first_s - length_s):
+        first_s -= length_s
+    while is_of_day(last_s + length_s):
+        last_s += length_s
+    end_s = end_of_slot_s(draft, market, last_s)
+    if stored is not None:  # without a timetable, a day's slots may get their tariffs one by one
+        first_s, end_s = min(first_s, stored.start_s), max(end_s, stored.end_s)
+        return msgspec.structs.replace(stored, start_s=first_s, end_s=end_s)
+    history = draft.require(terms_key(market.market), TermsHistory)
+    terms, is_first = history.at(start_s), int(history.terms[0].first_day == day)
+    return DayPrices(day, first_s, end_s, is_first, terms.own_supplier, terms.readings, payer, [])
+
+
+def _store(draft: Draft, market: str, start_s: int, day: DayReadings, result: _Settlement) -> None:
+    """Write a slot's result into the records of its day, in place of an earlier result."""
+    totals, prices = result.totals, day.prices
+    draft.put(shared_key(market, start_s), totals)
+    price = SlotPrice(start_s, totals.price_micro_per_kwh, totals.shared_wh)
+    if price not in prices.slots:
+        updated = msgspec.structs.replace(prices, slots=_insert(prices.slots, price))
+        draft.put(day_prices_key(market, prices.day), updated)
+    for owner, record in result.records.items():
+        key = traded_key(owner, market, prices.day)
+        stored = draft.get(key, TradedDay)
+        slots = stored.slots if stored is not None else []
+        if record not in slots:
+            draft.put(key, TradedDay(int(owner in day.percents), _insert(slots, record)))
+
+
+_Record = TypeVar("_Record", SlotPrice, TradedSlot)
+
+
+def _insert(records: list[_Record], new: _Record) -> list[_Record]:
+    others = [record for record in records if record.start_s != new.start_s]
+    return sorted([*others, new], key=lambda record: record.start_s)

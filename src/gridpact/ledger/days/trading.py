@@ -1,0 +1,89 @@
+"""The records of a real market's day that outlive its slots, for billing and corrections."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from gridpact.core.codec import Int64, Name, Natural, Wire
+from gridpact.core.model import FeePayer
+from gridpact.core.model.certificates import Flag
+from gridpact.ledger.rules.terms import ReadingSource
+
+
+class SlotEnergy(NamedTuple):
+    """A member's energy in one slot."""
+
+    import_wh: int
+    export_wh: int
+    need_wh: int
+    """The part of the import that may come from other members."""
+    surplus_wh: int
+    """The part of the export that may go to other members."""
+    estimated: int
+    """1 if the import or the export was not measured."""
+
+
+class TradedSlot(Wire, frozen=True):
+    """A member's energy in a settled slot, as in `SlotEnergy`, and its confirmed trades."""
+
+    start_s: Natural
+    import_wh: Natural
+    export_wh: Natural
+    need_wh: Natural
+    surplus_wh: Natural
+    estimated: Flag
+    bought_wh: Natural
+    bought_nano: Int64
+    """Amount for `bought_wh`; + = the member receives it."""
+    sold_wh: Natural
+    sold_nano: Int64
+
+    @property
+    def energy(self) -> SlotEnergy:
+        """The energy with which the slot was settled."""
+        return SlotEnergy(
+            self.import_wh, self.export_wh, self.need_wh, self.surplus_wh, self.estimated
+        )
+
+
+class TradedDay(Wire, frozen=True):
+    """A member's settled slots of one day, in chronological order. Corrections leave it alone."""
+
+    has_membership: Flag
+    """1 if an office bills the member, whose account must then stay open until the day ends."""
+    slots: list[TradedSlot]
+
+
+class SlotPrice(Wire, frozen=True):
+    """The public result of a settled slot."""
+
+    start_s: Natural
+    price_micro_per_kwh: Int64 | None
+    """Price of the remainder, which corrections keep; None if the tariff leaves no price band."""
+    shared_wh: Natural
+    """All energy that members supplied to members, before corrections."""
+
+
+class DayPrices(Wire, frozen=True):
+    """The frozen prices and terms of a day, with its settled slots in chronological order."""
+
+    day: Name
+    start_s: Natural
+    """Start of the day's first slot, in Unix seconds."""
+    end_s: Natural
+    is_first: Flag
+    """1 on the market's first day, which may start after midnight."""
+    own_supplier: Flag
+    readings: ReadingSource
+    payer: FeePayer
+    slots: list[SlotPrice]
+
+
+def traded_key(owner: str, market: str, day: str) -> str:
+    """Return the state key of a member's `TradedDay`."""
+    return f"traded-day/{owner}/{market}/{day}"
+
+
+def day_prices_key(market: str, day: str) -> str:
+    """Return the state key of a day's `DayPrices`."""
+    return f"day-prices/{market}/{day}"
