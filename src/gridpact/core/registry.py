@@ -159,6 +159,7 @@ MARKETS = {
         playing="gridpact.markets.blocks.agents.households:BlockPlayers",
         report="gridpact.markets.blocks.report.page:BlockReport",
         settings="gridpact.markets.blocks.io.settings:BlockSettings",
+        solver="gridpact.markets.blocks.agents.solver_duty:propose_blocks",
         scenarios="gridpact.markets.blocks.io.village:village_scenario",
     ),
 }

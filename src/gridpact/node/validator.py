@@ -12,7 +12,8 @@ import structlog
 
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.rpc import LocalApi, NodeStatus, door_path
-from gridpact.node.runtime.metrics import Counts, Health, Metrics
+from gridpact.node.rpc.server import build_status
+from gridpact.node.runtime.metrics import Counts, Health, Metrics, OverdueWork
 
 _log = structlog.get_logger(__name__)
 
@@ -47,27 +48,17 @@ class Validator(ABC):
 
     def status(self, number: int) -> NodeStatus:
         """Return this validator's status as the response to the request with this id."""
-        application, leadership = self._engine.application, self._engine.leadership
-        return NodeStatus(
-            number,
-            self._name,
-            self._engine.ledger.engine,
-            application.genesis_hash,
-            application.height,
-            application.last_hash,
-            application.state_map.root,
-            leadership.leader,
-            leadership.term,
-            self._engine.waiting,
-        )
+        return build_status(self._engine, self._name, number)
 
-    async def serve(self, home: Path, address: str) -> None:
+    async def serve(self, home: Path, address: str, overdue: OverdueWork = list) -> None:
         """Serve until SIGTERM or SIGINT; raise any fatal error.
 
         Args:
             home: the validator's home folder.
             address: its peer address, for the log.
+            overdue: lists the overdue work for `/health`.
         """
+        self._metrics.overdue = overdue
         for number in (signal.SIGTERM, signal.SIGINT):
             asyncio.get_running_loop().add_signal_handler(number, self._over.set)
         engine = self._engine.ledger.engine

@@ -20,6 +20,13 @@ class SteppedClock:
     """Market time that stands still until the loop jumps to the next due moment."""
 
     time_s: int
+    on_jump: Callable[[int], None] = lambda _: None
+    """Tells the engine the new time."""
+
+    def jump_to(self, time_s: int) -> None:
+        """Advance the market time."""
+        self.time_s = time_s
+        self.on_jump(time_s)
 
     def now_s(self) -> int:
         """Return the market time, in Unix seconds."""

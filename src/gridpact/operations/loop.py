@@ -17,7 +17,7 @@ from typing import NamedTuple
 import structlog
 
 from gridpact.core.errors import InvariantError, StoreError
-from gridpact.core.model import Role, Verdict
+from gridpact.core.model import Verdict
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submitter import Position, Submitter, Written
 from gridpact.node.engine.port import EnginePort
@@ -53,7 +53,6 @@ class Timeouts(NamedTuple):
 
 class _Flight(NamedTuple):
     task: asyncio.Task[None]
-    since_s: int
     started: float
 
 
@@ -90,6 +89,8 @@ class Loop:
         clock: MarketClock,
         *rosters: Roster,
         strict: bool = False,
+        submitter: Submitter | None = None,
+        standby: Standby | None = None,
         timeouts: Timeouts = Timeouts(),  # noqa: B008 - immutable
         on_failures: Callable[[list[Overdue]], None] = lambda _: None,
     ) -> None:
@@ -98,11 +99,12 @@ class Loop:
         Args:
             strict: run everything in this thread, and raise if a duty fails or the transaction of
                 a role is rejected. Simulations use this.
+            standby: delays the duties of roles if other nodes run them too.
             on_failures: called whenever `failures` has changed.
         """
         self.failures: list[Overdue] = []
         """The work that this loop currently cannot do."""
-        self._submitter, self._clock = Submitter(engine), clock
+        self._submitter, self._clock = submitter or Submitter(engine), clock
         self._planner = Planner(read, rosters, None if strict else timeouts.duty_s)
         self._strict, self._timeouts, self._on_failures = strict, timeouts, on_failures
         self._is_remote = isinstance(engine, RemoteEngine) and not strict
@@ -110,7 +112,7 @@ class Loop:
         self._flights: dict[str, _Flight] = {}
         self._holds: dict[tuple[str, bytes], _Hold] = {}
         self._jobs: dict[tuple[str, str], RunningJob] = {}
-        self._standbys: dict[str, Standby] = {}
+        self._standby = standby
         self._confirmed: set[str] = set()
         """Parties whose last batch won its nonces, so that none of their older ones is pending."""
 
@@ -134,7 +136,7 @@ class Loop:
                     retries = [hold.until_s for hold in self._holds.values()]
                     await self._sleep(result, *retries, *([] if until_s is None else [until_s]))
                 elif until_s is not None:
-                    clock.time_s = min([until_s, *result.wakes])
+                    clock.jump_to(min([until_s, *result.wakes]))
                     await asyncio.sleep(0)  # serve commands and signals between jumps
                 else:
                     await self._sleep(result)
@@ -171,17 +173,17 @@ class Loop:
         for name, error in plan.errors.items():
             self._note_error(result, name, error, "node")
         batches: dict[str, _Batch] = {}
-        for assignment, request in self._select_requests(plan, result):
+        for assignment, request in self._apply_standby(
+            [*self._select_requests(plan, result)], result
+        ):
             batches.setdefault(assignment.author.party, []).append((assignment, request))
-        for party, requests in batches.items():
-            batch = self._defer_to_active(party, requests, plan.position.phase, result)
+        for party, batch in batches.items():
             # After a restart, an earlier batch may still be pending at a validator. A single
             # transaction cannot overtake it, whereas the tail of a longer batch could repeat it.
             size = 1 if self._is_remote and party not in self._confirmed else BATCH_MAX
-            if batch:
-                task = asyncio.create_task(self._send(party, batch[:size], plan.position))
-                self._flights[party] = _Flight(task, result.now_s, time.monotonic())
-                result.wait(self._timeouts.receipt_s)
+            task = asyncio.create_task(self._send(party, batch[:size], plan.position))
+            self._flights[party] = _Flight(task, time.monotonic())
+            result.wait(self._timeouts.receipt_s)
         self._publish_failures(result)
         return result
 
@@ -204,6 +206,9 @@ class Loop:
                     result.wakes.append(step.at_s)
                 elif isinstance(step, Request):
                     requests = (step,)
+                elif isinstance(step, Overdue) and assignment.role is None:
+                    # Other programs can ask the duties of roles themselves, but not the agents.
+                    result.failures[step.what] = step.responsible
                 elif isinstance(step, Job):
                     jobs.add((assignment.name, step.what))
                     requests = self._poll_job(assignment, step, result)
@@ -246,17 +251,14 @@ class Loop:
                 result.failures[f"{job.what}: no result after {self._timeouts.job_s:g} s"] = party
         return running.requests or ()
 
-    def _defer_to_active(self, party: str, batch: _Batch, phase: int, result: _Round) -> _Batch:
-        """Remove the requests that a standby leaves to another operator for now."""
-        standby = self._standbys.get(party)
-        if standby is None:
-            return batch
-        own = [item for item in batch if item[0].role in (None, Role.METERING_OPERATOR)]
-        remaining_s = standby.remaining_s(len(own) < len(batch), phase, time.monotonic())
-        if not remaining_s:
-            return batch
-        result.wait(remaining_s)
-        return own
+    def _apply_standby(self, requests: _Batch, result: _Round) -> _Batch:
+        """Remove the requests of roles that are left to another node for now."""
+        work = [request.what for task, request in requests if task.role is not None]
+        wait_s = self._standby.compute_wait_s(work, time.monotonic()) if self._standby else 0
+        if not wait_s:
+            return requests
+        result.wait(wait_s)
+        return [item for item in requests if item[0].role is None]
 
     async def _send(self, party: str, batch: _Batch, position: Position) -> None:
         written = [
@@ -292,8 +294,8 @@ class Loop:
                 # Planned on an outdated state; the next round decides again.
                 is_outdated = True
                 self._confirmed.discard(party)
-                if self._is_remote and verdict == Verdict.PHASE_NUMBER_WRONG:
-                    self._standbys.setdefault(party, Standby(party)).stand_by()
+                if self._standby is not None and verdict == Verdict.PHASE_NUMBER_WRONG:
+                    self._standby.stand_by()
                 continue
             elif not self._strict:
                 _log.warning("transaction rejected", party=party, what=what, verdict=verdict.name)

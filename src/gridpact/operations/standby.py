@@ -1,38 +1,39 @@
-"""Election-free choice between operators that run the same duties."""
+"""Election-free choice between nodes that run the same duties."""
 
 from __future__ import annotations
 
 import zlib
+from collections.abc import Collection
 
 STANDBY_S = 2.0
-"""Minimum real time for which work must stay undone before a standby takes over."""
+"""Minimum real time for which work must stay undone before a standby operator takes over."""
 
 
 class Standby:
-    """Whether an operator acts at once, or first gives another one time to act.
+    """Whether a node acts at once, or first gives another one time to act.
 
-    Every operator starts active, and stands by after it has lost a race. This only saves rejected
+    An operator starts active, and stands by after it has lost a race. This only saves rejected
     duplicates: the phase number alone ensures that each phase is moved once.
     """
 
-    def __init__(self, party: str, delay_s: float = STANDBY_S) -> None:
+    def __init__(self, party: str, *, is_operator: bool) -> None:
+        """Prepare the standby. A node that is no operator always waits, and longer than those."""
         # The delay differs by party, so that two standbys do not take over together.
-        self._delay_s = delay_s * (1 + zlib.crc32(party.encode()) % 100 / 100)
-        self._is_active = True
-        self._waiting: tuple[int, float] | None = None
-        """The phase number at which work was first seen, and the monotonic time of that."""
+        spread = zlib.crc32(party.encode()) % 100 / 100
+        self._delay_s = STANDBY_S * ((1 if is_operator else 3) + spread)
+        self._is_operator = self._is_active = is_operator
+        self._seen: dict[str, float] = {}
+        """The monotonic time since which each piece of work has been outstanding."""
 
     def stand_by(self) -> None:
-        """Note that another operator was faster."""
-        self._is_active, self._waiting = False, None
+        """Note that another node was faster."""
+        self._is_active, self._seen = False, {}
 
-    def remaining_s(self, has_work: bool, phase: int, now: float) -> float:
-        """Return how long to leave the work to another operator; 0 to do it now."""
-        if self._is_active or not has_work:
-            self._waiting = None
+    def compute_wait_s(self, work: Collection[str], now: float) -> float:
+        """Return how long to leave the outstanding work to another node; 0 to do it now."""
+        self._seen = {what: self._seen.get(what, now) for what in work}
+        if self._is_active or not work:
             return 0
-        if self._waiting is None or self._waiting[0] != phase:
-            self._waiting = (phase, now)
-        remaining_s = max(0, self._waiting[1] + self._delay_s - now)
-        self._is_active = remaining_s == 0
-        return remaining_s
+        wait_s = max(0, min(self._seen.values()) + self._delay_s - now)
+        self._is_active = self._is_operator and wait_s == 0
+        return wait_s

@@ -14,6 +14,7 @@ from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
     from gridpact.apps.web.server import Place
+    from gridpact.apps.web.site import Site
 
 ONLY_HERE = (
     "Only this computer can open that address. Members need HTTPS and --url; see "
@@ -67,10 +68,10 @@ def serve(
 
     Example: `gridpact serve sonnfeld`, `gridpact serve --demo`
     """
-    from gridpact.apps.web.addresses import is_local
-    from gridpact.apps.web.server import Place, first_invitation
+    from gridpact.apps.web.server import Place
     from gridpact.apps.web.server import serve as serve_site
     from gridpact.apps.web.sites import community_site, validator_site
+    from gridpact.node.duty_key import has_duties
     from gridpact.node.replica.settings import NODE
 
     place = Place(host, port, url, tuple(proxy or ()), certificate, key)
@@ -83,6 +84,9 @@ def serve(
     if what is not None and (homes := sorted(what.glob(f"*/{NODE}"))):
         text = f"holds several validators; name one of them, such as {homes[0].parent}"
         raise InputError([Problem(str(what), text)])
+    if what is not None and has_duties(what):
+        _serve_node(what, place, passphrase_file, mail_password_file)
+        return
     if what is not None and (what / NODE).is_file():
         site = validator_site(what)
         typer.echo(f"{site.name}, beside {what.name}: {place.address}")
@@ -91,14 +95,52 @@ def serve(
     if what is not None and what.is_dir():
         office_key = key_for_pages(what, passphrase_file)
         site = community_site(what, office_key, mail_password(mail_password_file))
-        typer.echo(f"{site.name}: {place.address}")
-        if is_local(place.address):
-            typer.echo(ONLY_HERE)
-        if invitation := first_invitation(site):
-            typer.echo(f"choose the office's password: {place.address}{invitation}")
+        _announce(site, place)
         serve_site(site, place)
         return
     _serve_market(what, speed, begin, place)
+
+
+def _announce(site: Site, place: Place) -> None:
+    """Print a community's address, and the office's invitation if it has no account yet."""
+    from gridpact.apps.web.addresses import is_local
+    from gridpact.apps.web.server import first_invitation
+
+    typer.echo(f"{site.name}: {place.address}")
+    if is_local(place.address):
+        typer.echo(ONLY_HERE)
+    if invitation := first_invitation(site):
+        typer.echo(f"choose the office's password: {place.address}{invitation}")
+
+
+def _serve_node(
+    folder: Path, place: Place, passphrase_file: Path | None, mail_password_file: Path | None
+) -> None:
+    """Serve a folder that has duties; on the embedded engine, also run them."""
+    from contextlib import nullcontext
+    from dataclasses import replace
+
+    from gridpact.apps.cli.validators.duties import build_service
+    from gridpact.apps.web.health import health_route
+    from gridpact.apps.web.server import serve as serve_site
+    from gridpact.apps.web.sites import community_site, validator_site
+    from gridpact.community.office import SETTINGS
+    from gridpact.node.replica.settings import NODE
+
+    office_key, is_validator = None, (folder / NODE).is_file()
+    if (folder / SETTINGS).is_file():
+        office_key = key_for_pages(folder, passphrase_file)
+        if office_key is None and not is_validator:
+            typer.echo("Without it, the office's agents send no orders either.")
+        site = community_site(folder, office_key, mail_password(mail_password_file))
+        _announce(site, place)
+    else:
+        site = validator_site(folder)
+        typer.echo(f"{site.name}, beside {folder.name}: {place.address}")
+    service = build_service(folder, office_key)
+    # A validator's duties run in `gridpact node`, and each key is used by one process only.
+    with nullcontext() if is_validator else service.in_background():
+        serve_site(replace(site, parts=[*site.parts, health_route(service)]), place)
 
 
 def _serve_market(file: Path | None, speed: int, begin: int, place: Place) -> None:

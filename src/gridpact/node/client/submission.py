@@ -8,7 +8,7 @@ from pathlib import Path
 
 from nacl.bindings import crypto_sign
 
-from gridpact.core.errors import InputError, Problem, invariant
+from gridpact.core.errors import InputError, Problem, StoreError, invariant
 from gridpact.core.model import Clock, Party, Phase, Verdict
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.rules.keys import CLOCK, party_key
@@ -18,13 +18,17 @@ from gridpact.node.client.submitter import Author, Submitter, Written
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.privacy.erasure import final_slot
+from gridpact.node.replica.folders import LEDGER
 from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.signer.keyfile import SIGNATURE_BYTES, SigningKey
 from gridpact.node.storage.store import LedgerStore
 
 ANSWER_S = 30
 """Timeout for connecting to a validator."""
+PROBE_S = 1.0
+"""Interval at which a waiting command checks that its node still runs."""
 
 
 def author_of(entries: Mapping[str, Entry], party: str, key: SigningKey) -> Author:
@@ -69,7 +73,7 @@ def send(ledger: Path, written: Sequence[Written]) -> list[Verdict]:
     """Submit transactions and wait until each is durable or rejected.
 
     Args:
-        ledger: the ledger of a running validator, or an idle one of the embedded engine.
+        ledger: the ledger of a running node, or an idle one of the embedded engine.
         written: the transactions, in nonce order for each author.
 
     Raises:
@@ -79,22 +83,35 @@ def send(ledger: Path, written: Sequence[Written]) -> list[Verdict]:
 
     async def deliver() -> list[Verdict]:
         engine = await _engine_of(ledger)
+        sending = asyncio.create_task(Submitter(engine).submit(written))
         try:
-            return [outcome.verdict for outcome in await Submitter(engine).submit(written)]
+            # A validator's peers may still commit the transactions, but an embedded node has none.
+            must_listen = isinstance(engine, RemoteEngine) and not runs_by_itself(ledger)
+            while not (await asyncio.wait({sending}, timeout=PROBE_S))[0]:
+                if must_listen and not is_listening(door_path(ledger.parent)):
+                    raise StoreError(f"{ledger.parent}: its node has stopped; repeat the command")
+            return [outcome.verdict for outcome in sending.result()]
         finally:
+            sending.cancel()
             await engine.close()
 
     return asyncio.run(deliver())
 
 
 async def _engine_of(ledger: Path) -> RemoteEngine | EmbeddedEngine:
-    if runs_by_itself(ledger):
-        home = ledger.parent
+    home = ledger.parent
+    # A node's socket serves only the ledger of its folder, not a copy beside it.
+    if runs_by_itself(ledger) or (ledger.name == LEDGER and is_listening(door_path(home))):
         try:
             return await asyncio.wait_for(RemoteEngine.connect([door_path(home)]), ANSWER_S)
         except TimeoutError as error:
             text = f"its validator does not answer; start it: gridpact node {home}"
             raise InputError([Problem(str(home), text)]) from error
+    return await open_embedded(ledger)
+
+
+async def open_embedded(ledger: Path) -> EmbeddedEngine:
+    """Start the embedded engine on an idle ledger; raises like `send`."""
     store = LedgerStore.open(ledger)
     engine = stored_engine(store)
     if engine != EMBEDDED:

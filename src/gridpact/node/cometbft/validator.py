@@ -22,7 +22,7 @@ from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.process import CometbftProcess, find_program
 from gridpact.node.cometbft.rpc import RpcClient
 from gridpact.node.cometbft.server import AbciServer
-from gridpact.node.runtime.metrics import Counts, Health, link_counts, verdict_counts
+from gridpact.node.runtime.metrics import Counts, Health, OverdueWork, link_counts, verdict_counts
 from gridpact.node.runtime.ports import listening_on
 from gridpact.node.signer.errors import SignerGoneError
 from gridpact.node.signer.folder import SOCKET
@@ -141,8 +141,8 @@ class CometbftValidator(Validator):
         return {**verdict_counts(self.engine.transactions), **link_counts(self.link.mesh.counts)}
 
 
-async def serve(home: Path) -> None:
+async def serve(home: Path, overdue: OverdueWork = list) -> None:
     """Run a validator until SIGTERM or SIGINT; raise any fatal error."""
     validator = await CometbftValidator.start(home)
     own = read_settings(home).member()
-    await validator.serve(home, f"{own.host}:{own.port}")
+    await validator.serve(home, f"{own.host}:{own.port}", overdue)

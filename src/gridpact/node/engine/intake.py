@@ -68,6 +68,8 @@ class Intake:
         self._per_sender: Counter[str] = Counter()
         self._outcomes: OrderedDict[bytes, Outcome] = OrderedDict()
         self._failure: Exception | None = None
+        self.block_settled = asyncio.Event()
+        """Set by each block with transactions and by a failure; waiters clear it."""
 
     def __len__(self) -> int:
         return len(self._waiting)
@@ -142,6 +144,8 @@ class Intake:
         """Settle the transactions of a durable block."""
         for receipt in receipts:
             self.settle(receipt.transaction, receipt)
+        if receipts:
+            self.block_settled.set()
 
     def refuse(self, transaction_id: bytes, verdict: Verdict) -> None:
         """Settle a transaction as rejected."""
@@ -190,6 +194,7 @@ class Intake:
     def fail(self, error: Exception) -> None:
         """Fail all pending requests and keep the first error."""
         self._failure = self._failure or error
+        self.block_settled.set()
         for future in self._futures.values():
             future.set_exception(self._failure)
             future.exception()  # mark as retrieved, in case the caller was cancelled

@@ -121,6 +121,14 @@ class LocalEngine(ABC):
         entry, proof = self.application.query(key)
         return QueryResult(self.store.record(height), entry, proof)
 
+    async def wait_for_block(self, height: int) -> int:
+        """Wait until the ledger is higher than `height`, and return its height."""
+        while self.application.height <= height:
+            self._intake.check()
+            self._intake.block_settled.clear()
+            await self._intake.block_settled.wait()
+        return self.application.height
+
     def _find_receipt(self, transaction_id: bytes) -> tuple[int, Receipt] | None:
         return self.store.find_transaction(transaction_id)
 

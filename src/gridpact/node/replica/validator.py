@@ -24,7 +24,7 @@ from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.settings import NODE, read_settings
 from gridpact.node.replica.sync import LedgerSync
 from gridpact.node.replica.thread import NetworkThread
-from gridpact.node.runtime.metrics import Counts, Health, link_counts, verdict_counts
+from gridpact.node.runtime.metrics import Counts, Health, OverdueWork, link_counts, verdict_counts
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.validator import Validator
 
@@ -153,8 +153,8 @@ class ReplicaValidator(Validator):
         self.engine.on_output(output)
 
 
-async def serve(home: Path) -> None:
+async def serve(home: Path, overdue: OverdueWork = list) -> None:
     """Run a validator until SIGTERM or SIGINT; raise any fatal error."""
     validator = await ReplicaValidator.start(home)
     own = validator.settings.listening
-    await validator.serve(home, f"{own.host}:{own.port}")
+    await validator.serve(home, f"{own.host}:{own.port}", overdue)

@@ -147,6 +147,10 @@ class RemoteEngine:
         """Return the node's status."""
         return await self._ask(NodeStatus, api.Status)
 
+    async def wait_for_block(self, height: int) -> int:
+        """Wait until the node's ledger is higher than `height`, and return its height."""
+        return (await self._ask(NodeStatus, partial(api.NextBlock, height=height))).height
+
     async def acknowledged(self, market: str, round_number: int) -> api.Acknowledgements | None:
         """Return the acknowledgements that the last commit of a settlement round waited for.
 

@@ -61,7 +61,13 @@ class WhoAcknowledged(_Message, frozen=True, tag=6):
     round: int
 
 
-Request = Submit | Receipts | Values | Query | Status | WhoAcknowledged
+class NextBlock(_Message, frozen=True, tag=7):
+    """Request for the node's status as soon as its ledger is higher than `height`."""
+
+    height: int
+
+
+Request = Submit | Receipts | Values | Query | Status | WhoAcknowledged | NextBlock
 
 
 class Verdicts(_Message, frozen=True, tag=11):

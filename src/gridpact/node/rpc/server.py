@@ -4,19 +4,22 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import socket
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import cast
 
 import structlog
 
 from gridpact.core.codec import encode
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.node.engine.local import LocalEngine
 from gridpact.node.engine.port import EnginePort
 from gridpact.node.rpc import messages as api
 from gridpact.node.rpc.messages import NodeStatus
 from gridpact.node.runtime.frames import FrameError
-from gridpact.node.runtime.ports import OwnerServer
+from gridpact.node.runtime.ports import OwnerServer, unix_address
 
 REQUESTS_MAX = 1024
 """Maximum concurrent requests per client; further requests wait."""
@@ -29,6 +32,31 @@ _log = structlog.get_logger(__name__)
 def door_path(home: Path) -> Path:
     """Return the path of the RPC socket in a validator's home folder."""
     return home.resolve() / "door.sock"
+
+
+def is_listening(path: Path) -> bool:
+    """Return whether a node accepts connections on its socket; a killed one leaves the file."""
+    if not path.exists():
+        return False
+    with socket.socket(socket.AF_UNIX) as probe, unix_address(path) as address:
+        return probe.connect_ex(address) == 0
+
+
+def build_status(engine: LocalEngine, name: str, number: int) -> NodeStatus:
+    """Return a node's status as the response to the request with this id."""
+    application, leadership = engine.application, engine.leadership
+    return NodeStatus(
+        number,
+        name,
+        engine.ledger.engine,
+        application.genesis_hash,
+        application.height,
+        application.last_hash,
+        application.state_map.root,
+        leadership.leader,
+        leadership.term,
+        engine.waiting,
+    )
 
 
 class LocalApi(OwnerServer):
@@ -105,6 +133,9 @@ class LocalApi(OwnerServer):
                     )
                 case api.Query(key=key):
                     return await self._prove(number, key)
+                case api.NextBlock(height=height):
+                    await cast("LocalEngine", self._engine).wait_for_block(height)
+                    return self._status(number)
                 case api.Status():
                     return self._status(number)
                 case api.WhoAcknowledged(market=market, round=round_number):

@@ -27,6 +27,8 @@ REQUEST_WAITS_S = 5.0
 Labels = tuple[tuple[str, str], ...]
 Counts = Mapping[tuple[str, Labels], float]
 """Monotonic counters, by name and labels."""
+OverdueWork = Callable[[], Sequence[Mapping[str, object]]]
+"""Returns the market's overdue work as JSON objects."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +77,7 @@ class Metrics:
     ) -> None:
         """Prepare the server, which listens only after `start`."""
         self._status, self._counts, self._health = status, counts, health
+        self.overdue: OverdueWork = list
         self._server: WSGIServer | None = None
         self._thread: threading.Thread | None = None
 
@@ -133,6 +136,7 @@ class Metrics:
             "leader": status.leader,
             "term": status.term,
             "voters": list(health.voters),
+            "overdue": self.overdue(),
         }
         return [json.dumps(facts).encode() + b"\n"]
 

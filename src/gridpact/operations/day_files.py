@@ -1,0 +1,103 @@
+"""Slot readings from the daily entries that the office makes of the grid operator's files."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import date, timedelta
+
+from gridpact.core.model import Quality
+from gridpact.ledger.days.intervals import slot_wh
+from gridpact.ledger.days.types import (
+    DayEnergy,
+    DayMarks,
+    MarkedPoint,
+    Membership,
+    energy_key,
+    join_marks,
+    marks_key,
+    membership_key,
+    midnight_s,
+)
+from gridpact.ledger.rules.timetable import DayPlan
+from gridpact.ledger.rules.transactions import SlotReading
+from gridpact.operations.tariffs import compute_day_bounds_s
+from gridpact.operations.view import LedgerView
+
+REFERENCE_DAYS = (7, 14, 1, 2, 3, 4, 5, 6)
+"""How many days earlier a missing metering point's values are sought, in order of preference."""
+
+
+@dataclass(frozen=True, slots=True)
+class DayFile:
+    """The values of a member's metering points that take part on one day."""
+
+    version: int
+    """Version of the ledger entry; 0 if there is none."""
+    points: list[MarkedPoint]
+    missing: list[str]
+    """Metering points without values."""
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether every metering point has values, and none of them is provisional."""
+        return not self.missing and not any(point.provisional for point in self.points)
+
+
+def read_day_file(view: LedgerView, market: str, member: str, day: str) -> DayFile | None:
+    """Return a member's values for a day, or None if its metering points are unknown."""
+    energy = view.get(energy_key(member, market, day), DayEnergy)
+    membership = view.get(membership_key(member, market), Membership)
+    points = {}
+    if energy is not None:
+        marked = join_marks(energy, view.get(marks_key(member, market, day), DayMarks))
+        points = {point.point: point for point in marked.points if point.taken_wh or point.given_wh}
+    if membership is not None:
+        day_s = midnight_s(day)
+        names = [p.meter for p in membership.participations if p.since_s <= day_s < p.until_s]
+    elif points:
+        names = list(points)
+    else:
+        return None
+    return DayFile(
+        0 if energy is None else energy.version,
+        [points[name] for name in names if name in points],
+        [name for name in names if name not in points],
+    )
+
+
+def find_reference_points(
+    view: LedgerView, market: str, member: str, day: str, names: list[str]
+) -> list[MarkedPoint]:
+    """Return the values of metering points on a comparable earlier day, for those that have one."""
+    references: dict[str, MarkedPoint] = {}
+    for days in REFERENCE_DAYS if names else ():
+        earlier = (date.fromisoformat(day) - timedelta(days)).isoformat()
+        file = read_day_file(view, market, member, earlier)
+        for point in file.points if file is not None else ():
+            references.setdefault(point.point, point)
+    return [references[name] for name in names if name in references]
+
+
+def sum_by_slot(points: list[MarkedPoint], plan: DayPlan, time_zone: str) -> list[SlotReading]:
+    """Return the total of metering points in each slot; only unmarked values count as measured."""
+    day_start_s, day_end_s = compute_day_bounds_s(date.fromisoformat(plan.day.day), time_zone)
+    length_s = day_end_s - day_start_s
+    marked_s = []
+    for point in points:
+        intervals = max(len(point.taken_wh), len(point.given_wh))
+        marked_s += [
+            (index * length_s // intervals, (index + 1) * length_s // intervals)
+            for index in {*point.estimated, *point.substitute, *point.provisional}
+        ]
+    readings = []
+    for start_s, end_s in zip(plan.starts, [*plan.starts[1:], plan.day.end_s], strict=True):
+        from_s, until_s = start_s - day_start_s, end_s - day_start_s
+        is_marked = any(first_s < until_s and from_s < last_s for first_s, last_s in marked_s)
+        readings.append(
+            SlotReading(
+                Quality.ESTIMATED if is_marked else Quality.MEASURED,
+                sum(slot_wh(point.taken_wh, length_s, from_s, until_s) for point in points),
+                sum(slot_wh(point.given_wh, length_s, from_s, until_s) for point in points),
+            )
+        )
+    return readings

@@ -1,0 +1,157 @@
+"""The metering operator's duty: slot readings from files, and estimates after the deadline."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import groupby
+from typing import NamedTuple, cast
+
+from gridpact.core.model import Phase, Quality, Reading, SlotCarbon, SlotReadings, SlotState
+from gridpact.ledger.kernel import owner_of
+from gridpact.ledger.rules.keys import position_key, slot_carbon_key, slot_key
+from gridpact.ledger.rules.meters import active_meters
+from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, get_terms
+from gridpact.ledger.rules.timetable import DayPlan, list_plans
+from gridpact.ledger.rules.transactions import BatchPayload, Kind, ReportBatch, SlotReading
+from gridpact.operations.day_files import DayFile, find_reference_points, read_day_file, sum_by_slot
+from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
+from gridpact.operations.view import LedgerView
+
+_BILLED, _UNBILLED = "readings", "unbilled"
+_EMPTY = DayFile(0, [], [])
+
+
+class _MeterDay(NamedTuple):
+    """A meter that owes readings for a day."""
+
+    view: LedgerView
+    plan: DayPlan
+    terms: MarketTerms
+    owner: str
+    meter: str
+    is_main: bool
+    """Whether it is the member's first meter, which carries the energy of the member's files."""
+
+    def list_readings(self, namespace: str, start_s: int) -> list[Reading]:
+        key = position_key(namespace, self.owner, self.plan.market.market, start_s)
+        stored = self.view.get(key, SlotReadings)
+        return [] if stored is None else [r for r in stored.readings if r.meter == self.meter]
+
+    def list_gaps(self) -> list[int]:
+        """Return the starts of the delivered slots that lack a billed reading."""
+        waiting = self.plan.list_waiting(Phase.METERED)
+        return [start_s for start_s in waiting if not self.list_readings(_BILLED, start_s)]
+
+    def read_file(self) -> DayFile | None:
+        file = read_day_file(self.view, self.terms.market, self.owner, self.plan.day.day)
+        if file is None or self.is_main:
+            return file
+        return _EMPTY if self.terms.readings == ReadingSource.METERING_OPERATOR else None
+
+    def report(self, first_s: int, payload: BatchPayload, verb: str, due_s: int | None) -> Request:
+        body = ReportBatch(self.terms.market, first_s, self.owner, self.meter)
+        what = f"{verb} the readings of {self.meter} for {self.plan.day.day}"
+        return Request(Kind.READING_BATCH, body, payload, what, due_s)
+
+
+def has_all_readings(view: LedgerView, market: str, start_s: int) -> bool:
+    """Return whether every meter that owes a reading for a slot has a billed one."""
+    slot = cast("SlotState", view.value(slot_key(market, start_s)))
+    for owner in map(owner_of, view.keys("metering/")):
+        stored = view.get(position_key(_BILLED, owner, market, start_s), SlotReadings)
+        if len(stored.readings if stored else ()) < len(active_meters(view, owner, slot)):
+            return False
+    return True
+
+
+def report_readings(context: Context) -> Iterator[Step]:
+    """Report each delivered day from its file, and fill the gaps that remain at its deadline."""
+    view = context.view
+    for plan in list_plans(view, context.market):
+        carbon = view.get(slot_carbon_key(plan.market.market, plan.day.start_s), SlotCarbon)
+        # The allocation of carbon closes a day's readings; later files correct only its bills.
+        if plan.day.count(Phase.DELIVERED) < plan.day.slots or carbon is not None:
+            continue
+        yield Wake(plan.readings_deadline_s)
+        is_late = context.now_s >= plan.readings_deadline_s
+        for meter in _list_meters(view, plan):
+            has_files = meter.terms.readings == ReadingSource.METERING_OPERATOR
+            file = meter.read_file() if has_files else None
+            if file is not None and file.is_complete:
+                yield from _report_file(meter, file)
+            elif is_late:
+                yield from _fill_gaps(meter)
+
+
+def list_missing_readings(context: Context) -> Iterator[Overdue]:
+    """Yield the meters that are late with their readings, before estimates replace them."""
+    for plan in list_plans(context.view, context.market):
+        for meter in _list_meters(context.view, plan) if plan.list_waiting(Phase.METERED) else ():
+            gaps, file = meter.list_gaps(), meter.read_file()
+            if not gaps or (file is not None and file.is_complete):
+                continue
+            if meter.terms.readings == ReadingSource.METERING_OPERATOR:
+                # Files normally take a day or two, so they count as late from half the period.
+                since_s = plan.day.end_s + plan.timetable.readings_s // 2
+                yield Overdue(f"import the readings of {plan.day.day}", since_s, "office")
+            else:
+                since_s = plan.compute_due_s(Phase.DELIVERED, gaps[0]) + plan.timetable.grace_s
+                yield Overdue(f"send the readings of {plan.day.day}", since_s, meter.meter)
+
+
+def _list_meters(view: LedgerView, plan: DayPlan) -> Iterator[_MeterDay]:
+    market, start_s = plan.market.market, plan.day.start_s
+    terms = cast("MarketTerms", get_terms(view, market, start_s))
+    # All slots of a day open together, so they need the same meters.
+    slot = cast("SlotState", view.value(slot_key(market, start_s)))
+    for owner in map(owner_of, view.keys("metering/")):
+        for index, meter in enumerate(active_meters(view, owner, slot)):
+            yield _MeterDay(view, plan, terms, owner, meter.meter, index == 0)
+
+
+def _report_file(meter: _MeterDay, file: DayFile) -> Iterator[Request]:
+    # A complete file outranks the estimates that were made from the same or an earlier version.
+    version = 2 * file.version + 2
+    plan = meter.plan
+    # A file is reported for the whole day at once, so the last slot shows whether that was done.
+    for namespace in (_BILLED, _UNBILLED):
+        for reading in meter.list_readings(namespace, plan.starts[-1]):
+            if reading.sender != meter.meter and reading.version >= version:
+                return
+    payload = BatchPayload(version, sum_by_slot(file.points, plan, meter.terms.time_zone))
+    yield meter.report(plan.day.start_s, payload, "report", None)
+
+
+def _fill_gaps(meter: _MeterDay) -> Iterator[Request]:
+    gaps = set(meter.list_gaps())
+    if not gaps:
+        return
+    plan, file = meter.plan, meter.read_file()
+    version = 1 if file is None else 2 * file.version + 1
+    estimates = zip(plan.starts, _estimate_day(meter, file), strict=True)
+    for is_gap, group in groupby(estimates, key=lambda item: item[0] in gaps):
+        if is_gap:
+            starts, readings = zip(*group, strict=True)
+            payload = BatchPayload(version, list(readings))
+            yield meter.report(starts[0], payload, "estimate", plan.readings_deadline_s)
+
+
+def _estimate_day(meter: _MeterDay, file: DayFile | None) -> list[SlotReading]:
+    """Return the best available value of each slot.
+
+    In order of preference: the file's own values, the member's device, an earlier day's file, and
+    zero, with which the member neither buys nor sells until its readings arrive.
+    """
+    plan, zone = meter.plan, meter.terms.time_zone
+    if file is not None and not file.missing:
+        return sum_by_slot(file.points, plan, zone)
+    points = []
+    if file is not None:
+        member = (meter.terms.market, meter.owner, plan.day.day)
+        points = [*file.points, *find_reference_points(meter.view, *member, file.missing)]
+    estimates = []
+    for start_s, fallback in zip(plan.starts, sum_by_slot(points, plan, zone), strict=True):
+        of_device = [r for r in meter.list_readings(_UNBILLED, start_s) if r.sender == meter.meter]
+        source: Reading | SlotReading = of_device[0] if of_device else fallback
+        estimates.append(SlotReading(Quality.SUBSTITUTED, source.import_wh, source.export_wh))
+    return estimates

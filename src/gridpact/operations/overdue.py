@@ -1,0 +1,86 @@
+"""The list of overdue work: what, since when, and whose job it is."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import msgspec
+
+from gridpact.core.errors import StoreError
+from gridpact.core.files import write_atomically
+from gridpact.ledger.rules.clock import compute_market_time_s
+from gridpact.ledger.rules.genesis import Market
+from gridpact.node.replica.folders import LEDGER
+from gridpact.operations.duty import Context, Job, Overdue, Request
+from gridpact.operations.metering import list_missing_readings
+from gridpact.operations.roles import list_duties
+from gridpact.operations.view import LedgerView, StoreView, read_ledger
+
+FAILURES = "node-failures.json"
+"""File in which a node lists the work that it cannot do, for other programs to show."""
+TOLERANCE_S = 30
+"""Real time for which work may be due before it counts as overdue."""
+
+
+def overdue_work(folder: Path, view: LedgerView, now_s: int) -> list[Overdue]:
+    """Return what the ledger shows to be overdue and what the folder's node reports, oldest first.
+
+    This needs no running node, because it asks the duties what they would do now.
+    """
+    rehearsal = view.genesis.rehearsal
+    latest_s = now_s - TOLERANCE_S * (1 if rehearsal is None else rehearsal.speed)
+    earliest: dict[tuple[str, str], Overdue] = {}
+    for market in view.genesis.markets:
+        for item in _list_due_work(view, market, now_s):
+            if item.since_s <= latest_s:
+                key = (item.what, item.responsible)
+                earliest[key] = min(item, earliest.get(key, item))
+    return sorted([*earliest.values(), *_load_failures(folder)], key=lambda o: (o.since_s, o))
+
+
+def read_overdue_work(folder: Path) -> list[Overdue]:
+    """Return `overdue_work` for the current state and market time of a node's folder."""
+    with read_ledger(folder / LEDGER) as view:
+        return overdue_work(folder, view, read_market_time_s(view))
+
+
+def read_market_time_s(view: StoreView) -> int:
+    """Return the current market time of a stored ledger."""
+    height = view.store.height()
+    header_s = view.store.record(height).time_s if height else 0
+    return compute_market_time_s(view.genesis, time.time(), header_s)
+
+
+def save_failures(folder: Path, failures: list[Overdue]) -> None:
+    """Publish a node's failures. On a full disk they are only in its log."""
+    with contextlib.suppress(OSError, StoreError):
+        if failures:
+            write_atomically(folder / FAILURES, msgspec.json.encode(failures))
+        else:
+            (folder / FAILURES).unlink(missing_ok=True)
+
+
+def _load_failures(folder: Path) -> list[Overdue]:
+    try:
+        return msgspec.json.decode((folder / FAILURES).read_bytes(), type=list[Overdue])
+    except FileNotFoundError:
+        return []
+    except (OSError, msgspec.MsgspecError) as error:
+        return [Overdue(f"read {FAILURES}: {error}", 0, "node")]
+
+
+def _list_due_work(view: LedgerView, market: Market, now_s: int) -> Iterator[Overdue]:
+    context = Context(view, market, "", now_s)
+    yield from list_missing_readings(context)
+    for entry in list_duties(market):
+        try:
+            for step in entry.duty(context):
+                if isinstance(step, Overdue):
+                    yield step
+                elif isinstance(step, Request | Job) and step.due_s is not None:
+                    yield Overdue(step.what, step.due_s, entry.responsible)
+        except Exception as error:  # noqa: BLE001 - one broken duty must not hide the others
+            yield Overdue(f"{entry.name}: {type(error).__name__}: {error}", 0, entry.responsible)

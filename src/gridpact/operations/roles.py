@@ -1,0 +1,49 @@
+"""The duties of each role."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from gridpact.core.model import Role
+from gridpact.core.registry import MARKETS, load
+from gridpact.ledger.rules.genesis import Genesis, Market
+from gridpact.node.client.submitter import Author
+from gridpact.operations.duty import Assignment, Duty
+from gridpact.operations.metering import report_readings
+from gridpact.operations.phases import apply_deferred, move_phases
+from gridpact.operations.tariffs import set_tariffs
+
+
+class RoleDuty(NamedTuple):
+    """A duty with the roles that may perform it."""
+
+    name: str
+    responsible: str
+    """Name of the role for the overdue list."""
+    roles: Role
+    duty: Duty
+
+
+def list_duties(market: Market) -> list[RoleDuty]:
+    """Return a market's duties in the order in which their transactions are sent."""
+    duties = [
+        RoleDuty("tariffs", "price authority", Role.PRICE_AUTHORITY, set_tariffs),
+        RoleDuty("readings", "metering operator", Role.METERING_OPERATOR, report_readings),
+    ]
+    if solver := MARKETS[market.mechanism].solver:
+        duties.append(RoleDuty("solver", "operator", Role.OPERATOR, load(solver)))
+    return [
+        *duties,
+        # Barriers come last, so that they apply what the other duties have just deferred.
+        RoleDuty("phases", "operator", Role.OPERATOR | Role.VALIDATOR, move_phases),
+        RoleDuty("barriers", "operator", Role.OPERATOR, apply_deferred),
+    ]
+
+
+def assign_duties(genesis: Genesis, author: Author) -> list[Assignment]:
+    """Return all duties of a ledger's markets for one party; the loop checks its roles."""
+    return [
+        Assignment(f"{entry.name} of {market.market}", author, market, entry.duty, entry.roles)
+        for market in genesis.markets
+        for entry in list_duties(market)
+    ]
