@@ -7,7 +7,7 @@ import signal
 import threading
 import time
 from collections.abc import Coroutine, Iterator, Sequence
-from contextlib import AsyncExitStack, contextmanager, nullcontext
+from contextlib import AsyncExitStack, contextmanager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -104,7 +104,9 @@ class NodeService:
         what = f"run the node: {error}"
         if self.outage is None or self.outage.what != what:
             is_expected = isinstance(error, GridpactError)
-            _log.error("duties stopped", reason=str(error), exc_info=None if is_expected else error)
+            trace = None if is_expected else error
+            with suppress(OSError):  # the log may be on the full disk too
+                _log.error("duties stopped", reason=str(error), exc_info=trace)
             self.outage = Overdue(what, int(time.time()), "operator")
             save_failures(self.folder, [self.outage])
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta
-from zoneinfo import ZoneInfo
 
+
+from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import find_next_tariff
 from gridpact.ledger.rules.transactions import Kind, SetDayTariff
@@ -14,7 +15,7 @@ from gridpact.operations.duty import Context, Request, Step, Wake
 
 def compute_day_bounds_s(day: date, time_zone: str) -> tuple[int, int]:
     """Return the start and the end of a local day, in Unix seconds."""
-    zone = ZoneInfo(time_zone)
+    zone = parse_zone(time_zone)
     start, end = (datetime.combine(day + timedelta(days), time(), zone) for days in (0, 1))
     return int(start.timestamp()), int(end.timestamp())
 
@@ -33,7 +34,7 @@ def set_tariffs(context: Context) -> Iterator[Step]:
     pending = (deferred.body for deferred in view.pending(Kind.DAY_TARIFF))
     if any(isinstance(body, SetDayTariff) and body.first_start_s == start_s for body in pending):
         return
-    day = datetime.fromtimestamp(start_s, ZoneInfo(terms.time_zone)).date()
+    day = datetime.fromtimestamp(start_s, parse_zone(terms.time_zone)).date()
     length_s = compute_day_bounds_s(day, terms.time_zone)[1] - start_s
     # If the day is no multiple of the slot length, its last slot takes the remainder.
     slots = max(1, length_s // market.slot_length_s)

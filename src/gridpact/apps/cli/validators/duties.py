@@ -5,13 +5,14 @@ from __future__ import annotations
 import asyncio
 from datetime import datetime
 from pathlib import Path
-from zoneinfo import ZoneInfo
+
 
 from gridpact.apps.cli.office.commands import open_key
 from gridpact.community.agents import office_agents
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.rules.clock import is_stepped
+from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.devnet import serve_home
@@ -67,7 +68,7 @@ def _run_until(service: NodeService, until: datetime) -> list[str]:
     folder = service.folder
     with read_ledger(folder / LEDGER) as view:
         terms = get_terms(view, view.genesis.markets[0].market, read_market_time_s(view))
-    zone = ZoneInfo("UTC" if terms is None else terms.time_zone)
+    zone = parse_zone("UTC" if terms is None else terms.time_zone)
     asyncio.run(run_until_signal(service.run_until(int(until.replace(tzinfo=zone).timestamp()))))
 
     def format_time(time_s: int) -> str:

@@ -1,0 +1,118 @@
+"""`gridpact node` and `gridpact serve` on a trading community."""
+
+import json
+import os
+import resource
+import signal
+import subprocess
+import sys
+from contextlib import contextmanager, suppress
+from urllib.request import urlopen
+
+import pytest
+from tests.support.node_runs import at, count_verdicts, read_phase, wait_until
+from tests.support.trading_community import admit, day, day_file, found, init, run
+from tests.support.waiting import HANG_S
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.community.office import LEDGER
+from gridpact.community.trading.validators import locate_local_validators
+from gridpact.core.model import Phase, Verdict
+from gridpact.node.rpc import door_path
+from gridpact.node.rpc.server import is_listening
+from gridpact.node.runtime.ports import free_ports
+from gridpact.operations.view import read_ledger
+
+
+@contextmanager
+def start(command, folder, *options):
+    """Run a command in its own process group, which is killed at the end."""
+    with (folder.parent / f"{folder.name}.log").open("ab") as log:
+        arguments = [sys.executable, "-m", "gridpact", command, folder, *map(str, options)]
+        process = subprocess.Popen(arguments, stdout=log, stderr=log, start_new_session=True)
+    try:
+        wait_until(lambda: is_listening(door_path(folder)) or process.poll() is not None)
+        assert process.poll() is None, (folder.parent / f"{folder.name}.log").read_text()
+        yield process
+    finally:
+        with suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+
+
+def count_barriers(folder):
+    with read_ledger(folder / LEDGER) as view:
+        return view.phase
+
+
+def wait_for_barriers(folder, count):
+    target = count_barriers(folder) + count
+    wait_until(lambda: count_barriers(folder) >= target)
+
+
+def test_a_rehearsal_runs_until_a_day_and_says_what_is_overdue(tmp_path):
+    folder = found(tmp_path, "auction", "--term", "wait=1d").folder
+    assert run("node", folder, "--until", "2026-11-02T18:00").splitlines() == [
+        "The market time is 2026-11-02 18:00.",
+        "Overdue since 2026-11-02 12:00: import the readings of 2026-11-01 (office)",
+    ]
+    run("community", "import", folder, day_file(tmp_path, day(1)))
+    assert run("node", folder, "--until", day(3)) == "The market time is 2026-11-03 00:00.\n"
+    assert read_phase(folder, at(1)) == Phase.FINAL
+    assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
+    assert "2026-11-03 00:00" in run("node", folder, "--until", day(1))  # time never goes back
+    without_day = call("node", folder)
+    assert (without_day.code, "--until" in without_day.err) == (2, True)
+
+
+def test_a_node_serves_commands_and_survives_kill_and_a_full_disk(tmp_path):
+    folder = init(tmp_path, "auction", "--rehearsal", 7200)
+    with start("node", folder):
+        admit(folder)
+        assert "a node runs in this folder already" in call("node", folder).err
+        wait_for_barriers(folder, 3)
+    with start("node", folder) as process:
+        wait_for_barriers(folder, 3)
+        limits = resource.prlimit(process.pid, resource.RLIMIT_FSIZE)
+        resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (0, limits[1]))
+        wait_until(lambda: not is_listening(door_path(folder)))
+        resource.prlimit(process.pid, resource.RLIMIT_FSIZE, limits)
+        wait_for_barriers(folder, 3)
+        process.terminate()
+        assert process.wait(HANG_S) == 0
+    assert not door_path(folder).exists()
+    run("audit", folder / LEDGER)
+
+
+@pytest.mark.slow
+def test_serve_runs_the_duties_and_reports_its_health(tmp_path):
+    folder, [port] = init(tmp_path, "auction", "--rehearsal", 60), free_ports("127.0.0.1", 1)
+
+    def is_healthy():
+        with suppress(OSError), urlopen(f"http://127.0.0.1:{port}/health") as response:
+            return json.load(response) == {"ok": True, "overdue": []}
+
+    with start("serve", folder, "--port", port) as process:
+        wait_until(lambda: read_phase(folder, at(1)) == Phase.OPEN and is_healthy())
+        process.terminate()
+        process.wait(HANG_S)
+    assert not door_path(folder).exists()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ["pbft", "raft"])
+def test_a_standby_takes_over_from_a_killed_operator(tmp_path, engine):
+    options = ("--local-validators", 4, "--engine", engine, "--term", "wait=1h")
+    folder = init(tmp_path, "auction", "--rehearsal", 3600, *options)
+    standby, third, fourth = sorted(locate_local_validators(folder).glob("validator-?"))
+    with start("node", third), start("node", fourth):
+        with start("node", standby):
+            with start("node", folder):
+                admit(folder)
+                wait_for_barriers(third, 10)
+            wait_until(lambda: read_phase(third, at(2)) == Phase.FINAL)
+            with start("node", folder):
+                wait_until(lambda: read_phase(folder, at(2)) == Phase.FINAL)
+    verdicts = count_verdicts(third)
+    assert verdicts[Verdict.ACCEPTED] > 2 * (verdicts.total() - verdicts[Verdict.ACCEPTED])
+    run("audit", third / LEDGER)
