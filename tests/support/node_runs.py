@@ -76,7 +76,7 @@ def wait_until(condition):
 
     async def poll():
         async with asyncio.timeout(HANG_S):
-            while not condition():
+            while not condition():  # noqa: ASYNC110 - another process has no event to offer
                 await asyncio.sleep(0.05)
 
     asyncio.run(poll())

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party, Role
-from gridpact.node.client.submission import Author
+from gridpact.node.client.submitter import Author
 from gridpact.node.signer.keyfile import unlock_with
 
 if TYPE_CHECKING:

@@ -10,13 +10,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
+import traceback
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 import structlog
 
-from gridpact.core.errors import InvariantError, StoreError
+from gridpact.core.errors import GridpactError, InvariantError, StoreError
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submitter import Position, Submitter, Written
@@ -272,7 +273,7 @@ class Loop:
         except Exception as error:
             if self._strict or isinstance(error, StoreError):
                 raise
-            _log.exception("submission failed", party=party)
+            log_failure(f"submission of {party}", error)
             self._confirmed.discard(party)
             for assignment, request in batch:
                 self._hold(assignment, request, _describe(error))
@@ -313,7 +314,7 @@ class Loop:
     def _note_error(self, result: _Round, name: str, error: Exception, party: str) -> None:
         what = f"{name}: {_describe(error)}"
         if all(failure.what != what for failure in self.failures):
-            _log.error("duty failed", duty=name, exc_info=error)
+            log_failure(name, error)
         result.failures[what] = party
 
     def _publish_failures(self, result: _Round) -> None:
@@ -328,6 +329,14 @@ class Loop:
         if sorted(failures) != self.failures:
             self.failures = sorted(failures)
             self._on_failures(self.failures)
+
+
+def log_failure(name: str, error: Exception) -> None:
+    """Log an error, with its traceback unless it is one of our own, which explain themselves."""
+    # Plain text, because the console renderer would print local variables, such as keys.
+    trace = "" if isinstance(error, GridpactError) else "".join(traceback.format_exception(error))
+    with contextlib.suppress(OSError):  # the log may be on the full disk too
+        _log.error("duty failed", duty=name, reason=str(error), traceback=trace)
 
 
 def _describe(error: Exception) -> str:

@@ -11,12 +11,13 @@ import msgspec
 
 from gridpact.core.errors import StoreError
 from gridpact.core.files import write_atomically
-from gridpact.ledger.rules.clock import compute_market_time_s
+from gridpact.core.model import Role
 from gridpact.ledger.rules.genesis import Market
+from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.node.replica.folders import LEDGER
 from gridpact.operations.duty import Context, Job, Overdue, Request
 from gridpact.operations.metering import list_missing_readings
-from gridpact.operations.roles import list_duties
+from gridpact.operations.roles import RoleDuty, list_duties
 from gridpact.operations.view import LedgerView, StoreView, read_ledger
 
 FAILURES = "node-failures.json"
@@ -34,7 +35,7 @@ def overdue_work(folder: Path, view: LedgerView, now_s: int) -> list[Overdue]:
     latest_s = now_s - TOLERANCE_S * (1 if rehearsal is None else rehearsal.speed)
     earliest: dict[tuple[str, str], Overdue] = {}
     for market in view.genesis.markets:
-        for item in _list_due_work(view, market, now_s):
+        for item in _list_due_work(view, market, now_s, latest_s):
             if item.since_s <= latest_s:
                 key = (item.what, item.responsible)
                 earliest[key] = min(item, earliest.get(key, item))
@@ -72,10 +73,12 @@ def _load_failures(folder: Path) -> list[Overdue]:
         return [Overdue(f"read {FAILURES}: {error}", 0, "node")]
 
 
-def _list_due_work(view: LedgerView, market: Market, now_s: int) -> Iterator[Overdue]:
+def _list_due_work(
+    view: LedgerView, market: Market, now_s: int, latest_s: int
+) -> Iterator[Overdue]:
     context = Context(view, market, "", now_s)
-    yield from list_missing_readings(context)
-    for entry in list_duties(market):
+    missing = RoleDuty("missing readings", "office", Role(0), list_missing_readings)
+    for entry in (missing, *list_duties(market)):
         try:
             for step in entry.duty(context):
                 if isinstance(step, Overdue):
@@ -83,4 +86,5 @@ def _list_due_work(view: LedgerView, market: Market, now_s: int) -> Iterator[Ove
                 elif isinstance(step, Request | Job) and step.due_s is not None:
                     yield Overdue(step.what, step.due_s, entry.responsible)
         except Exception as error:  # noqa: BLE001 - one broken duty must not hide the others
-            yield Overdue(f"{entry.name}: {type(error).__name__}: {error}", 0, entry.responsible)
+            what = f"{entry.name}: {type(error).__name__}: {error}"
+            yield Overdue(what, latest_s, entry.responsible)

@@ -6,7 +6,12 @@ from collections.abc import Iterator
 from functools import partial
 
 from gridpact.core.model import Phase
-from gridpact.ledger.rules.timetable import list_next_phases
+from gridpact.ledger.rules.timetable import (
+    DuePhase,
+    compute_phase_due_s,
+    find_plan,
+    list_next_phases,
+)
 from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
 from gridpact.operations.duty import Context, Request, Step, Wake
 from gridpact.operations.metering import has_all_readings
@@ -33,7 +38,15 @@ def move_phases(context: Context) -> Iterator[Step]:
         first_s, slots = phase.starts[0], len(phase.starts)
         body = MovePhase(market.market, 0, phase.phase, first_s, slots, max(0, phase.due_s))
         what = _DESCRIPTIONS[phase.phase].format(day=phase.day)
-        yield Request(Kind.PHASE, body, what=what, due_s=phase.due_s)
+        yield Request(Kind.PHASE, body, what=what, due_s=_find_first_due_s(context, phase))
+
+
+def _find_first_due_s(context: Context, phase: DuePhase) -> int | None:
+    """Return since when the first slot of a range is due, or None if that depends on readings."""
+    plan = find_plan(context.view, context.market, phase.starts[0])
+    if plan is None or phase.phase in {Phase.METERED, Phase.SETTLED}:
+        return None
+    return compute_phase_due_s(context.view, plan, phase.phase, phase.starts[0])
 
 
 def apply_deferred(context: Context) -> Iterator[Request]:

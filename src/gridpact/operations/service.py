@@ -7,7 +7,7 @@ import signal
 import threading
 import time
 from collections.abc import Coroutine, Iterator, Sequence
-from contextlib import AsyncExitStack, contextmanager, nullcontext, suppress
+from contextlib import AsyncExitStack, contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -16,10 +16,10 @@ import structlog
 
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Role
-from gridpact.ledger.rules.clock import compute_market_time_s, is_stepped
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.client.submission import open_embedded, runs_by_itself
 from gridpact.node.duty_key import open_duty_author
+from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.port import EnginePort
 from gridpact.node.replica.folders import LEDGER
@@ -27,7 +27,7 @@ from gridpact.node.rpc import LocalApi, RemoteEngine, door_path
 from gridpact.node.rpc.server import build_status, is_listening
 from gridpact.operations.clocks import MarketClock, RunningClock, SteppedClock
 from gridpact.operations.duty import Assignment, Overdue
-from gridpact.operations.loop import Loop
+from gridpact.operations.loop import Loop, log_failure
 from gridpact.operations.overdue import read_overdue_work, save_failures
 from gridpact.operations.planner import Reader, Roster
 from gridpact.operations.roles import assign_duties
@@ -103,10 +103,7 @@ class NodeService:
     def _report_outage(self, error: Exception) -> None:
         what = f"run the node: {error}"
         if self.outage is None or self.outage.what != what:
-            is_expected = isinstance(error, GridpactError)
-            trace = None if is_expected else error
-            with suppress(OSError):  # the log may be on the full disk too
-                _log.error("duties stopped", reason=str(error), exc_info=trace)
+            log_failure("node", error)
             self.outage = Overdue(what, int(time.time()), "operator")
             save_failures(self.folder, [self.outage])
 

@@ -171,7 +171,9 @@ def test_an_idle_loop_calls_its_duties_only_when_notified(folder):
 
 def test_the_submitter_repeats_a_barrier_but_nothing_planned_on_an_old_state(folder):
     author = office_author(folder)
-    grant, barrier = (Written(author, *item) for item in (GRANT[:3], (Kind.BARRIER, Barrier(0), None)))
+    grant, barrier = (
+        Written(author, *item) for item in (GRANT[:3], (Kind.BARRIER, Barrier(0), None))
+    )
 
     async def work(engine, read):
         with read() as view:

@@ -6,16 +6,14 @@ import asyncio
 from datetime import datetime
 from pathlib import Path
 
-
 from gridpact.apps.cli.office.commands import open_key
-from gridpact.community.agents import office_agents
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.core.errors import InputError, Problem
-from gridpact.ledger.rules.clock import is_stepped
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.devnet import serve_home
+from gridpact.node.engine.clock import is_stepped
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.logs import log_as_json
@@ -27,7 +25,7 @@ from gridpact.operations.view import read_ledger
 
 def build_service(folder: Path, office_key: SigningKey | None) -> NodeService:
     """Return the service of a folder; with the office's key, it also runs the members' agents."""
-    return NodeService(folder, *([] if office_key is None else [office_agents(folder, office_key)]))
+    return NodeService(folder)
 
 
 def run_node(folder: Path, until: datetime | None, passphrase_file: Path | None) -> list[str]:

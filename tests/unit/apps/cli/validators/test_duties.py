@@ -105,14 +105,13 @@ def test_a_standby_takes_over_from_a_killed_operator(tmp_path, engine):
     options = ("--local-validators", 4, "--engine", engine, "--term", "wait=1h")
     folder = init(tmp_path, "auction", "--rehearsal", 3600, *options)
     standby, third, fourth = sorted(locate_local_validators(folder).glob("validator-?"))
-    with start("node", third), start("node", fourth):
-        with start("node", standby):
-            with start("node", folder):
-                admit(folder)
-                wait_for_barriers(third, 10)
-            wait_until(lambda: read_phase(third, at(2)) == Phase.FINAL)
-            with start("node", folder):
-                wait_until(lambda: read_phase(folder, at(2)) == Phase.FINAL)
+    with start("node", third), start("node", fourth), start("node", standby):
+        with start("node", folder):
+            admit(folder)
+            wait_for_barriers(third, 10)
+        wait_until(lambda: read_phase(third, at(2)) == Phase.FINAL)
+        with start("node", folder):
+            wait_until(lambda: read_phase(folder, at(2)) == Phase.FINAL)
     verdicts = count_verdicts(third)
     assert verdicts[Verdict.ACCEPTED] > 2 * (verdicts.total() - verdicts[Verdict.ACCEPTED])
     run("audit", third / LEDGER)
