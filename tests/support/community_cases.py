@@ -19,8 +19,10 @@ from tests.support.ledger_harness import (
 )
 
 from gridpact.core.codec import Wire
-from gridpact.core.model import AccountMode, Bill, BillLine, Clock, LineKind, Verdict
+from gridpact.core.model import AccountMode, Bill, BillLine, Clock, FeePayer, LineKind, Verdict
+from gridpact.ledger.days.trading import DayPrices, SlotPrice, TradedDay, TradedSlot
 from gridpact.ledger.days.types import (
+    BillDay,
     Charge,
     CommunityDay,
     DayEnergy,
@@ -53,6 +55,7 @@ from gridpact.ledger.days.types import (
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, bill_key
+from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules
 from gridpact.node import SimulatedKeys
@@ -169,6 +172,7 @@ COMMUNITY_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.MEMBER_KEY: (SetMemberKey(MARKET, "ann", KEY, 1, 7), None),
     Kind.SETTLE_TIMED_DAY: (timed_day(EVENING), None),
     Kind.MARKED_DAY_ENERGY: (REPORT, marked([0], [1, 2])),
+    Kind.BILL_DAY: (BillDay(MARKET, DAY, PERIOD, 7), None),
 }
 
 LINE = BillLine(
@@ -184,6 +188,10 @@ COMMUNITY_VALUES = (
     MemberKey(KEY, 1),
     TimedPrices(86_400, [EVENING]),
     DayMarks([PointMarks("ann.point", [0], [1, 2])]),
+    TradedDay(1, [TradedSlot(900, 9, 0, 8, 0, 1, 5, -650_000, 0, 0)]),
+    DayPrices(
+        DAY, 900, 1_800, 0, 1, ReadingSource.DEVICES, FeePayer.BUYER, [SlotPrice(900, 7, 8)], KEY
+    ),
 )
 
 
@@ -261,6 +269,12 @@ ROWS: dict[Kind, Callable[[Make, Wire], list[Any]]] = {
         ("ended", ReportDay(MARKET, "ann", ENDED, 2), marked([0], [])),
     ),
 }
+
+
+def list_bill_day_rows(make: Make) -> list[Any]:
+    """Return the rows for a ledger without terms; test_billing.py covers real markets."""
+    body, _ = COMMUNITY_BODIES[Kind.BILL_DAY]
+    return [make("no role, no terms", AUDITOR, body), make("no terms", OPERATOR, body)]
 
 
 def barriers(make: Make) -> list[Any]:

@@ -733,6 +733,7 @@ TABLE: list[tuple[str, list[Row]]] = [
     ),
     ("market_terms", list_terms_rows(row(Kind.MARKET_TERMS))),
     ("standing_instructions", standing_instructions()),
+    ("bill_day", community_cases.list_bill_day_rows(row(Kind.BILL_DAY))),
     *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in lifecycle_cases.ROWS.items()),
 ]
 BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)

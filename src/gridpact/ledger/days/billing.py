@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from gridpact.core.codec import sha256
 from gridpact.core.model import (
     Bill,
     BillLine,
@@ -77,8 +78,14 @@ def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
     Rejections: DAY_ENDED, DAY_NOT_FINAL, DAY_UNBALANCED if the records of a member with a closed
     account are missing, BILL_ISSUED, OVERFLOW.
     """
-    draft = claimed.draft
-    billing = _compute_billing(draft, claimed.rules.markets[body.market], body.day)
+    draft, market = claimed.draft, claimed.rules.markets[body.market]
+    readings = _read_final_day(draft, market, body.day)
+    if isinstance(readings, Verdict):
+        return readings
+    inputs = _hash_inputs(draft, body.market, readings)
+    if inputs == readings.prices.billed_inputs:
+        return Verdict.ACCEPTED
+    billing = _compute_billing(draft, market, readings)
     if isinstance(billing, Verdict):
         return billing
     changes = {
@@ -98,29 +105,52 @@ def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
             postings.book_difference(owner, billing.posted[owner], _select_energy(now.lines))
             into.put(member_day_key(owner, body.market, body.day), now)
         postings.close()
-        if into.get(day_key(body.market, body.day), CommunityDay) != billing.totals:
-            into.put(day_key(body.market, body.day), billing.totals)
+        into.put(day_key(body.market, body.day), billing.totals)
+    billed = msgspec.structs.replace(readings.prices, billed_inputs=inputs)
+    draft.put(day_prices_key(body.market, body.day), billed)
     return Verdict.ACCEPTED
 
 
 def is_due(draft: Draft, market: Market, day: str) -> bool:
-    """Return whether `BILL_DAY` would change anything; False if the day cannot be billed."""
-    billing = _compute_billing(draft, market, day)
-    if isinstance(billing, Verdict):
-        return False
-    totals = draft.get(day_key(market.market, day), CommunityDay)
-    return bool(billing.members) or billing.totals != totals
+    """Return whether a day is final and open, and unbilled or changed since it was billed."""
+    readings = _read_final_day(draft, market, day)
+    return not isinstance(readings, Verdict) and (
+        _hash_inputs(draft, market.market, readings) != readings.prices.billed_inputs
+    )
 
 
-def _compute_billing(draft: Draft, market: Market, day: str) -> _Billing | Verdict:
-    name = market.market
-    billed = draft.get(day_key(name, day), CommunityDay)
+def _read_final_day(draft: Draft, market: Market, day: str) -> DayReadings | Verdict:
+    billed = draft.get(day_key(market.market, day), CommunityDay)
     if billed is not None and billed.ended:
         return Verdict.DAY_ENDED
-    prices = draft.get(day_prices_key(name, day), DayPrices)
+    prices = draft.get(day_prices_key(market.market, day), DayPrices)
     if prices is None or not _is_final(draft, market, prices):
         return Verdict.DAY_NOT_FINAL
-    readings = DayReadings.read(draft, name, prices)
+    return DayReadings.read(draft, market.market, prices)
+
+
+def _hash_inputs(draft: Draft, market: str, readings: DayReadings) -> bytes:
+    """Hash everything that can still change a final day's lines.
+
+    An office checks every open day after each import, and dividing them all again would be slow.
+    """
+    day = readings.prices.day
+    traders = set(map(owner_of, draft.group(f"traded-day/{market}/{day}")))
+    inputs = (
+        [
+            (owner, sorted(percents.items()))
+            for owner, percents in sorted(readings.percents.items())
+            if percents or owner in traders  # a member that joins later does not change this day
+        ],
+        sorted(readings.versions.items()),
+        # The totals include the salted hashes of the lines, so the result reveals no amount.
+        [_read_daily_bills(draft, owner_of(key), day) for key in draft.group(f"bill/{day}")],
+    )
+    return sha256(msgspec.msgpack.encode(inputs))
+
+
+def _compute_billing(draft: Draft, market: Market, readings: DayReadings) -> _Billing | Verdict:
+    name, prices, day = market.market, readings.prices, readings.prices.day
     settled, corrected = divide_day(draft, market, readings)
     if _sum_bought_wh(settled, len(prices.slots)) != [slot.shared_wh for slot in prices.slots]:
         return Verdict.DAY_UNBALANCED

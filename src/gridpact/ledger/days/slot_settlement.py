@@ -271,7 +271,8 @@ def _read_prices(
         return msgspec.structs.replace(stored, start_s=first_s, end_s=end_s)
     history = draft.require(terms_key(market.market), TermsHistory)
     terms, is_first = history.at(start_s), int(history.terms[0].first_day == day)
-    return DayPrices(day, first_s, end_s, is_first, terms.own_supplier, terms.readings, payer, [])
+    frozen_terms = terms.own_supplier, terms.readings, payer
+    return DayPrices(day, first_s, end_s, is_first, *frozen_terms, [], b"")
 
 
 def _store(draft: Draft, market: str, start_s: int, day: DayReadings, result: _Settlement) -> None:

@@ -77,6 +77,8 @@ class DayPrices(Wire, frozen=True):
     readings: ReadingSource
     payer: FeePayer
     slots: list[SlotPrice]
+    billed_inputs: bytes
+    """Hash of the inputs with which the day was last billed; empty before."""
 
 
 def traded_key(owner: str, market: str, day: str) -> str:

@@ -132,6 +132,7 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.ISSUE_DOCUMENTS: {Role.OPERATOR},
     Kind.SETTLE_TIMED_DAY: {Role.OPERATOR},
     Kind.MARKED_DAY_ENERGY: {Role.METERING_OPERATOR},
+    Kind.BILL_DAY: {Role.OPERATOR},
     Kind.END_DAY: {Role.OPERATOR},
     Kind.MEMBER_KEY: {Role.OPERATOR},
     Kind.METER_SERVICE: {Role.OPERATOR},

@@ -5,12 +5,23 @@ from msgspec.structs import replace
 from tests.support.bargain_harness import RULES, TRANSFERS, bids_of, certified
 from tests.support.bilateral_harness import deal, terms_of
 from tests.support.block_harness import quotes
-from tests.support.ledger_harness import DAY, LENGTH_S, MARKET, METERING, OPERATOR, SLOT, Bench
+from tests.support.ledger_harness import (
+    AUDITOR,
+    DAY,
+    LENGTH_S,
+    MARKET,
+    METERING,
+    OPERATOR,
+    SLOT,
+    Bench,
+)
 from tests.support.real_market import NEXT_PERIOD, PERIOD, RealBench, slot_start
 from tests.support.request_harness import request, supply
 from tests.support.timetables import TERMS, TimedBench
 
-from gridpact.core.model import AccountMode, LineKind, Phase, Settlement, Verdict
+from gridpact.core.model import AccountMode, BillLine, LineKind, Phase, Role, Settlement, Verdict
+from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.ledger.certificates.transactions import CorrectionPayload, CorrectReading, OpenZone
 from gridpact.ledger.days.balance import find_billing_violations
 from gridpact.ledger.days.billing import is_due
 from gridpact.ledger.days.intervals import locate_slot, slot_wh
@@ -27,9 +38,10 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.genesis import PAPER_SCORING, Market
+from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.timetable import has_lapsed
-from gridpact.ledger.rules.transactions import CloseAccount, Kind
+from gridpact.ledger.rules.transactions import CloseAccount, GrantRole, Kind
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, bilateral_market
 from gridpact.markets.blocks.terms import block_market
 from gridpact.markets.requests.rules import DEFAULT_RULES as REQUEST_RULES
@@ -228,6 +240,37 @@ def test_billing_an_unchanged_day_again_writes_nothing():
     assert snapshot(bench) == before
     bench.enrol("ben", percent=50)
     assert is_due(bench.view, bench.market, DAY)
+
+
+def test_a_premium_that_is_paid_after_billing_reaches_the_next_bill_without_a_second_posting():
+    bench = bill_example()
+    draft = bench.view
+    postings = SlotPostings(draft, bench.slot().tariff)
+    for name, amount_nano in (("ben", -CENT), ("sun", CENT)):
+        postings.correct(name, [BillLine(SLOT, LineKind.PREMIUM, 0, "", 1, 0, amount_nano)])
+    postings.close()
+    draft.commit()
+    bench.check = lambda: None  # the harness's state tree does not have the write above
+    assert is_due(bench.view, bench.market, DAY)
+    bench.bill_day(NEXT_PERIOD)
+    assert bench.summarize("ben")["premium premiums-paid"] == (0, -CENT)
+    assert bench.summarize("sun")["premium premiums-received"] == (0, CENT)
+    assert bench.sum_period("ben", NEXT_PERIOD) == -CENT
+    assert bench.account("ben") == (bench.sum_period("ben") - CENT, 0)
+
+
+def test_a_certificate_correction_after_final_posts_no_grid_energy():
+    bench = RealBench("ada", "sun", slots=2)
+    bench.apply(Kind.GRANT_ROLE, GrantRole(AUDITOR, Role.ISSUER, 1, 0))
+    bench.apply(Kind.OPEN_ZONE, OpenZone(MARKET, MARKET, AUDITOR, SCHEMES["granular"], 0))
+    bench.deliver({"sun": [5, 5], "ada": [-9, -9]})
+    before = bench.account("ada")
+    body = CorrectReading(MARKET, SLOT, "ada", 0)
+    payload = CorrectionPayload("ada.meter", None, 900, 0)
+    bench.accept(bench.write(METERING, Kind.CORRECT_READING, body, payload))
+    bench.pass_barrier()
+    assert list(bench.events.values())[-1] == Verdict.ACCEPTED
+    assert (bench.account("ada"), bench.system("grid")) == (before, 0)
 
 
 def test_a_day_with_an_unsettled_slot_is_not_billed():
