@@ -6,6 +6,7 @@ import shutil
 import sqlite3
 from contextlib import closing, suppress
 from datetime import datetime
+from fnmatch import fnmatchcase
 from time import sleep
 from typing import TYPE_CHECKING
 
@@ -22,6 +23,7 @@ from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
 from gridpact.core.text.translation import Message
 from gridpact.node.storage.backup import copy_database, copy_ledger
 from gridpact.node.storage.store import GENESIS
+from gridpact.operations.overdue import FAILURES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -34,6 +36,8 @@ LAST = "last-backup.json"
 TRIES, PAUSE_S = 60, 10.0
 DATABASE = ".sqlite"
 """Suffix of the databases in the folder, such as the accounts of `gridpact serve`."""
+_NODE_FILES = ("signer/*", "*.wal", "cometbft/data/*", "trace", "trace-*", "*.log", FAILURES)
+"""A running node's own files, which are not copied. An old signer could sign twice."""
 
 
 class Backup(msgspec.Struct, frozen=True):
@@ -51,7 +55,7 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
     """Copy a community into a new folder in `target`; return that folder and the ledger's height.
 
     The copy is repeated if a command changes the folder meanwhile. The databases of
-    `gridpact serve` change at any time, so each is copied as a snapshot.
+    `gridpact serve` and a market's ledger change at any time, so each is copied as a snapshot.
 
     Raises:
         InputError: `folder` is no community or is damaged, or `target` is inside it.
@@ -112,10 +116,9 @@ def _copy(folder: Path, copy: Path) -> int:
     """Copy all files; return the height of the ledger."""
     height = copy_ledger(folder / LEDGER, copy / LEDGER)
     for path in _list_files(folder):
-        if path.parent != folder / LEDGER:
-            place = copy / path.relative_to(folder)
-            place.parent.mkdir(parents=True, exist_ok=True)
-            write_durably(place, path.read_bytes(), OWNER_ONLY)
+        place = copy / path.relative_to(folder)
+        place.parent.mkdir(parents=True, exist_ok=True)
+        write_durably(place, path.read_bytes(), OWNER_ONLY)
     for path in folder.glob(f"*{DATABASE}"):
         if path.name != OFFICE_DATABASE:
             copy_database(path, copy / path.name)
@@ -163,8 +166,14 @@ def _stat_files(folder: Path) -> dict[Path, tuple[int, int, int]]:
 
 
 def _list_files(folder: Path) -> Iterator[Path]:
-    """List all finished files that commands write. Hidden ones are locks, or not yet finished."""
+    """List all finished files that commands write. Hidden ones are locks, or not yet finished.
+
+    The ledger is not listed: a command that writes it also changes the office's database.
+    """
     for path in folder.rglob("[!.]*"):
+        name = path.relative_to(folder).as_posix()
+        if path.parent == folder / LEDGER or any(fnmatchcase(name, own) for own in _NODE_FILES):
+            continue
         is_servers = path.parent == folder and path.suffix.startswith(DATABASE)  # or its journal
         is_hidden = any(part.startswith(".") for part in path.relative_to(folder).parts)
         if (

@@ -11,13 +11,14 @@ from gridpact.community.database.migration import erase_archived_member
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.office import LEDGER, MARKET, Task
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.trading.connections import remove_bus
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
 from gridpact.ledger.days.types import issued_key
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
-from gridpact.node.privacy.erasure import remove_closed
+from gridpact.node.client.submission import erase_closed, runs_by_itself
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -32,7 +33,10 @@ if TYPE_CHECKING:
 class Erasure(NamedTuple):
     """The records of a member that were removed, and the documents that are retained."""
 
-    removed: Forgotten
+    member: str
+    """The member's id on the ledger."""
+    removed: Forgotten | None
+    """None on validators, whose operators each erase their own copy of the ledger."""
     documents: list[Path]
     until: date | None
     """The day from which the last of the documents may be deleted."""
@@ -53,7 +57,9 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
         if obstacles := [Problem(person.member.name, text) for text in _check(office, person)]:
             raise InputError(obstacles)
         office.write([Task(Kind.CLOSE_ACCOUNT, CloseAccount(person.id, 0), None, name)], key)
-    removed = remove_closed(office.folder / LEDGER, person.id)
+    ledger = office.folder / LEDGER
+    removed = None if runs_by_itself(ledger) else erase_closed(ledger, person.id)
+    remove_bus(office.folder, person.id)
     office.read()
     with write_database(office.folder) as db:
         erase_archived_member(office.folder, person.id)
@@ -66,10 +72,10 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
         for path in office.folder.glob(f"*/{period}/{document.number}.pdf")
     ]
     if not documents:
-        return Erasure(removed, paths, None)
+        return Erasure(person.id, removed, paths, None)
     last_year = max(issued.document.issued.year for issued in documents)
     years = office.settings.general_profile.retention_years
-    return Erasure(removed, paths, date(last_year + years + 1, 1, 1))
+    return Erasure(person.id, removed, paths, date(last_year + years + 1, 1, 1))
 
 
 def _check(office: Office, person: Person) -> Iterator[Message]:

@@ -179,7 +179,7 @@ def _check_numbers(
     }
     renumbered = {matches[position].id for position in changed if position in matches}
     owners = {_get_number(person.member): person for person in known if person.id not in renumbered}
-    for position, (member, _, place) in changed.items():
+    for position, (member, _, place, _) in changed.items():
         person, owner = matches.get(position), owners.get(_get_number(member))
         if person and is_fixed(person):
             text = Message(

@@ -20,8 +20,10 @@ from gridpact.core.units import PERMILLE
 from gridpact.ledger.certificates.keys import device_key, zone_key
 from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
 from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.meters import DaySpan, ServiceDays, SetMeterService, service_days
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
+from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -87,7 +89,22 @@ def plan_connections(
             results = list(_plan_plant(office, zone, person, entry.site))
             tasks += [result for result in results if isinstance(result, Task)]
             warnings += [result for result in results if isinstance(result, str)]
+    for person in people:
+        if person.member.holdings or party_key(name_meter(person.id)) in office.entries:
+            tasks += _plan_service(office, person)
     return Connections(tasks, _find_buses(office, active), warnings)
+
+
+def _plan_service(office: Office, person: Person) -> Iterator[Task]:
+    """Yield the change that keeps a meter in service on exactly the member's days."""
+    if person.is_forgotten:
+        return
+    days = {(holding.first_day, holding.last_day) for holding in person.member.holdings}
+    wanted = ServiceDays([DaySpan(str(first), str(last)) for first, last in sorted(days)])
+    meter = name_meter(person.id)
+    if wanted != service_days(EntriesView(office.genesis, office.entries), person.id, meter):
+        body = SetMeterService(person.id, meter, 0)
+        yield Task(Kind.METER_SERVICE, body, wanted, f"days of {person.member.name}")
 
 
 def _plan_plant(office: Office, zone: Zone, person: Person, site: Site) -> Iterator[Task | str]:
@@ -132,7 +149,7 @@ def _find_buses(office: Office, active: Sequence[tuple[Person, TableEntry]]) -> 
         return {}
     from gridpact.energy.grid.reference import load_network  # slow to import, and rarely needed
 
-    known = [bus.id for bus in load_network(office.genesis.network, office.folder).buses]
+    known = [bus.bus_id for bus in load_network(office.genesis.network, office.folder).buses]
     problems = [
         Problem(
             entry.place,
@@ -150,3 +167,10 @@ def _find_buses(office: Office, active: Sequence[tuple[Person, TableEntry]]) -> 
 def write_buses(folder: Path, buses: Mapping[str, str]) -> None:
     """Store each member's bus for the node that traces carbon."""
     write_atomically(folder / BUSES, msgspec.json.encode(buses) + b"\n", OWNER_ONLY)
+
+
+def remove_bus(folder: Path, member_id: str) -> None:
+    """Remove the bus of an erased member."""
+    if (folder / BUSES).exists():
+        buses = msgspec.json.decode((folder / BUSES).read_bytes(), type=dict[str, str])
+        write_buses(folder, {member: bus for member, bus in buses.items() if member != member_id})

@@ -17,7 +17,7 @@ from gridpact.node.client.keys import SimulatedKeys
 from gridpact.node.client.submitter import Author, Submitter, Written
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
-from gridpact.node.privacy.erasure import final_slot
+from gridpact.node.privacy.erasure import Forgotten, final_slot, remove_closed
 from gridpact.node.replica.folders import LEDGER
 from gridpact.node.rpc import RemoteEngine, door_path
 from gridpact.node.rpc.server import is_listening
@@ -29,6 +29,9 @@ ANSWER_S = 30
 """Timeout for connecting to a validator."""
 PROBE_S = 1.0
 """Interval at which a waiting command checks that its node still runs."""
+
+ERASURE_S = 900
+"""Timeout for an erasure, which rewrites the whole ledger."""
 
 
 def author_of(entries: Mapping[str, Entry], party: str, key: SigningKey) -> Author:
@@ -96,6 +99,27 @@ def send(ledger: Path, written: Sequence[Written]) -> list[Verdict]:
             await engine.close()
 
     return asyncio.run(deliver())
+
+
+@starts_a_loop
+def erase_closed(ledger: Path, participant: str) -> Forgotten:
+    """Erase a closed account's data from an embedded ledger, through its node if that runs."""
+    if not is_listening(door_path(ledger.parent)):
+        return remove_closed(ledger, participant)
+
+    async def ask() -> Forgotten:
+        engine = await RemoteEngine.connect([door_path(ledger.parent)])
+        try:
+            return await engine.erase(participant)
+        finally:
+            await engine.close()
+
+    try:
+        return asyncio.run(asyncio.wait_for(ask(), ERASURE_S))
+    except TimeoutError as error:
+        raise StoreError(
+            f"{ledger.parent}: its node does not answer; repeat the command"
+        ) from error
 
 
 async def _engine_of(ledger: Path) -> RemoteEngine | EmbeddedEngine:

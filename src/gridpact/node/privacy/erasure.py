@@ -68,9 +68,9 @@ def forget_participant(folder: Path, participant: str, seed: int) -> Forgotten:
         application = LiveLedger(store, EMBEDDED).application
         entries = application.state.entries
         require_participant(entries, participant)
-        operator, key = _operator(entries, SimulatedKeys(seed), seed)
         removed_entries = 0
         if closure_key(participant) not in entries:
+            operator, key = _operator(entries, SimulatedKeys(seed), seed)
             _require_own_blocks(store)
             removed_entries = _close(store, application, participant, operator, key)
         return _remove(store, application, participant, removed_entries)
@@ -79,10 +79,14 @@ def forget_participant(folder: Path, participant: str, seed: int) -> Forgotten:
 def remove_closed(folder: Path, participant: str) -> Forgotten:
     """Erase the data of a member whose account is closed; raises like `forget_participant`."""
     with closing(LedgerStore.open(folder)) as store:
-        application = LiveLedger(store, EMBEDDED).application
-        if closure_key(participant) not in application.state.entries:
-            raise InputError([Problem(participant, "has an open account; close it first")])
-        return _remove(store, application, participant, 0)
+        return remove_closed_from(LiveLedger(store, EMBEDDED), participant)
+
+
+def remove_closed_from(ledger: LiveLedger, participant: str) -> Forgotten:
+    """Do `remove_closed` on an open ledger, between two blocks."""
+    if closure_key(participant) not in ledger.application.state.entries:
+        raise InputError([Problem(participant, "has an open account; close it first")])
+    return _remove(ledger.store, ledger.application, participant, 0)
 
 
 def _require_own_blocks(store: LedgerStore) -> None:

@@ -23,6 +23,7 @@ from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import Receipt, read_record
 from gridpact.ledger.kernel.statemap import MapProof
 from gridpact.node.engine.port import QueryResult, Refusal
+from gridpact.node.privacy.erasure import Forgotten
 from gridpact.node.rpc import messages as api
 from gridpact.node.rpc.messages import LocalApiError, NodeStatus
 from gridpact.node.runtime.frames import FrameError, in_parts, item_bytes
@@ -150,6 +151,10 @@ class RemoteEngine:
     async def wait_for_block(self, height: int) -> int:
         """Wait until the node's ledger is higher than `height`, and return its height."""
         return (await self._ask(NodeStatus, partial(api.NextBlock, height=height))).height
+
+    async def erase(self, participant: str) -> Forgotten:
+        """Let an embedded node erase the data of a member whose account is closed."""
+        return (await self._ask(api.Erasure, partial(api.Erase, participant=participant))).report
 
     async def acknowledged(self, market: str, round_number: int) -> api.Acknowledgements | None:
         """Return the acknowledgements that the last commit of a settlement round waited for.

@@ -12,6 +12,7 @@ from typing import TypeVar
 import msgspec
 
 from gridpact.core.errors import GridpactError
+from gridpact.node.privacy.erasure import Forgotten
 from gridpact.node.runtime.frames import FrameError, frame, read_frame
 
 MESSAGE_BYTES_MAX = 16 * 2**20
@@ -67,7 +68,13 @@ class NextBlock(_Message, frozen=True, tag=7):
     height: int
 
 
-Request = Submit | Receipts | Values | Query | Status | WhoAcknowledged | NextBlock
+class Erase(_Message, frozen=True, tag=8):
+    """Request that an embedded node erase the data of a member whose account is closed."""
+
+    participant: str
+
+
+Request = Submit | Receipts | Values | Query | Status | WhoAcknowledged | NextBlock | Erase
 
 
 class Verdicts(_Message, frozen=True, tag=11):
@@ -134,7 +141,22 @@ class Acknowledgements(_Message, frozen=True, tag=17):
     or does not count, the node has restarted since, or its engine does not report them."""
 
 
-Answer = Verdicts | Outcomes | StateValues | StateProof | NodeStatus | Failure | Acknowledgements
+class Erasure(_Message, frozen=True, tag=18):
+    """The report of an erasure."""
+
+    report: Forgotten
+
+
+Answer = (
+    Erasure
+    | Verdicts
+    | Outcomes
+    | StateValues
+    | StateProof
+    | NodeStatus
+    | Failure
+    | Acknowledgements
+)
 Said = TypeVar("Said")
 _encoder = msgspec.msgpack.Encoder()
 REQUESTS: msgspec.msgpack.Decoder[Request] = msgspec.msgpack.Decoder(Request)

@@ -12,10 +12,12 @@ from typing import cast
 import structlog
 
 from gridpact.core.codec import encode
-from gridpact.core.errors import GridpactError, InputError
+from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.ledger.kernel.blocks import Receipt
+from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.engine.port import EnginePort
+from gridpact.node.privacy.erasure import Forgotten, remove_closed_from
 from gridpact.node.rpc import messages as api
 from gridpact.node.rpc.messages import NodeStatus
 from gridpact.node.runtime.frames import FrameError
@@ -141,6 +143,8 @@ class LocalApi(OwnerServer):
                 case api.WhoAcknowledged(market=market, round=round_number):
                     own, names = self._status(number), self._waited_for(market, round_number)
                     return api.Acknowledgements(number, own.name, own.height, [*names])
+                case api.Erase(participant=participant):
+                    return api.Erasure(number, self._erase(participant))
         except InputError as error:
             problem = error.problems[0]
             return api.Failure(number, problem.where, problem.message)
@@ -149,6 +153,11 @@ class LocalApi(OwnerServer):
         except Exception as error:  # noqa: BLE001 - our own bug: who asked must not wait for ever
             _log.exception("request failed")
             return api.Failure(number, "", f"{type(error).__name__}: {error}")
+
+    def _erase(self, participant: str) -> Forgotten:
+        if not isinstance(self._engine, EmbeddedEngine):  # a validator's log would keep the data
+            raise InputError([Problem(participant, "stop the validator before an erasure")])
+        return remove_closed_from(self._engine.ledger, participant)
 
     async def _prove(self, number: int, key: str) -> api.StateProof:
         result = await self._engine.query(key)

@@ -276,7 +276,7 @@ def cancel(
 
 
 def status(folder: Folder) -> None:
-    """List missing readings, held inbox files, inactive metering points and unpaid documents.
+    """List missing readings, overdue market work, held inbox files and unpaid documents.
 
     Example: `gridpact community status sonnfeld`
     """
@@ -293,6 +293,11 @@ def status(folder: Folder) -> None:
     people = read_people(folder)
     members = [person for person in people if not person.is_forgotten]
     typer.echo(f"{office.settings.name}: {counted(len(members), 'member')}")
+    if office.is_trading:
+        from gridpact.community.trading.status import describe_market
+
+        for line in describe_market(office, people):
+            typer.echo(line)
     if days:
         periods = counted(len(office.issued_periods()), "period")
         typer.echo(f"last settled day: {days[-1]}; documents of {periods}")
@@ -329,9 +334,14 @@ def forget(
     office = open_office(folder, command)
     erasure = forget_member(office, name, open_key(office, passphrase_file))
     remove_forgotten(folder)
-    typer.echo(
-        f"forgot {name}: {erasure.removed.documents} bill lines, {erasure.removed.payloads} records"
-    )
+    if (removed := erasure.removed) is not None:
+        typer.echo(f"forgot {name}: {removed.documents} bill lines, {removed.payloads} records")
+    else:
+        typer.echo(f"forgot {name} in the office's records, and closed the account")
+        typer.echo(
+            "! each validator, this one too, still has the data. One at a time, stop it and run: "
+            f"gridpact forget {erasure.member} FOLDER/ledger"
+        )
     if erasure.documents:
         typer.echo(
             f"{counted(len(erasure.documents), 'document')} must be retained by law until "

@@ -151,6 +151,7 @@ def init(
     from gridpact.community.office import KEY, SETTINGS, command_line, create
     from gridpact.community.office_key import new_code
     from gridpact.community.settings import SHARING, example
+    from gridpact.core.model.certificate_schemes import SCHEMES
     from gridpact.markets.sharing.rules import KEYS
     from gridpact.node.signer.keyfile import find_passphrase
 
@@ -161,6 +162,9 @@ def init(
     if country not in {None, profile.country}:
         text = f"{country!r} differs from {profile.country} in the tax profile; leave it out"
         problems.append(Problem("--country", text))
+    if certificates not in {None, *SCHEMES}:
+        text = f"{certificates!r} is not one of: {', '.join(SCHEMES)}"
+        problems.append(Problem("--certificates", text))
     founding = None
     if market != SHARING:
         from gridpact.community.trading.founding import Founding, create_trading_community

@@ -27,6 +27,7 @@ from gridpact.apps.cli.office.founding import candidate, init
 from gridpact.apps.cli.office.inbox import formats, inbox
 from gridpact.apps.cli.office.invite import invite
 from gridpact.apps.cli.office.keys import key
+from gridpact.apps.cli.office.meters import meter
 from gridpact.apps.cli.office.pay import pay
 from gridpact.apps.cli.office.remind import remind
 from gridpact.apps.cli.office.send import send
@@ -73,6 +74,7 @@ community.command()(confirm_restore)
 community.command()(rebuild)
 community.command()(key)
 community.command()(terms)
+community.command()(meter)
 community.command()(candidate)
 
 

@@ -47,7 +47,8 @@ def inbox(
     report = process_inbox(office, unlock, time.time(), min_age)
     for name, result in report.imported.items():
         days = counted(len(result.days), "day")
-        typer.echo(f"{name}: {days} with new readings; {len(result.settled)} settled")
+        progress = "complete" if office.is_trading else "settled"
+        typer.echo(f"{name}: {days} with new readings; {len(result.settled)} {progress}")
     for name in report.repeated:
         typer.echo(f"{name} was imported before and changes nothing")
     for name in report.arriving:

@@ -1,0 +1,54 @@
+"""`community meter`: the key with which a member's device signs its readings."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.core.errors import InputError, Problem
+
+
+def meter(
+    command: typer.Context,
+    folder: Folder,
+    member: Annotated[str, typer.Argument(help="Name or number of the member.")],
+    server: Annotated[
+        str | None, typer.Option(metavar="URL", help="Address of the community's web app.")
+    ] = None,
+    output: Annotated[
+        Path, typer.Option("--output", "-o", help="Device file to write; it holds the new key.")
+    ] = Path("device.toml"),
+    revoke: Annotated[
+        bool, typer.Option("--revoke", help="Revoke the device's key without issuing another.")
+    ] = False,
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Issue a key to a member's new or replaced meter device, or revoke it.
+
+    The previous key stops working. A last day in the member table ends the meter itself.
+
+    Example: `gridpact community meter sonnfeld Ada --server https://energy.example.org`
+    """
+    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.community.trading.meters import issue_device_key, revoke_device_key
+
+    if revoke == (server is not None):
+        raise InputError([Problem("meter", "give either --server or --revoke")])
+    if server is not None and not re.fullmatch(r"https?://[!-.0-~][!-~]*", server):
+        text = f"{server!r} is no address; write it like https://energy.example.org"
+        raise InputError([Problem("--server", text)])
+    office = open_office(folder, command)
+    office.require_trading()
+    person = person_named(read_people(folder), member, member)
+    key = open_key(office, passphrase_file)
+    office.finish(key)
+    if server is None:
+        revoke_device_key(office, person, key)
+        typer.echo(f"the device of {person.member.name} can no longer report")
+    else:
+        issue_device_key(office, person, server, output, key)
+        typer.echo(f"{output}: move it to the meter computer of {person.member.name}")

@@ -1,0 +1,49 @@
+"""The state of a community's market, and the work that is overdue in it."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from datetime import datetime
+from typing import TYPE_CHECKING
+
+from gridpact.community.office import MARKET
+from gridpact.ledger.rules.timetable import Schedule, schedule_key
+from gridpact.node.engine.clock import is_stepped
+from gridpact.node.rpc import door_path
+from gridpact.node.rpc.server import is_listening
+from gridpact.operations.overdue import read_overdue_work
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.community.membership.types import Person
+    from gridpact.community.office import Office
+
+
+def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
+    """Yield lines on the market's clock, its unfinished days, its node and overdue work."""
+
+    def format_time(time_s: int) -> str:
+        return f"{datetime.fromtimestamp(time_s, office.settings.zone):%Y-%m-%d %H:%M}"
+
+    kind = "rehearsal" if office.is_rehearsal else "market"
+    yield f"{office.market.mechanism} {kind}; its time is {format_time(office.now_s())}"
+    schedule = office.value(schedule_key(MARKET), Schedule)
+    if schedule is None or not schedule.last_day:
+        yield f"first trading day: {office.terms.terms[0].first_day}"
+    elif schedule.days:
+        first, last = schedule.days[0].day, schedule.days[-1].day
+        yield f"not final yet: {first}" + (f" to {last}" if last != first else "")
+    if not is_listening(door_path(office.folder)):
+        command = shlex.join(["gridpact", "node", str(office.folder)])
+        if is_stepped(office.genesis):
+            yield f"the clock stands still; `{command} --until DAY` moves it"
+        else:
+            yield f"! the node is not running; start it: {command}"
+    names = {person.id: person.member.name for person in people if not person.is_forgotten}
+    for what, since_s, responsible in read_overdue_work(office.folder):
+        since = f" since {format_time(since_s)}" if since_s else ""
+        line = f"! overdue{since}: {what}; responsible: {responsible}"
+        # The ledger knows members only by pseudonyms such as m1.
+        yield re.sub(r"\bm[0-9]+\b(?!-)", lambda match: names.get(match[0], match[0]), line)

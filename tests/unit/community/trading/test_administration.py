@@ -1,0 +1,113 @@
+"""The office's commands on a trading community: members, terms, meters, status and erasure."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from datetime import date
+
+import pytest
+from tests.support.community_folder import BEN, new_office
+from tests.support.trading_community import TABLE, admit, day, day_file, found, init, run
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.apps.meter.settings import read_device
+from gridpact.community.office import Office
+from gridpact.core.model import Party, SlotState
+from gridpact.core.model.certificates import Device
+from gridpact.energy.grid.reference import BUILT_IN, load_network
+from gridpact.ledger.rules.meters import active_meters
+from gridpact.node.signer.keyfile import SigningKey
+from gridpact.operations.view import EntriesView
+
+
+@pytest.fixture(scope="module")
+def prepared(tmp_path_factory):
+    return found(tmp_path_factory.mktemp("trading"), "auction", "--term", "wait=1d").folder
+
+
+@pytest.fixture
+def folder(prepared, tmp_path):
+    return shutil.copytree(prepared, tmp_path / "c")
+
+
+def reject(*arguments):
+    """Run a `community` command that must fail and change nothing, and return its message."""
+    before = Office.open(arguments[1]).entries
+    done = call("community", *arguments)
+    assert (done.code, Office.open(arguments[1]).entries) == (2, before)
+    return done.err
+
+
+def list_metered_days(folder, member):
+    office = Office.open(folder)
+    view = EntriesView(office.genesis, office.entries)
+    slots = (entry.value for entry in office.entries.values() if isinstance(entry.value, SlotState))
+    return sorted({slot.tariff.billing_day for slot in slots if active_meters(view, member, slot)})
+
+
+def test_members_join_and_leave_a_running_market(folder):
+    run("node", folder, "--until", day(1))
+    table = TABLE.replace(f"{BEN};Verbrauch;;", f"{BEN};Verbrauch;;02.11.2026")
+    table += f"Eva Lang;{BEN};Verbrauch;03.11.2026;;\n"
+    assert "joins: Eva Lang" in admit(folder, table)
+    assert admit(folder, table) == "nothing has changed\n"
+    run("node", folder, "--until", day(3))
+    assert list_metered_days(folder, "m3")[-1] == "2026-11-02"
+    assert list_metered_days(folder, "m4") == ["2026-11-03"]
+
+
+def test_plants_and_buses_come_from_the_table(tmp_path):
+    grid = f"simbench:{BUILT_IN}"
+    folder = init(tmp_path, "auction", "--certificates", "granular", "--carbon", 1, "--grid", grid)
+    bus = load_network(grid, tmp_path).buses[5].bus_id
+    table = TABLE.replace("\n", f";{bus}\n").replace(f";{bus}", ";Bus", 1)
+    wrong = tmp_path / "wrong.csv"
+    wrong.write_text(table.replace(f";5;{bus}", ";5;Mars"), "utf-8")
+    assert "no bus 'Mars' for Sun GmbH" in reject("members", folder, wrong)
+    wrong.write_text(table.replace(";5;", ";fünf;"), "utf-8")
+    assert "0 to 100000 kW" in reject("members", folder, wrong)
+    assert "Sun GmbH earns no certificates" in admit(folder, table.replace(";5;", ";;"))
+    admit(folder, table.replace(";5;", ";5,25;"))
+    assert Office.open(folder).value("device/m2/m2-plant", Device).terms.capacity_w == 5250
+    assert json.loads((folder / "buses.json").read_text()) == dict.fromkeys(("m1", "m2", "m3"), bus)
+    assert "stays registered with 5.25 kW" in admit(folder, table)
+
+
+def test_terms_change_from_a_day_that_has_not_opened(folder):
+    run("community", "terms", folder, "retail=29", "--from", day(5))
+    run("node", folder, "--until", day(1))
+    assert "choose 2026-11-02" in reject("terms", folder, "retail=1", "--from", day(1))
+    assert "such as 3d" in reject("terms", folder, "retail=1", "wait=soon")
+    lines = run("community", "terms", folder, "retail=31", "feed_in=7").splitlines()
+    assert lines[1:] == ["from 2026-11-02: retail=31 feed_in=7", "from 2026-11-05: retail=29"]
+    run("node", folder, "--until", day(2))
+    office = Office.open(folder)
+    slots = (entry.value for entry in office.entries.values() if isinstance(entry.value, SlotState))
+    retail = {slot.tariff.billing_day: slot.tariff.retail_micro_per_kwh for slot in slots}
+    assert retail == {"2026-11-01": 320_000, "2026-11-02": 310_000}
+    assert office.settings.prices.get_comparison(date(2026, 11, 5)) == (290_000, 70_000, 50_000)
+
+
+def test_a_device_key_is_issued_and_revoked(folder, tmp_path):
+    path = tmp_path / "device.toml"
+    arguments = ("meter", folder, "Ada Moser", "--server", "https://energy.example", "-o", path)
+    run("community", *arguments)
+    device = read_device(path)
+    key = SigningKey(bytes.fromhex(device.key)).public
+    assert Office.open(folder).value(f"party/{device.device}", Party).public_key == key
+    assert "name a new file" in reject(*arguments)
+    run("community", "meter", folder, "Ada Moser", "--revoke")
+    assert Office.open(folder).value(f"party/{device.device}", Party).public_key != key
+
+
+def test_a_sharing_community_has_no_terms(tmp_path):
+    assert "has no market" in reject("terms", new_office(tmp_path).folder)
+
+
+def test_status_says_whose_job_is_overdue(folder):
+    run("node", folder, "--until", "2026-11-02T23:00")
+    overdue = "2026-11-02 12:00: import the readings of 2026-11-01; responsible: office"
+    assert overdue in run("community", "status", folder)
+    run("community", "import", folder, day_file(folder.parent))
+    assert "overdue" not in run("community", "status", folder)

@@ -1,0 +1,121 @@
+"""Founding a trading community, alone or with fellow validators."""
+
+from __future__ import annotations
+
+import shutil
+from importlib import resources
+
+import pytest
+from tests.support.trading_community import init, run
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.community.office import SETTINGS, Office
+from gridpact.core.errors import InputError
+from gridpact.core.model import Role
+from gridpact.core.registry import MARKETS
+from gridpact.energy.grid.reference import load_network
+from gridpact.ledger.rules.terms import ReadingSource
+from gridpact.node.duty_key import open_duty_author
+from gridpact.node.replica import read_settings
+
+NOVEMBER_S = 1_793_487_600
+"""Start of 1 November 2026 in Vienna."""
+
+
+@pytest.mark.parametrize("market", sorted(MARKETS.keys() - {"sharing"}))
+def test_every_market_can_be_founded_with_one_minute_slots(tmp_path, market):
+    office = Office.open(init(tmp_path, market, "--slot-minutes", 1))
+    assert (office.market.mechanism, office.market.slot_length_s) == (market, 60)
+    assert open_duty_author(office.folder, office.entries).party == "operator"
+
+
+def test_options_reach_the_genesis_file(tmp_path):
+    source = shutil.copytree(resources.files("gridpact") / "data/lv_rural2", tmp_path / "model")
+    options = ("--readings", "devices", "--term", "retail=29,5", "--term", "wait=10min")
+    folder = init(tmp_path, "auction", "--carbon", 180.5, "--grid", f"csv:{source}", *options)
+    shutil.rmtree(source)
+    office = Office.open(folder)
+    [terms] = office.terms.terms
+    assert (terms.start_s, terms.retail_micro_per_kwh) == (NOVEMBER_S, 295_000)
+    assert (terms.readings, terms.timetable.readings_s) == (ReadingSource.DEVICES, 600)
+    assert office.market.carbon.supplier_mg_per_kwh == 180_500
+    assert load_network(office.genesis.network, folder).buses
+    assert office.now_s() == NOVEMBER_S - terms.timetable.open_s
+
+
+def test_keys_are_random(tmp_path):
+    offices = [Office.open(init(tmp_path / name)) for name in "ab"]
+    keys = {party.public_key for office in offices for party in office.genesis.parties}
+    assert len(keys) == 4
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("--market auktion", "'auction'"),
+        ("--carbon 0", "add --market"),
+        ("--market auction --key static", "only to sharing"),
+        ("--market auction --slot-minutes 7", "does not divide an hour"),
+        ("--market auction --start 2020-01-01", "has passed"),
+        ("--market auction --rehearsal fast", "neither stepped nor a speed"),
+        ("--market auction --rehearsal stepped --local-validators 4", "cannot step a clock"),
+        ("--market auction --engine raft", "needs --validator"),
+        ("--market auction --local-validators 4 --engine paxos", "'paxos' is not one of"),
+        ("--market auction --local-validators 4 --term retial=3", "'retail'"),
+        ("--market auction --term retail=-3", "cents per kWh"),
+        ("--market auction --term gate=2d", "must exceed gate"),
+        ("--market auction --readings post", "files, devices"),
+        ("--market auction --certificates gold", "granular, eu-go"),
+        ("--market auction --carbon nan", "g of CO2"),
+        ("--market auction --grid pgm:absent.json", "add --carbon"),
+        ("--market auction --carbon 1 --grid pgm:absent.json", "absent.json"),
+    ],
+)
+def test_a_wrong_option_creates_nothing(tmp_path, options, message):
+    arguments = ("community", "init", "c", "--name", "C", "--unsealed", *options.split())
+    done = call(*arguments, cwd=tmp_path)
+    assert (done.code, list(tmp_path.iterdir())) == (2, [])
+    assert message in done.err
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ('market = "auction"', 'market = "uniform"', "created with auction"),
+        ("Europe/Vienna", "Europe/Lisbon", "created with Europe/Vienna"),
+        ("fee_per_month", "retail = 30\nfee_per_month", "community terms"),
+    ],
+)
+def test_settings_cannot_contradict_the_ledger(tmp_path, old, new, message):
+    path = init(tmp_path) / SETTINGS
+    path.write_text(path.read_text("utf-8").replace(old, new), "utf-8")
+    with pytest.raises(InputError, match=message):
+        Office.open(path.parent)
+
+
+def test_organisations_found_a_network_by_exchanging_public_files(tmp_path):
+    fellows = {"stadtwerk": 7102, "gemeinde": 7103}
+    for name in fellows:
+        run("community", "candidate", tmp_path / name, "--name", name, "-o", tmp_path / f"{name}.c")
+    files = [part for name in fellows for part in ("--validator", tmp_path / f"{name}.c")]
+    folder = init(tmp_path, "auction", "--rehearsal", 60, "--engine", "raft", *files)
+    introductions = [folder / "operator.json"]
+    for name, port in fellows.items():
+        introductions.append(tmp_path / f"{name}.json")
+        options = ("--engine", "raft", "--name", name, "--port", port, "-o", introductions[-1])
+        run("join", tmp_path / name, "--genesis", folder / "genesis.json", *options)
+    office, homes = Office.open(folder), [folder, *(tmp_path / name for name in fellows)]
+    for home in homes:
+        for introduction in introductions:
+            run("admit", home, introduction)
+    parties = [open_duty_author(home, office.entries).party for home in homes]
+    assert parties == ["operator", "stadtwerk", "gemeinde"]
+    assert len({frozenset(read_settings(home).members) for home in homes}) == 1
+    operators = [party.party for party in office.genesis.parties if party.roles & Role.OPERATOR]
+    assert operators == ["office", "operator", "stadtwerk"]
+
+
+@pytest.mark.parametrize("name", ["office", "m1", "m2-meter1", "Stadt Werk"])
+def test_a_candidate_cannot_take_the_name_of_another_party(tmp_path, name):
+    done = call("community", "candidate", "v", "--name", name, "-o", "v.json", cwd=tmp_path)
+    assert (done.code, list(tmp_path.iterdir())) == (2, [])
