@@ -75,6 +75,7 @@ WITHOUT_EXTRAS = (
     "core.units",
     "ledger.kernel",
     "ledger.settlement",
+    "apps.client",
     "apps.meter",
 )
 """Code that `verify` and the meter program need, which runs with the base dependencies alone."""

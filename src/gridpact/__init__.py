@@ -6,6 +6,7 @@ nothing but the base dependencies. `docs/how-to/python.md` shows how to use it.
 
 from __future__ import annotations
 
+from importlib import import_module
 from typing import TYPE_CHECKING
 
 from gridpact.compat.finder import install_finder
@@ -28,11 +29,13 @@ if TYPE_CHECKING:
         verify_bill,
         verify_carbon,
     )
+    from gridpact.apps.client.member import MemberClient
 
 __all__ = [
     "CarbonTrace",
     "Clearing",
     "Manifest",
+    "MemberClient",
     "ProvedBill",
     "ProvedCarbon",
     "Result",
@@ -54,9 +57,9 @@ def __getattr__(name: str) -> object:
     """Load the Python interface when one of its names is first used."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from gridpact.apps import api
-
-    value: object = getattr(api, name)
+    # The client runs on a meter computer, which lacks the optional packages of the rest.
+    package = "gridpact.apps.client.member" if name == "MemberClient" else "gridpact.apps.api"
+    value: object = getattr(import_module(package), name)
     globals()[name] = value
     return value
 

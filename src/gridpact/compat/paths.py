@@ -355,7 +355,7 @@ MOVED = {
     "meter.reporting": "apps.meter.signed_readings",
     "meter.running": "apps.meter.service",
     "meter.sending": "apps.meter.uploader",
-    "meter.server": "apps.meter.client",
+    "meter.server": "apps.client.server",
     "model": "core.model",
     "model.allotments": "core.model.carbon_allocations",
     "node.anchoring": "node.verification.anchoring",

@@ -11,6 +11,13 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.instructions import (
+    Changes,
+    InstructionsFile,
+    apply_changes,
+    print_instructions,
+)
+from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import program
 from gridpact.core.errors import InputError, Problem
 
@@ -134,6 +141,54 @@ def show(file: Settings) -> None:
     Console(highlight=False).print(
         OverviewPage(overview, config.zone, title, settings.currency, device is not None)
     )
+
+
+@meter.command()
+def key(
+    file: Annotated[Path, typer.Argument(help="The key file to create, usually member.key.")],
+    passphrase_file: Annotated[
+        Path | None, typer.Option(help="File with a passphrase that encrypts the key.")
+    ] = None,
+) -> None:
+    """Create a member's own signing key, and print the public key for the community's office.
+
+    Example: `gridpact meter key member.key`
+    """
+    from gridpact.node.signer.keyfile import find_passphrase, new_key
+
+    passphrase = find_passphrase(str(file), passphrase_file, None) if passphrase_file else None
+    public_key = new_key(file, passphrase)
+    typer.echo(f"Created {file}. Keep it private, because anyone who has it can trade for you.")
+    typer.echo(f"Give this public key to your community's office:\n{public_key.hex()}")
+
+
+@meter.command()
+def instruct(
+    file: Settings, changes: Changes = None, source: InstructionsFile = None, as_json: Json = False
+) -> None:
+    """Show or change the standing instructions of a member who holds their own key.
+
+    Example: `gridpact meter instruct meter.toml --set sell_above=12`
+    """
+    from gridpact.apps.client.member import MemberClient
+    from gridpact.apps.meter.settings import read_meter
+
+    config = read_meter(file)
+    device, orders = config.device, config.settings.orders
+    if device is None or orders is None:
+        text = (
+            "needs `device`, and `key` in the table [orders]; see `gridpact manual trading-agent`"
+        )
+        raise InputError([Problem(str(file), text)])
+    passphrase_file = file.parent / orders.passphrase_file if orders.passphrase_file else None
+    client = MemberClient(device.server, device.owner, file.parent / orders.key, passphrase_file)
+    account = client.fetch_account()
+    if changes or source:
+        client.replace_instructions(apply_changes(account.instructions, source, changes or ()))
+        account = client.fetch_account()
+    print_instructions(account.mechanism, account.instructions, as_json=as_json)
+    if orders.as_instructions():
+        typer.echo(f"The price limits in {file} take precedence over these.", err=True)
 
 
 def _open_store(config: Meter, file: Path) -> closing[MeterStore]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from typing import NamedTuple
 
-from gridpact.apps.meter.client import Market
+from gridpact.apps.client.server import Market
 from gridpact.core.units import MS_PER_S
 
 JUMP_MS = 30_000

@@ -1,34 +1,35 @@
-"""Place orders in a live market from the forecast, within the member's price limits.
+"""The table `[orders]`, and orders in a simulated live market.
 
-An order is stored before it is sent. If the response is lost, the member's nonce shows whether the
-order arrived, so no order is placed twice.
+Unlike a real market, which `trading` serves, a live market does not show a member its orders. An
+order is therefore stored before it is sent. If the response is lost, the member's nonce shows
+whether the order arrived, so no order is placed twice.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Annotated, NamedTuple
+from typing import Any, NamedTuple
 
 import msgspec
-from msgspec import Meta
 
-from gridpact.apps.meter.client import Server
-from gridpact.apps.meter.signed_readings import Signer
+from gridpact.apps.client.server import Server
+from gridpact.apps.client.signer import Signer
 from gridpact.apps.meter.store import MeterStore, StoredOrder
 from gridpact.core.model import FeePayer, Phase, Side, SlotState, SlotTariff, Verdict
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.transactions import Kind, OrderPayload, PlaceOrder
-from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
+from gridpact.operations.agents import quoting
 from gridpact.operations.agents.history import SlotEnergy
-
-Cents = Annotated[float, Meta(ge=0, le=200)]
-_MICRO_PER_CENT = 10_000
+from gridpact.operations.agents.instructions import Cents, convert_cents
 
 
 class StandingLimits(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The table `[orders]`: price limits in cents per kWh, before network fees."""
+    """The table `[orders]`: the member's key, and price limits in cents per kWh.
+
+    In a trading community, the member's standing instructions apply if neither limit is set.
+    """
 
     key: str
     """File with the member's private key; anyone who holds it can sign for the member."""
@@ -38,6 +39,13 @@ class StandingLimits(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Lowest price at which to sell a surplus; without it, nothing is offered."""
     buy_below: Cents | None = None
     """Highest price at which to buy, before the network fee; without it, no bid is placed."""
+
+    def as_instructions(self) -> dict[str, Any]:
+        """Return the limits as standing instructions; without any, those on the ledger apply."""
+        if self.sell_above is None and self.buy_below is None:
+            return {}
+        sides = {"sell": self.sell_above is not None, "buy": self.buy_below is not None}
+        return sides | {"sell_above": self.sell_above, "buy_below": self.buy_below}
 
     def unlock(self, folder: Path) -> SigningKey:
         """Read and decrypt the member's key; raises the errors of `unlock_with`."""
@@ -62,15 +70,13 @@ def choose_order(
     the feed-in tariff, and no bid above the grid's price.
     """
     net_wh = expected.export_wh - expected.import_wh
-    lowest, highest = price_limits(FeePayer.BUYER, tariff)
-    lowest = max(0, lowest)
-    if net_wh > 0 and limits.sell_above is not None:
-        price = max(round(limits.sell_above * _MICRO_PER_CENT), lowest)
-        return OrderProposal(Side.OFFER, price, net_wh) if price <= highest else None
-    if net_wh < 0 and limits.buy_below is not None:
-        price = min(round(limits.buy_below * _MICRO_PER_CENT), highest)
-        return OrderProposal(Side.BID, price, -net_wh) if price >= lowest else None
-    return None
+    side = Side.OFFER if net_wh > 0 else Side.BID
+    sell_above, buy_below = (
+        None if cents is None else convert_cents(cents)
+        for cents in (limits.sell_above, limits.buy_below)
+    )
+    price = quoting.StandingLimits(sell_above, buy_below).choose_price(side, tariff, FeePayer.BUYER)
+    return OrderProposal(side, price, abs(net_wh)) if net_wh and price is not None else None
 
 
 async def place_orders(

@@ -13,7 +13,7 @@ from gridpact.ledger.rules.keys import shared_key, slot_key
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.apps.meter.client import Market, Server
+    from gridpact.apps.client.server import Market, Server
 
 Cents = Annotated[float, Meta(ge=-100, le=200)]
 """A price in cents per kWh."""

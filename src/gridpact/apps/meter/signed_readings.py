@@ -6,23 +6,15 @@ reading is sent again and the market rejects it as a duplicate, so nothing is co
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import NamedTuple
 
-from nacl.utils import random
-
-from gridpact.apps.meter.client import MAX_BATCH, Market, Server
+from gridpact.apps.client.server import MAX_BATCH, Market, Server
+from gridpact.apps.client.signer import Signer
 from gridpact.apps.meter.store import MeterStore, StoredSlot
-from gridpact.core.codec import Wire
-from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Party, Verdict
-from gridpact.ledger.kernel.envelope import SALT_BYTES, envelope_signed_by, sealed_payload
-from gridpact.ledger.rules.keys import party_key
+from gridpact.core.model import Metering, Verdict
+from gridpact.ledger.rules.keys import metering_key
 from gridpact.ledger.rules.transactions import Kind, ReadingPayload, ReportReading
-from gridpact.node.signer.keyfile import SigningKey
 
-NEVER_S = 2**40
-"""Expiry time far in the future, because readings never expire."""
 FINAL_OUTCOMES = {
     Verdict.ACCEPTED: "sent",
     Verdict.VERSION_STALE: "sent",  # the response to the first attempt was lost
@@ -38,41 +30,6 @@ class BatchResult(NamedTuple):
     outcomes: list[tuple[StoredSlot, str]]
     rejection: Verdict | None
     """The first verdict that leaves a reading pending; None if all are final."""
-
-
-class Signer:
-    """Signs for one party on one ledger."""
-
-    def __init__(self, party: str, key: SigningKey, market: Market) -> None:
-        self.party, self.key, self.market = party, key, market
-
-    def sign(self, nonce: int, kind: Kind, body: Wire, payload: Wire) -> tuple[bytes, bytes]:
-        """Build and sign a transaction; return its envelope and its sealed payload."""
-        sealed = sealed_payload(random(SALT_BYTES), payload)
-        envelope = envelope_signed_by(
-            self.key.sign,
-            genesis_hash=bytes.fromhex(self.market.genesis),
-            sender=self.party,
-            nonce=nonce,
-            kind=int(kind),
-            expiry_s=NEVER_S,
-            body=body,
-            sealed=sealed,
-        )
-        return envelope, sealed
-
-    async def last_nonce(self, server: Server) -> int:
-        """Fetch the last nonce that the party has used.
-
-        Raises:
-            InputError: the party is unknown to the market or registered with a different key.
-        """
-        (party,) = await server.values(Party, [party_key(self.party)])
-        if party is None or party.public_key != self.key.public:
-            reason = "does not know" if party is None else "has registered a different key for"
-            text = f"{server.address} {reason} {self.party}. Get a new key file from your community"
-            raise InputError([Problem("key", text)])
-        return party.nonce
 
 
 async def submit_readings(
@@ -93,15 +50,28 @@ async def submit_readings(
         body = ReportReading(signer.market.market, start_s, owner, signer.party)
         payload = ReadingPayload(slot.version, quality, import_wh, export_wh)
         signed.append(signer.sign(number, Kind.READING, body, payload))
-    result = _classify_verdicts(pending, await server.submit(signed))
-    store.answered(result.outcomes)
-    return result
+    verdicts = await server.submit(signed)
+    is_registered = Verdict.METER_FOREIGN in verdicts and await _is_meter_of(server, signer, owner)
+    outcomes, rejection = [], None
+    for slot, verdict in zip(pending, verdicts, strict=True):
+        outcome = _classify(verdict, slot.energy.start_s, signer.market, is_registered)
+        if outcome is not None:
+            outcomes.append((slot, outcome))
+        elif rejection is None:
+            rejection = verdict
+    store.answered(outcomes)
+    return BatchResult(outcomes, rejection)
 
 
-def _classify_verdicts(sent: Sequence[StoredSlot], verdicts: Sequence[Verdict]) -> BatchResult:
-    pairs = list(zip(sent, verdicts, strict=True))
-    final = [
-        (slot, FINAL_OUTCOMES[verdict]) for slot, verdict in pairs if verdict in FINAL_OUTCOMES
-    ]
-    rejection = next((verdict for verdict in verdicts if verdict not in FINAL_OUTCOMES), None)
-    return BatchResult(final, rejection)
+async def _is_meter_of(server: Server, signer: Signer, owner: str) -> bool:
+    (metering,) = await server.values(Metering, [metering_key(owner)])
+    return metering is not None and any(meter.meter == signer.party for meter in metering.meters)
+
+
+def _classify(verdict: Verdict, start_s: int, market: Market, is_registered: bool) -> str | None:
+    """Return the final outcome of a reading, or None if it must be sent again."""
+    if verdict == Verdict.UNKNOWN_SLOT and market.start_s is not None and start_s >= market.start_s:
+        return None  # The operator is away, and will open the slot when it returns.
+    if verdict == Verdict.METER_FOREIGN and is_registered:
+        return "not traded"  # The slot lies outside the meter's time of service.
+    return FINAL_OUTCOMES.get(verdict)

@@ -5,22 +5,27 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import AsyncExitStack
 
-from gridpact.apps.meter.client import MAX_BATCH, Server, ServerError
+from gridpact.apps.client.server import MAX_BATCH, Market, Server, ServerError
+from gridpact.apps.client.signer import Signer
 from gridpact.apps.meter.clock import Clock
 from gridpact.apps.meter.health import Health, Log
 from gridpact.apps.meter.orders import place_orders
 from gridpact.apps.meter.overview import compute_overview
 from gridpact.apps.meter.prices import fetch_market_prices
 from gridpact.apps.meter.settings import Device, Meter
-from gridpact.apps.meter.signed_readings import Signer, submit_readings
+from gridpact.apps.meter.signed_readings import submit_readings
 from gridpact.apps.meter.store import MeterStore
+from gridpact.apps.meter.trading import Trader
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Verdict
 from gridpact.core.units import MS_PER_S, SECONDS_PER_DAY
 from gridpact.node.signer.keyfile import SigningKey
 
 MIN_RETRY_S, MAX_RETRY_S = 2.0, 300.0
 """Minimum and maximum retry delay; the delay doubles after each failure."""
+DELIVERY_WAIT_S = 1.0
 
 
 class Uploader:
@@ -42,16 +47,20 @@ class Uploader:
         self.slot_ended.set()
         self.time_requested = asyncio.Event()
         """Set once the market's time has been requested, whether or not the request succeeded."""
+        self._trader: asyncio.Task[None] | None = None
 
     async def run(self) -> None:
         """Send until the task is cancelled."""
         delay_s, signer = MIN_RETRY_S, None
-        async with Server(self._device.server) as server:
+        async with Server(self._device.server) as server, AsyncExitStack() as cleanup:
+            cleanup.callback(self._stop_trader)
             while True:
                 await self.slot_ended.wait()
                 self.slot_ended.clear()
                 try:
-                    signer = await self._connect(server, signer)
+                    known, signer = signer, await self._connect(server, signer)
+                    if signer is not known:
+                        self._start_trader(server, signer.market)
                     reason = await self._send(server, signer)
                 except ServerError as error:
                     reason, delay_s = str(error), max(delay_s, error.wait_s)
@@ -67,6 +76,19 @@ class Uploader:
                 await asyncio.sleep(delay_s)
                 delay_s = min(2 * delay_s, MAX_RETRY_S)
                 self.slot_ended.set()
+
+    def _start_trader(self, server: Server, market: Market) -> None:
+        """Start the member's agent in a real market, if the member's key is configured."""
+        self._stop_trader()  # The server may have another ledger now.
+        orders, key = self._meter.settings.orders, self._meter.member_key
+        if orders is not None and key is not None and market.start_s is not None:
+            signer = Signer(self._device.owner, key, market)
+            trader = Trader(signer, orders, self._store, self._health, self._log)
+            self._trader = asyncio.create_task(trader.run(server))
+
+    def _stop_trader(self) -> None:
+        if self._trader is not None:
+            self._trader.cancel()
 
     async def _connect(self, server: Server, known: Signer | None) -> Signer:
         """Fetch the market's genesis hash and time; each demo run starts a new ledger."""
@@ -92,10 +114,15 @@ class Uploader:
     async def _send(self, server: Server, signer: Signer) -> str:
         """Send all pending readings; return the reason if some remain, else an empty string."""
         outcomes: Counter[str] = Counter()
+        has_waited = False
         while True:
             batch = await submit_readings(self._store, server, signer, self._device.owner)
             outcomes.update(outcome for _, outcome in batch.outcomes)
-            if batch.rejection is not None or not batch.outcomes:
+            if batch.rejection is Verdict.NOT_DELIVERED and not has_waited:
+                # The operator marks a slot as delivered a moment after it ends.
+                has_waited = True
+                await asyncio.sleep(DELIVERY_WAIT_S)
+            elif batch.rejection is not None or not batch.outcomes:
                 break
         self._log_outcomes("readings", outcomes)
         await self._fetch_prices(server, signer)
@@ -105,9 +132,9 @@ class Uploader:
         return f"The market rejected a reading: {batch.rejection.name.lower().replace('_', ' ')}"
 
     async def _place_orders(self, server: Server, signer: Signer) -> None:
-        """Place orders for the member if the member's key is configured."""
+        """Place orders in a simulated live market, if the member's key is configured."""
         orders, key = self._meter.settings.orders, self._meter.member_key
-        if orders is None or key is None:
+        if orders is None or key is None or signer.market.start_s is not None:
             return
         member = Signer(self._device.owner, key, signer.market)
         meter, now_ms = self._meter, self._clock.now_ms()

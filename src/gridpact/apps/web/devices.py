@@ -87,5 +87,22 @@ def device_pages(keys: DeviceKeys) -> Part:
     return Part([show_device, connect_device, end_device])
 
 
+@get(PATH, guards=[only(Role.MEMBER)])
+async def refer_to_office(request: Request[Any, Any, Any]) -> Response[Any]:
+    """Explain that the office issues the device's key."""
+    visit = visit_of(request)
+    manual = tag("code", "gridpact manual meter")
+    return page(
+        visit,
+        visit.words("device.title"),
+        tag("p", visit.words("device.from_office")),
+        tag("p", manual),
+    )
+
+
+OFFICE_DEVICE_PAGE = Part([refer_to_office])
+"""The device page of a trading community, where a device's readings may be billed."""
+
+
 def _require_member(visit: Visit) -> str:
     return visit.account.member if visit.account else ""

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.apps.web.account_page import ACCOUNT_PAGE
 from gridpact.apps.web.accounts import FILE, Accounts
 from gridpact.apps.web.api.ledger import ledger_api
+from gridpact.apps.web.api.member import member_api
 from gridpact.apps.web.api.page import API_PAGES
 from gridpact.apps.web.auth import SIGNING_IN
 from gridpact.apps.web.community.auditor import auditor_pages
@@ -19,12 +20,12 @@ from gridpact.apps.web.community.invoice_downloads import document_pages
 from gridpact.apps.web.community.member import member_pages
 from gridpact.apps.web.community.office.routes import office_pages
 from gridpact.apps.web.community.source import Source
-from gridpact.apps.web.devices import device_pages
+from gridpact.apps.web.devices import OFFICE_DEVICE_PAGE, device_pages
 from gridpact.apps.web.live.market import market_pages
 from gridpact.apps.web.live.member import member_pages as live_member_pages
 from gridpact.apps.web.live.source import LiveSource
 from gridpact.apps.web.passkeys.pages import PASSKEYS
-from gridpact.apps.web.site import Site
+from gridpact.apps.web.site import Part, Site
 from gridpact.apps.web.validator.auditor import auditor_pages as validator_auditor_pages
 from gridpact.apps.web.validator.home import visitor_pages as market_state_pages
 from gridpact.apps.web.validator.member import member_pages as bill_pages
@@ -76,14 +77,22 @@ def community_site(folder: Path, key: SigningKey | None = None, mail_password: s
             document_pages(source),
             office_pages(source, key, mail_password),
             auditor_pages(source),
-            device_pages(devices),
-            ledger_api(devices.describe, lambda: devices),
+            *_build_device_parts(office, devices),
             SIGNING_IN,
             ACCOUNT_PAGE,
             PASSKEYS,
             API_PAGES,
         ],
     )
+
+
+def _build_device_parts(office: Office, devices: Devices) -> list[Part]:
+    """Return the device page and the API, which serves the ledger only if the community trades."""
+    if not office.is_trading:
+        return [device_pages(devices), ledger_api(devices.describe, lambda: devices)]
+    node = ValidatorSource(office.folder, office.settings.name)
+    ledger = ledger_api(node.describe, lambda: node.engine)
+    return [OFFICE_DEVICE_PAGE, ledger._replace(running=node.running), member_api(node)]
 
 
 def live_site(
@@ -138,6 +147,7 @@ def validator_site(home: Path) -> Site:
             bill_pages(source),
             validator_auditor_pages(source),
             ledger_api(source.describe, lambda: source.engine),
+            member_api(source),
             SIGNING_IN,
             ACCOUNT_PAGE,
             PASSKEYS,

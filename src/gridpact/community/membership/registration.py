@@ -6,6 +6,7 @@ from functools import cache
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.agents import describe_connections
 from gridpact.community.membership.changes import (
     describe_differences,
     warn_about_billing,
@@ -55,6 +56,8 @@ class Update(NamedTuple):
     tasks: list[Task]
     buses: dict[str, str]
     """Bus of the grid model by member id; empty without a model."""
+    plants_w: dict[str, int]
+    """Power of each member's plants by member id; empty unless the community trades."""
 
     @property
     def corrections(self) -> list[str]:
@@ -129,6 +132,11 @@ def update_of(office: Office, path: Path) -> Update:
         changes=list(corrections(office, people, tasks)),
         tasks=tasks,
         buses=buses,
+        plants_w={
+            person.id: entry.site.plant_w
+            for person, entry in zip(people, table.entries, strict=False)
+            if entry.site.plant_w
+        },
     )
 
 
@@ -181,6 +189,7 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     for _, group in groupby(tasks, lambda task: isinstance(task.body, ReportDay | SettleDay)):
         office.write(list(group), key)
     office.write(key_changes(office, update.people), key)  # completes a killed `key --member`
+    describe_connections(office, update.people, update.plants_w, key)
 
 
 def _is_registered(office: Office, task: Task) -> bool:

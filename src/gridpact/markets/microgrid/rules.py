@@ -5,13 +5,15 @@ from __future__ import annotations
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.ledger.rules.bargain_rules import BargainRules, BargainWeight
 from gridpact.ledger.rules.genesis import Market
-from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT
 
 __all__ = ["BargainRules", "BargainWeight", "bargain_rules", "rule_problems"]
 
 
 def microgrid_market(market: str, slot_length_s: int) -> Market:
     """Return the definition of a microgrid market with default rules, for a genesis file."""
+    # Imported here, because `verify` and the meter program load these rules without NumPy.
+    from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT
+
     rules = BargainRules(GAP_PPB_DEFAULT, MICRO_PER_CURRENCY, MICRO_PER_CURRENCY, [])
     return Market(market, slot_length_s, "microgrid", rules)
 

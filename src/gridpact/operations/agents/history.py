@@ -50,6 +50,10 @@ class History:
             day, time = self.localize(slot.start_s)
             self.days.setdefault(day, {})[time] = slot
 
+    def prune(self, count: int) -> None:
+        """Keep only the latest `count` days."""
+        self.days = {day: self.days[day] for day in sorted(self.days)[-count:]}
+
     def localize(self, start_s: int) -> LocalSlot:
         """Return the local date and time of day of a slot."""
         start = datetime.fromtimestamp(start_s, self.zone)

@@ -8,11 +8,12 @@ import pytest
 from tests.support.ledger_harness import MARKET, SLOT, TARIFF
 from tests.support.market_server import DEVICE, OWNER, serving
 
-from gridpact.apps.meter.client import Server, ServerError
+from gridpact.apps.client.server import Server, ServerError
+from gridpact.apps.client.signer import Signer
 from gridpact.apps.meter.orders import OrderProposal, StandingLimits, choose_order, place_orders
 from gridpact.apps.meter.prices import fetch_market_prices
 from gridpact.apps.meter.registers import Limits
-from gridpact.apps.meter.signed_readings import Signer, submit_readings
+from gridpact.apps.meter.signed_readings import submit_readings
 from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore
 from gridpact.core.errors import InputError

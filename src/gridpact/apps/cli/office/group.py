@@ -25,6 +25,7 @@ from gridpact.apps.cli.office.commands import (
 from gridpact.apps.cli.office.entry import entry
 from gridpact.apps.cli.office.founding import candidate, init
 from gridpact.apps.cli.office.inbox import formats, inbox
+from gridpact.apps.cli.office.instruct import instruct
 from gridpact.apps.cli.office.invite import invite
 from gridpact.apps.cli.office.keys import key
 from gridpact.apps.cli.office.meters import meter
@@ -68,6 +69,7 @@ community.command()(account)
 community.command()(books)
 community.add_typer(entry)
 community.command()(forget)
+community.command()(instruct)
 community.command()(invite)
 community.command()(backup)
 community.command()(confirm_restore)

@@ -7,6 +7,7 @@ from datetime import datetime
 from pathlib import Path
 
 from gridpact.apps.cli.office.commands import open_key
+from gridpact.community.agents import office_agents
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import parse_zone
@@ -25,7 +26,9 @@ from gridpact.operations.view import read_ledger
 
 def build_service(folder: Path, office_key: SigningKey | None) -> NodeService:
     """Return the service of a folder; with the office's key, it also runs the members' agents."""
-    return NodeService(folder)
+    if office_key is None:
+        return NodeService(folder)
+    return NodeService(folder, office_agents(folder, office_key))
 
 
 def run_node(folder: Path, until: datetime | None, passphrase_file: Path | None) -> list[str]:

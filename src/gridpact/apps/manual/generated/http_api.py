@@ -28,10 +28,11 @@ def describe_routes() -> Iterator[str]:
 def _list_handlers() -> list[Any]:
     # Imported here, because the web app needs optional packages.
     from gridpact.apps.web.api.ledger import ledger_api
+    from gridpact.apps.web.api.member import member_api
     from gridpact.apps.web.live.market import market_pages
 
     # The handlers are only inspected, never called, so they need no ledger and no market.
     absent: Any = SimpleNamespace(running=None)
-    parts = [ledger_api(absent, absent), market_pages(absent)]
+    parts = [ledger_api(absent, absent), member_api(absent), market_pages(absent)]
     handlers: list[Any] = [handler for part in parts for handler in part.handlers]
     return [handler for handler in handlers if handler.include_in_schema is True]

@@ -9,9 +9,10 @@ from typing import Any
 
 from gridpact.apps.manual.generated.commands import describe_commands
 from gridpact.apps.manual.generated.http_api import describe_routes
-from gridpact.apps.manual.generated.python_api import describe_python_api
+from gridpact.apps.manual.generated.python_api import describe_member_client, describe_python_api
 from gridpact.apps.manual.generated.settings import (
     describe_community_settings,
+    describe_instructions,
     describe_meter_settings,
 )
 from gridpact.core.errors import needed
@@ -31,6 +32,8 @@ def read_markdown(source: str, path: Path, cli: Any) -> str:
         "docs/reference/community-settings.md": describe_community_settings,
         "docs/reference/meter-settings.md": describe_meter_settings,
         "docs/reference/python-api.md": describe_python_api,
+        "docs/reference/member-client.md": describe_member_client,
+        "docs/reference/standing-instructions.md": describe_instructions,
         "docs/reference/http-api.md": describe_routes,
     }
     text = read_text(path)

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from functools import cached_property
 from typing import Any
 
+from gridpact.apps.manual.generated.fields import format_fields
 from gridpact.apps.manual.generated.markdown import (
     format_docstring,
     format_table,
@@ -31,6 +32,17 @@ def describe_python_api() -> Iterator[str]:
         elif inspect.isclass(value):
             yield f"## `gridpact.{name}`"
             yield from _describe_class(value)
+
+
+def describe_member_client() -> Iterator[str]:
+    """Yield the Markdown blocks of the member's client and of the account that it returns."""
+    from gridpact.apps.client.member import MemberClient
+    from gridpact.apps.client.messages import Account
+
+    yield "## `gridpact.MemberClient`"
+    yield from _describe_class(MemberClient)
+    yield "## `Account`"
+    yield format_fields(Account, {"instructions": "table"})
 
 
 def _describe_class(cls: type) -> Iterator[str]:

@@ -16,6 +16,20 @@ def describe_community_settings() -> Iterator[str]:
     yield format_fields(Settings, {"tax_profile": "file name"})
 
 
+def describe_instructions() -> Iterator[str]:
+    """Yield a table of standing instructions for each group of markets that share their keys."""
+    from gridpact.core.registry import MARKETS
+    from gridpact.operations.agents.contract import load_agent
+
+    groups: dict[type, list[str]] = {}
+    for name, listing in MARKETS.items():
+        if listing.agent:
+            groups.setdefault(load_agent(name).instructions, []).append(f"`{name}`")
+    for schema, names in groups.items():
+        yield f"## {', '.join(names)}"
+        yield format_fields(schema)
+
+
 def describe_meter_settings() -> Iterator[str]:
     """Yield the Markdown blocks for `meter.toml`, with a section for each kind of source."""
     from gridpact.apps.meter.settings import Settings

@@ -9,6 +9,7 @@ import msgspec
 from litestar import get, post
 from litestar.params import JSONBody
 
+from gridpact.apps.client.messages import Base64
 from gridpact.apps.web.api.problems import RESPONSES
 from gridpact.apps.web.site import Part
 from gridpact.core.codec import encode, sha256
@@ -24,9 +25,6 @@ if TYPE_CHECKING:
 
 AT_ONCE = 500
 Key = Annotated[str, msgspec.Meta(max_length=200)]
-Base64 = Annotated[
-    bytes, msgspec.Meta(extra_json_schema={"extra": {"format": "byte"}})  # Litestar has no word
-]
 PUBLIC = {name for name, leaf in LEAVES.items() if leaf.privacy is Privacy.PUBLIC}
 
 
@@ -44,6 +42,10 @@ class Market(msgspec.Struct, frozen=True):
     """The market's time, seconds UTC."""
     speed: int
     """Seconds that pass in the market in a real second."""
+    mechanism: str = ""
+    """Market design, such as `auction`; empty if the server is not a ledger's node."""
+    start_s: int | None = None
+    """Start of the first trading day in Unix seconds; null unless members trade by a timetable."""
 
 
 class Keys(msgspec.Struct, forbid_unknown_fields=True):

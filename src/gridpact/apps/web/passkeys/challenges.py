@@ -1,4 +1,4 @@
-"""Single-use WebAuthn challenges that expire after a few minutes."""
+"""Single-use challenges for passkeys and signed requests, which expire after a few minutes."""
 
 from __future__ import annotations
 

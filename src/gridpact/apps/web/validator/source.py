@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
@@ -13,7 +12,10 @@ from gridpact.apps.web.validator.engine import TimelyEngine
 from gridpact.apps.web.validator.ledger_reader import reading
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.devnet import LEDGER
+from gridpact.operations.overdue import read_market_time_s
+from gridpact.operations.view import StoreView
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -28,8 +30,12 @@ if TYPE_CHECKING:
 class ValidatorSource:
     """Reads a validator's ledger and submits transactions through its socket."""
 
-    def __init__(self, home: Path) -> None:
+    def __init__(self, home: Path, name: str = "") -> None:
         """Load the genesis configuration.
+
+        Args:
+            home: folder of a validator, or of a trading community whose node offers its socket.
+            name: name of the market; by default, that of the chain.
 
         Raises:
             InputError: the validator has no ledger yet.
@@ -40,6 +46,7 @@ class ValidatorSource:
         self.home = home
         with self.ledger() as ledger:
             self.genesis = ledger.genesis
+        self.name = name or self.genesis.chain
         self._engine: TimelyEngine | None = None
 
     def ledger(self) -> AbstractContextManager[OpenLedger]:
@@ -55,15 +62,21 @@ class ValidatorSource:
 
     def describe(self) -> Market:
         """Return the market parameters that a client needs for signing."""
-        market = self.genesis.markets[0]
+        market, rehearsal = self.genesis.markets[0], self.genesis.rehearsal
+        with self.ledger() as ledger:
+            now_s = read_market_time_s(StoreView(ledger))
+            history = ledger.value(terms_key(market.market))
+        start_s = history.terms[0].start_s if isinstance(history, TermsHistory) else None
         return Market(
-            name=self.genesis.chain,
+            name=self.name,
             market=market.market,
             genesis=genesis_hash(self.genesis).hex(),
             currency=self.genesis.currency,
             slot_length_s=market.slot_length_s,
-            now_s=int(time.time()),
-            speed=1,
+            now_s=now_s,
+            speed=1 if rehearsal is None else rehearsal.speed,
+            mechanism=market.mechanism,
+            start_s=start_s,
         )
 
     @asynccontextmanager

@@ -42,6 +42,9 @@ class Market(msgspec.Struct, frozen=True):
     now_s: float
     speed: float = 1.0
     """Market seconds per real second; above 1 in demonstrations."""
+    mechanism: str = ""
+    start_s: int | None = None
+    """Start of the first trading day; None unless it is a real market."""
 
 
 class _Values(msgspec.Struct, frozen=True):
@@ -80,14 +83,14 @@ class Server:
 
     async def market(self) -> Market:
         """Fetch the market's name, genesis hash, slot length and current time."""
-        return await self._request("GET", "/api/market", None, Market)
+        return await self.request("GET", "/api/market", None, Market)
 
     async def values(self, kind: type[WireType], keys: Sequence[str]) -> list[WireType | None]:
         """Fetch public values of one type in key order, with None for missing keys."""
         encoded: list[bytes | None] = []
         for start in range(0, len(keys), MAX_BATCH):
             body = {"keys": list(keys[start : start + MAX_BATCH])}
-            encoded += (await self._request("POST", "/api/ledger/values", body, _Values)).values
+            encoded += (await self.request("POST", "/api/ledger/values", body, _Values)).values
         if len(encoded) != len(keys):
             raise ServerError(f"{self.address} returned {len(encoded)} values for {len(keys)} keys")
         try:
@@ -104,7 +107,7 @@ class Server:
         outcomes: list[_Outcome] = []
         for start in range(0, len(transactions), MAX_BATCH):
             body = {"transactions": transactions[start : start + MAX_BATCH]}
-            response = await self._request("POST", "/api/ledger/transactions", body, _Outcomes)
+            response = await self.request("POST", "/api/ledger/transactions", body, _Outcomes)
             outcomes += response.outcomes
         try:
             verdicts = [Verdict[outcome.verdict.upper()] for outcome in outcomes]
@@ -118,7 +121,8 @@ class Server:
             raise ServerError(text)
         return verdicts
 
-    async def _request(self, method: str, path: str, body: Any, kind: type[Response]) -> Response:
+    async def request(self, method: str, path: str, body: Any, kind: type[Response]) -> Response:
+        """Send a JSON body and decode the response; raise ServerError if there is no valid one."""
         import httpx
 
         try:

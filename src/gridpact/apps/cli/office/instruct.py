@@ -1,0 +1,45 @@
+"""`community instruct`: the standing instructions of a member's agent."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.instructions import (
+    Changes,
+    InstructionsFile,
+    apply_changes,
+    print_instructions,
+)
+from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
+from gridpact.apps.cli.options import Json
+
+
+def instruct(
+    command: typer.Context,
+    folder: Folder,
+    member: Annotated[str, typer.Argument(help="Name, number or e-mail address of the member.")],
+    changes: Changes = None,
+    file: InstructionsFile = None,
+    passphrase_file: Passphrase = None,
+    as_json: Json = False,
+) -> None:
+    """Show or change the standing instructions by which a member's agent trades.
+
+    A change applies to the slots in which the agent has not yet ordered.
+
+    Example: `gridpact community instruct sonnfeld "Ada Moser" --set sell_above=12`
+    """
+    from gridpact.community.agents import read_instructions, replace_instructions
+    from gridpact.community.membership.directory import person_named, read_people
+
+    is_change = bool(changes or file)
+    office = open_office(folder, command if is_change else None)
+    person = person_named(read_people(folder), member, "MEMBER")
+    given = {} if file else read_instructions(office, person)
+    if is_change:
+        table = apply_changes(given, file, changes or ())
+        replace_instructions(office, person, table, open_key(office, passphrase_file))
+        given = read_instructions(office, person)
+    print_instructions(office.market.mechanism, given, as_json=as_json)

@@ -1,0 +1,151 @@
+"""A client with which a member reads its account and sends orders and instructions."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from datetime import datetime
+from os import PathLike
+from pathlib import Path
+from typing import Any, TypeVar
+
+from gridpact.apps.client.messages import ACCOUNT_PATH, Account, Order, SideName
+from gridpact.apps.client.server import Server
+from gridpact.apps.client.signer import Signer
+from gridpact.core.codec import Wire
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Side, Verdict
+from gridpact.core.units import MS_PER_S, QUANTITY_MAX
+from gridpact.ledger.rules.standing_instructions import SetInstructions
+from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
+from gridpact.node.runtime.loops import starts_a_loop
+from gridpact.node.signer.keyfile import unlock_with
+from gridpact.operations.agents.contract import load_agent
+from gridpact.operations.agents.instructions import encode_instructions
+
+Result = TypeVar("Result")
+_SEND_ATTEMPTS = 3
+
+
+class MemberClient:
+    """A member's connection to a trading community or to one of its validators.
+
+    Every method raises `InputError` if the market rejects the request, and `GridpactError` if the
+    server does not respond.
+
+    Args:
+        server: address of the web app, such as `https://sonnfeld.example`.
+        member: the member's id on the ledger, such as `m7`.
+        key_file: the member's private key, from `gridpact meter key`.
+        passphrase_file: file with the key's passphrase, if it has one.
+    """
+
+    def __init__(
+        self,
+        server: str,
+        member: str,
+        key_file: str | PathLike[str],
+        passphrase_file: str | PathLike[str] | None = None,
+    ) -> None:
+        self._address, self._member = server, member
+        passphrase = None if passphrase_file is None else Path(passphrase_file)
+        self._key = unlock_with(Path(key_file), passphrase_file=passphrase)
+
+    def fetch_account(self) -> Account:
+        """Fetch the member's balance, instructions, orders, trades and daily totals."""
+        return self._call(lambda server, signer: signer.fetch(server, ACCOUNT_PATH, Account))
+
+    def replace_instructions(self, instructions: Mapping[str, Any]) -> None:
+        """Replace the standing instructions; keys that are not given return to their defaults."""
+
+        async def send(server: Server, signer: Signer) -> None:
+            stored = encode_instructions(
+                load_agent(signer.market.mechanism).instructions, instructions
+            )
+            await _send(server, signer, Kind.STANDING_INSTRUCTIONS, SetInstructions(), stored)
+
+        self._call(send)
+
+    def place_order(
+        self, start: datetime, side: SideName, energy_wh: int, price_micro_per_kwh: int
+    ) -> Order:
+        """Place an order in an order-book market, and wait until it is on the ledger.
+
+        Args:
+            start: start of the slot, with a time zone.
+            side: `bid` to buy, or `offer` to sell.
+            energy_wh: energy to trade, at least 1 Wh.
+            price_micro_per_kwh: limit price in millionths of the currency; 12 cents are 120_000.
+        """
+        checks = (
+            (
+                "start",
+                start,
+                start.tzinfo is not None and start.timestamp() >= 0,
+                "a time with a time zone",
+            ),
+            ("side", side, side in {"bid", "offer"}, "'bid' or 'offer'"),
+            ("energy_wh", energy_wh, _is_quantity(energy_wh, 1), "a positive integer"),
+            (
+                "price_micro_per_kwh",
+                price_micro_per_kwh,
+                _is_quantity(price_micro_per_kwh, 0),
+                "an integer from 0",
+            ),
+        )
+        if problems := [
+            Problem(name, f"{value!r} is not allowed; give {expected}")
+            for name, value, is_valid, expected in checks
+            if not is_valid
+        ]:
+            raise InputError(problems)
+        start_s, price = int(start.timestamp()), price_micro_per_kwh
+
+        async def send(server: Server, signer: Signer) -> Order:
+            now_ms = int(signer.market.now_s * MS_PER_S)
+            payload = OrderPayload(Side[side.upper()], price, energy_wh, price, now_ms)
+            body = PlaceOrder(signer.market.market, start_s)
+            nonce = await _send(server, signer, Kind.ORDER, body, payload)
+            return Order(start_s, nonce, side, energy_wh, price)
+
+        return self._call(send)
+
+    def cancel_order(self, order: Order) -> None:
+        """Cancel an order before its gate closes."""
+
+        async def send(server: Server, signer: Signer) -> None:
+            body = CancelOrder(signer.market.market, order.start_s, order.number)
+            await _send(server, signer, Kind.CANCEL, body, None)
+
+        self._call(send)
+
+    @starts_a_loop
+    def _call(self, action: Callable[[Server, Signer], Awaitable[Result]]) -> Result:
+        async def connect() -> Result:
+            async with Server(self._address) as server:
+                market = await server.market()
+                if market.start_s is None:
+                    text = "is not a market with trading members; check the address"
+                    raise InputError([Problem(self._address, text)])
+                return await action(server, Signer(self._member, self._key, market))
+
+        return asyncio.run(connect())
+
+
+def _is_quantity(value: object, minimum: int) -> bool:
+    return type(value) is int and minimum <= value <= QUANTITY_MAX
+
+
+async def _send(
+    server: Server, signer: Signer, kind: Kind, body: Wire, payload: Wire | None
+) -> int:
+    """Send one transaction and return its nonce; raise InputError if it is rejected."""
+    for _ in range(_SEND_ATTEMPTS):
+        nonce = await signer.last_nonce(server) + 1
+        (verdict,) = await server.submit([signer.sign(nonce, kind, body, payload)])
+        if verdict != Verdict.NONCE_USED:  # The member's running agent signs with the same key.
+            break
+    if verdict != Verdict.ACCEPTED:
+        text = f"the market rejected it: {verdict.name.lower().replace('_', ' ')}"
+        raise InputError([Problem(kind.name.lower().replace("_", " "), text)])
+    return nonce

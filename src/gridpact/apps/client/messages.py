@@ -1,0 +1,111 @@
+"""The requests and responses with which a member reads its own data, for server and client."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Literal
+
+import msgspec
+from msgspec import Meta
+
+from gridpact.core.codec import Name, tagged_hash
+
+ACCOUNT_PATH = "/api/member/account"
+CHALLENGE_PATH = "/api/member/challenge"
+STATE_PATH = "/api/member/state"
+Base64 = Annotated[bytes, Meta(extra_json_schema={"extra": {"format": "byte"}})]
+SideName = Literal["bid", "offer"]
+
+
+class Challenge(msgspec.Struct, frozen=True):
+    """A random value for one signed request."""
+
+    challenge: Annotated[str, Meta(pattern=r"^[0-9a-f]{64}$")]
+    """Hexadecimal. It is valid once, on this server, for five minutes."""
+
+
+class SignedRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """A member's proof that it holds its key."""
+
+    member: Annotated[str, Meta(pattern=r"^[a-z0-9][a-z0-9._-]{0,47}$")]
+    """The member's id on the ledger, such as `m7`."""
+    challenge: Annotated[str, Meta(pattern=r"^[0-9a-f]{64}$")]
+    """From `POST /api/member/challenge`."""
+    signature: Annotated[str, Meta(pattern=r"^[0-9a-f]{128}$")]
+    """Ed25519 signature of the request's digest, in hexadecimal."""
+
+
+def compute_request_digest(genesis: str, path: str, member: Name, challenge: str) -> bytes:
+    """Return the digest that a member signs; its tag differs from those of all ledger signatures.
+
+    Args:
+        genesis: the ledger's genesis hash in hexadecimal.
+    """
+    return tagged_hash(
+        b"gridpact/member-request/v1", f"{genesis} {path} {member} {challenge}".encode()
+    )
+
+
+class Order(msgspec.Struct, frozen=True):
+    """One of the member's orders in an order book."""
+
+    start_s: int
+    """Start of the slot, in Unix seconds."""
+    number: int
+    """The nonce of the order's transaction, by which it is cancelled."""
+    side: SideName
+    energy_wh: int
+    price_micro_per_kwh: int
+
+
+class Trade(msgspec.Struct, frozen=True):
+    """Energy that the member agreed to buy or sell. Meter readings decide how much of it counts."""
+
+    start_s: int
+    """Start of the slot, in Unix seconds."""
+    side: SideName
+    energy_wh: int
+    amount_nano: int
+    """Payment for the energy in billionths of the currency, without the network fee."""
+
+
+class DayTotals(msgspec.Struct, frozen=True):
+    """The member's settled energy and money of one day."""
+
+    day: str
+    bought_wh: int
+    """Energy from other members."""
+    sold_wh: int
+    """Energy to other members."""
+    amount_nano: int
+    """Net amount in billionths of the currency; positive if the member receives it."""
+
+
+class Account(msgspec.Struct, frozen=True):
+    """A member's balance, instructions, orders and trades."""
+
+    member: str
+    mechanism: str
+    """Design of the market, such as `auction`."""
+    balance_nano: int
+    """Balance in billionths of the currency, including reserved money; negative for a debt."""
+    reserved_nano: int
+    """Part of the balance that is reserved for orders and trades."""
+    instructions: dict[str, Any]
+    """The standing instructions that the member has given."""
+    orders: list[Order]
+    """Orders in slots that are not yet final."""
+    trades: list[Trade]
+    """Trades in slots that are not yet final."""
+    days: list[DayTotals]
+    """Totals of the settled slots of each day, before later corrections."""
+
+
+class MemberState(msgspec.Struct, frozen=True):
+    """The ledger entries that a member's agent needs, all from one block."""
+
+    genesis: Base64
+    """Canonical bytes of the genesis file."""
+    now_s: int
+    """Market time, in Unix seconds."""
+    entries: dict[str, Base64]
+    """Canonical MessagePack of the public and the member's own entries, without past slots."""

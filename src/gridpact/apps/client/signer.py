@@ -1,0 +1,69 @@
+"""Signing of a party's transactions and requests for a server."""
+
+from __future__ import annotations
+
+import msgspec
+from nacl.utils import random
+
+from gridpact.apps.client.messages import (
+    CHALLENGE_PATH,
+    Challenge,
+    SignedRequest,
+    compute_request_digest,
+)
+from gridpact.apps.client.server import Market, Response, Server
+from gridpact.core.codec import Wire
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Party
+from gridpact.ledger.kernel.envelope import SALT_BYTES, envelope_signed_by, sealed_payload
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.client.submitter import NEVER_S
+from gridpact.node.signer.keyfile import SigningKey
+
+
+class Signer:
+    """Signs for one party on one ledger."""
+
+    def __init__(self, party: str, key: SigningKey, market: Market) -> None:
+        self.party, self.key, self.market = party, key, market
+
+    def sign(self, nonce: int, kind: Kind, body: Wire, payload: Wire | None) -> tuple[bytes, bytes]:
+        """Build and sign a transaction; return its envelope and its sealed payload."""
+        sealed = b"" if payload is None else sealed_payload(random(SALT_BYTES), payload)
+        envelope = envelope_signed_by(
+            self.key.sign,
+            genesis_hash=bytes.fromhex(self.market.genesis),
+            sender=self.party,
+            nonce=nonce,
+            kind=int(kind),
+            expiry_s=NEVER_S,
+            body=body,
+            sealed=sealed,
+        )
+        return envelope, sealed
+
+    async def last_nonce(self, server: Server) -> int:
+        """Fetch the last nonce that the party has used.
+
+        Raises:
+            InputError: the party is unknown to the market or registered with a different key.
+        """
+        (party,) = await server.values(Party, [party_key(self.party)])
+        if party is None or party.public_key != self.key.public:
+            reason = "does not know" if party is None else "has registered a different key for"
+            text = f"{server.address} {reason} {self.party}. Get a new key file from your community"
+            raise InputError([Problem("key", text)])
+        return party.nonce
+
+    async def fetch(self, server: Server, path: str, kind: type[Response]) -> Response:
+        """Fetch the party's own data with a signed request.
+
+        Raises:
+            InputError: as `last_nonce`.
+        """
+        await self.last_nonce(server)  # explains a wrong key better than the server may
+        challenge = (await server.request("POST", CHALLENGE_PATH, None, Challenge)).challenge
+        digest = compute_request_digest(self.market.genesis, path, self.party, challenge)
+        request = SignedRequest(self.party, challenge, self.key.sign(digest).hex())
+        return await server.request("POST", path, msgspec.to_builtins(request), kind)

@@ -1,0 +1,128 @@
+"""Run the member's agent on the meter computer, against a real market's HTTP API."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Mapping, Sequence
+
+from gridpact.apps.client.messages import STATE_PATH, MemberState
+from gridpact.apps.client.server import Server
+from gridpact.apps.client.signer import Signer
+from gridpact.apps.meter.health import Health, Log
+from gridpact.apps.meter.orders import StandingLimits
+from gridpact.apps.meter.store import MeterStore
+from gridpact.core.codec import Wire, decode
+from gridpact.core.model import Verdict
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.app.genesis_files import genesis_from_bytes
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.node.client.submitter import Author
+from gridpact.operations.agents.contract import load_agent
+from gridpact.operations.agents.forecast import HISTORY_DAYS
+from gridpact.operations.agents.history import SlotEnergy
+from gridpact.operations.agents.member import MemberAgent
+from gridpact.operations.duty import Context, Overdue, Request, Wake
+from gridpact.operations.view import LedgerView
+
+POLL_S, FAST_POLL_S = 300, 15
+"""Market time between two rounds: by default, and for an agent that reacts to other members."""
+MIN_PAUSE_S = 1.0
+"""Shortest real time between two rounds, which limits the load of a fast rehearsal."""
+RETRY_S = 10.0
+_RACES = {Verdict.NONCE_USED, Verdict.NONCE_AHEAD}
+
+
+class _Snapshot(LedgerView):
+    """The entries that the server sent, decoded on first use."""
+
+    def __init__(self, genesis: Genesis, encoded: Mapping[str, bytes]) -> None:
+        super().__init__(genesis)
+        self._encoded = encoded
+        self._values: dict[str, Wire] = {}
+
+    def value(self, key: str) -> Wire | None:
+        if key not in self._values and key in self._encoded:
+            self._values[key] = decode(LEAVES[key.partition("/")[0]].wire_type, self._encoded[key])
+        return self._values.get(key)
+
+    def keys(self, prefix: str) -> list[str]:
+        return sorted(key for key in self._encoded if key.startswith(prefix))
+
+
+class Trader:
+    """The task that trades for the member, whether or not the meter delivers readings."""
+
+    def __init__(
+        self, signer: Signer, limits: StandingLimits, store: MeterStore, health: Health, log: Log
+    ) -> None:
+        self._signer, self._store, self._health, self._log = signer, store, health, log
+        self._unread: dict[int, SlotEnergy] = {}
+        """Stored slots that the agent has not seen; its thread cannot use the database."""
+        self._read_until_s = int(signer.market.now_s) - HISTORY_DAYS * SECONDS_PER_DAY
+        self._agent = MemberAgent(
+            Author(signer.party, signer.key.sign),
+            overrides=limits.as_instructions(),
+            local_readings=self._take_unread,
+        )
+        self._is_confirmed = False
+        """Whether the last batch won its nonces, so that no earlier one is pending."""
+
+    async def run(self, server: Server) -> None:
+        """Trade until the task is cancelled."""
+        while True:
+            try:
+                pause_s = await self.trade(server)
+            except Exception as error:  # noqa: BLE001 - a failing agent must not stop the readings
+                self._is_confirmed = False
+                self._health.report("orders", f"No orders are placed: {error}")
+                pause_s = RETRY_S
+            await asyncio.sleep(pause_s)
+
+    async def trade(self, server: Server) -> float:
+        """Send what the agent requests now; return the real seconds until the next round."""
+        signer = self._signer
+        state = await signer.fetch(server, STATE_PATH, MemberState)
+        view = _Snapshot(genesis_from_bytes(state.genesis), state.entries)
+        market, party = view.genesis.markets[0], view.party(signer.party)
+        slots = [slot.energy for slot in self._store.since(self._read_until_s)]
+        self._unread |= {slot.start_s: slot for slot in slots}
+        self._read_until_s = max([self._read_until_s, *(slot.start_s for slot in slots)])
+        context = Context(view, market, signer.party, state.now_s)
+        # A forecast of one-minute slots takes long enough to delay readings.
+        steps = await asyncio.to_thread(lambda: list(self._agent(context)))
+        requests = [step for step in steps if isinstance(step, Request)]
+        if requests and party is not None:
+            await self._send(server, requests, party.nonce)
+            return 0
+        if problems := [step.what for step in steps if isinstance(step, Overdue)]:
+            self._health.report("orders", f"The agent could not {problems[0]}.")
+        else:
+            self._health.clear("orders", "The agent trades again.")
+        poll_s = FAST_POLL_S if load_agent(market.mechanism).polls else POLL_S
+        wakes = [step.at_s - state.now_s for step in steps if isinstance(step, Wake)]
+        pause_s = min(poll_s, market.slot_length_s, *(wake for wake in wakes if wake > 0))
+        return max(MIN_PAUSE_S, pause_s / (signer.market.speed or pause_s))
+
+    def _take_unread(self) -> list[SlotEnergy]:
+        slots, self._unread = list(self._unread.values()), {}
+        return slots
+
+    async def _send(self, server: Server, requests: Sequence[Request], last_nonce: int) -> None:
+        # The nonce is from the state on which the requests were planned, so they cannot repeat a
+        # batch that has been executed since. A single one cannot overtake a pending batch either.
+        batch = requests if self._is_confirmed else requests[:1]
+        signed = [
+            self._signer.sign(nonce, request.kind, request.body, request.payload)
+            for nonce, request in enumerate(batch, last_nonce + 1)
+        ]
+        verdicts = await server.submit(signed)
+        self._is_confirmed = _RACES.isdisjoint(verdicts)
+        for request, verdict in zip(batch, verdicts, strict=True):
+            if request.on_verdict is not None and verdict not in _RACES:
+                request.on_verdict(verdict)
+        counts = Counter(verdict.name.lower().replace("_", " ") for verdict in verdicts)
+        self._log(f"orders: {', '.join(f'{count} {name}' for name, count in counts.items())}")
+        if not self._is_confirmed:
+            await asyncio.sleep(MIN_PAUSE_S)

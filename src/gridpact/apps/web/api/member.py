@@ -1,0 +1,156 @@
+"""HTTP API with which a member reads its own data, by signing a single-use challenge."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import UTC, datetime
+from typing import TypeVar
+
+from litestar import post
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import PermissionDeniedException
+from litestar.params import JSONBody
+
+from gridpact.apps.client import messages
+from gridpact.apps.client.messages import Challenge, MemberState, SignedRequest
+from gridpact.apps.web.api.problems import RESPONSES, refusal
+from gridpact.apps.web.passkeys.challenges import Challenges
+from gridpact.apps.web.site import Part
+from gridpact.apps.web.validator.source import ValidatorSource
+from gridpact.core.errors import InputError
+from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_bytes
+from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.kernel import Account, Privacy, account_key
+from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
+from gridpact.node.engine.signature_worker import verify_signature
+from gridpact.operations.agents.contract import MemberView, is_visible
+from gridpact.operations.agents.forecast import HISTORY_DAYS
+from gridpact.operations.agents.instructions import decode_instructions
+from gridpact.operations.overdue import read_market_time_s
+from gridpact.operations.view import LedgerView, StoreView
+
+Result = TypeVar("Result")
+_SIGNED = RESPONSES | {403: refusal("The challenge or the signature is not valid.")}
+_DAY = re.compile(r"\d{4}-\d\d-\d\d")
+_SLOT = re.compile(r"\d{10}")
+
+
+def member_api(source: ValidatorSource) -> Part:
+    """Create the routes for members' agents and scripts."""
+    challenges = Challenges()
+
+    async def read(
+        path: str, request: SignedRequest, build: Callable[[StoreView, str], Result]
+    ) -> Result:
+        """Authenticate a request, and build its response from the same state."""
+        if not challenges.take(bytes.fromhex(request.challenge), 0, int(time.monotonic())):
+            raise PermissionDeniedException("the challenge is used or has expired; fetch a new one")
+
+        def respond() -> Result:
+            with source.ledger() as ledger:
+                view = StoreView(ledger)
+                _authenticate(view, path, request)
+                return build(view, request.member)
+
+        return await sync_to_thread(respond)
+
+    @post(messages.CHALLENGE_PATH, status_code=200, include_in_schema=True)
+    async def challenge() -> Challenge:
+        """Fetch a challenge for one signed request."""
+        return Challenge(challenges.new(0, int(time.monotonic())).hex())
+
+    @post(messages.ACCOUNT_PATH, status_code=200, include_in_schema=True, responses=_SIGNED)
+    async def account(data: JSONBody[SignedRequest]) -> messages.Account:
+        """Read your own balance, standing instructions, orders and trades."""
+        return await read(messages.ACCOUNT_PATH, data, _build_account)
+
+    @post(messages.STATE_PATH, status_code=200, include_in_schema=True, responses=_SIGNED)
+    async def state(data: JSONBody[SignedRequest]) -> MemberState:
+        """Read the public ledger entries and your own, as an agent needs them."""
+        return await read(messages.STATE_PATH, data, _build_state)
+
+    return Part([challenge, account, state])
+
+
+def _authenticate(view: LedgerView, path: str, request: SignedRequest) -> None:
+    party = view.party(request.member)
+    genesis = genesis_hash(view.genesis).hex()
+    digest = messages.compute_request_digest(genesis, path, request.member, request.challenge)
+    if (
+        party is None
+        or not party.roles & Role.MEMBER
+        or not verify_signature(party.public_key, digest, bytes.fromhex(request.signature))
+    ):
+        text = f"the request is not signed with the key of the member {request.member}"
+        raise PermissionDeniedException(text)
+
+
+def _build_account(ledger: LedgerView, member: str) -> messages.Account:
+    view, market = MemberView(ledger, member), ledger.genesis.markets[0].market
+    account = view.get(account_key(member), Account) or Account(0, 0, 0, 0)
+    instructions = {}
+    with suppress(InputError):  # The member must be able to see its account to replace them.
+        instructions = decode_instructions(view.get(instructions_key(member), StoredInstructions))
+    sides: dict[Side, messages.SideName] = {Side.BID: "bid", Side.OFFER: "offer"}
+    orders = [
+        messages.Order(
+            int(_get_suffix(key)),
+            order.nonce,
+            sides[order.side],
+            order.energy_wh,
+            order.price_micro_per_kwh,
+        )
+        for key, stored in view.scan(f"orders/{member}/{market}/", SlotOrders).items()
+        for order in stored.orders
+    ]
+    trades = [
+        messages.Trade(
+            int(_get_suffix(key)), sides[trade.side], trade.energy_wh, trade.payment_nano
+        )
+        for key, stored in view.scan(f"contracts/{member}/{market}/", SlotContracts).items()
+        for trade in stored.contracts
+    ]
+    days = [
+        messages.DayTotals(day, bill.bought_wh, bill.sold_wh, bill.total_nano)
+        for key, bill in view.scan(f"bill/{member}/", Bill).items()
+        if _DAY.fullmatch(day := _get_suffix(key))
+    ]
+    balance_nano = account.available_nano + account.escrow_nano
+    return messages.Account(
+        member,
+        ledger.genesis.markets[0].mechanism,
+        balance_nano,
+        account.escrow_nano,
+        instructions,
+        orders,
+        trades,
+        days,
+    )
+
+
+def _build_state(view: StoreView, member: str) -> MemberState:
+    """Collect the member's visible entries, leaving out the past ones that no agent needs."""
+    now_s = read_market_time_s(view)
+    first_slot_s = now_s - view.genesis.markets[0].slot_length_s
+    entries = {}
+    for name, leaf in LEAVES.items():
+        is_public = leaf.privacy is Privacy.PUBLIC
+        age_s = (1 if is_public else HISTORY_DAYS) * SECONDS_PER_DAY
+        first_day = datetime.fromtimestamp(now_s - age_s, UTC).date().isoformat()
+        for key in view.keys(name if is_public else f"{name}/{member}"):
+            suffix = _get_suffix(key)
+            is_past = (_SLOT.fullmatch(suffix) and int(suffix) < first_slot_s) or (
+                _DAY.fullmatch(suffix) and suffix < first_day
+            )
+            if not is_past and is_visible(key, member):
+                entries[key] = view.store.encoded_value(key) or b""
+    return MemberState(genesis_to_bytes(view.genesis), now_s, entries)
+
+
+def _get_suffix(key: str) -> str:
+    return key.rpartition("/")[2]

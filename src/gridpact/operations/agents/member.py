@@ -1,0 +1,182 @@
+"""A member's agent: it runs the market's plan for the member and retires its certificates."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from datetime import tzinfo
+from functools import partial
+from typing import Any, cast
+from zoneinfo import ZoneInfo
+
+from gridpact.core.model import Phase, SlotState, Verdict
+from gridpact.core.model.certificates import PowerLimits
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.kernel.envelope import countersign_digest
+from gridpact.ledger.rules.keys import power_key, slot_key
+from gridpact.ledger.rules.meters import active_meters
+from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
+from gridpact.ledger.rules.terms import get_terms
+from gridpact.ledger.rules.timetable import DayPlan, Schedule, list_plans, schedule_key
+from gridpact.node.client.submitter import Author
+from gridpact.operations.agents.contract import AgentContext, MemberView, load_agent
+from gridpact.operations.agents.forecast import HISTORY_DAYS, forecast_slots
+from gridpact.operations.agents.history import History, SlotEnergy
+from gridpact.operations.agents.instructions import (
+    Instructions,
+    decode_instructions,
+    parse_instructions,
+)
+from gridpact.operations.agents.ledger_history import LedgerHistory
+from gridpact.operations.agents.standard_profile import ANNUAL_KWH, W_PER_KW, StandardProfile
+from gridpact.operations.duty import Context, Overdue, Request, Step
+
+RETRY_S = 300
+"""Market time after which an agent plans again when one of its transactions was rejected."""
+
+
+class _Task:
+    """Decides when to plan: after a change of the inputs, and until all requests are accepted.
+
+    This only saves work. A new process plans at once, and finds what was sent on the ledger.
+    """
+
+    def __init__(self) -> None:
+        self._inputs: Hashable = object()
+        self._unconfirmed = 0
+        self._rejection: Overdue | None = None
+        self._retry_s = 0
+
+    def run(
+        self, context: Context, inputs: Hashable, plan: Callable[[], Iterable[Step]], polls: bool
+    ) -> Iterator[Step]:
+        """Yield the steps of `plan` if they can differ from the last ones."""
+        is_due = polls or self._unconfirmed
+        if inputs != self._inputs or (is_due and context.now_s >= self._retry_s):
+            steps = list(plan())
+            self._inputs, self._retry_s = inputs, 0
+            self._unconfirmed = sum(isinstance(step, Request) for step in steps)
+            if not self._unconfirmed:
+                self._rejection = None
+            for step in steps:
+                if isinstance(step, Request):
+                    yield step._replace(on_verdict=partial(self._record, context, step))
+                else:
+                    yield step
+        if self._rejection is not None:
+            yield self._rejection
+
+    def _record(self, context: Context, request: Request, verdict: Verdict) -> None:
+        if verdict == Verdict.ACCEPTED:
+            self._unconfirmed -= 1
+            if not self._unconfirmed:
+                self._rejection = None
+        else:
+            since_s = context.now_s if self._rejection is None else self._rejection.since_s
+            what = f"{request.what}: rejected with {verdict.name}"
+            self._rejection = Overdue(what, since_s, context.party)
+            self._retry_s = context.now_s + min(RETRY_S, context.market.slot_length_s)
+
+
+class MemberAgent:
+    """The agent of one member, for the office's loop and for the meter program."""
+
+    def __init__(
+        self,
+        author: Author,
+        *,
+        overrides: dict[str, Any] | None = None,
+        local_readings: Callable[[], Iterable[SlotEnergy]] = tuple,
+    ) -> None:
+        """Prepare the agent.
+
+        Args:
+            overrides: instructions that take precedence over those on the ledger.
+            local_readings: returns readings that are not on the ledger, such as today's.
+        """
+        self._author = author
+        self._overrides, self._local_readings = overrides or {}, local_readings
+        self._ledger_history = LedgerHistory()
+        self._history: History | None = None
+        self._trading = _Task()
+
+    def __call__(self, context: Context) -> Iterator[Step]:
+        """Yield the member's due transactions.
+
+        Raises:
+            InputError: the member's stored instructions are invalid. Nothing is sent then.
+        """
+        view, market = context.view, context.market
+        schedule = view.get(schedule_key(market.market), Schedule)
+        if schedule is None:
+            return
+        stored = view.get(instructions_key(context.party), StoredInstructions)
+        opened = max((day.day for day in schedule.days if day.count(Phase.OPEN)), default="")
+        yield from self._trading.run(
+            context,
+            (stored, opened),
+            partial(self._plan_trades, context, stored),
+            load_agent(market.mechanism).polls,
+        )
+
+    def _read_instructions(self, context: Context, stored: StoredInstructions | None) -> Any:
+        schema = load_agent(context.market.mechanism).instructions
+        return parse_instructions(schema, decode_instructions(stored) | self._overrides)
+
+    def _plan_trades(self, context: Context, stored: StoredInstructions | None) -> Iterable[Step]:
+        instructions = self._read_instructions(context, stored)
+        view, market, member, now_s = context
+        terms = get_terms(view, market.market, now_s)
+        if terms is None or not instructions.trade:
+            return ()
+        zone = ZoneInfo(terms.time_zone)
+        return load_agent(market.mechanism).plan(
+            AgentContext(
+                member=member,
+                market=market,
+                instructions=instructions,
+                now_s=now_s,
+                zone=zone,
+                slots=dict(_list_tradable_slots(context, list_plans(view, market))),
+                view=MemberView(view, member),
+                forecast=partial(self._forecast, context, instructions, zone),
+                countersign=lambda statement: self._author.sign(
+                    countersign_digest(genesis_hash(view.genesis), statement)
+                ),
+            )
+        )
+
+    def _forecast(
+        self, context: Context, instructions: Instructions, zone: tzinfo, starts: Iterable[int]
+    ) -> list[SlotEnergy]:
+        wanted = list(starts)
+        if not wanted:
+            return []
+        if self._history is None or self._history.zone != zone:
+            self._history = History((), zone, context.market.slot_length_s)
+            self._ledger_history = LedgerHistory()
+        self._history.update(self._ledger_history.read_changes(context, zone))
+        self._history.update(self._local_readings())
+        self._history.prune(HISTORY_DAYS)
+        limits = context.view.get(power_key(context.party), PowerLimits)
+        plant_w = (limits.gives_w or 0) if limits else 0
+        annual_kwh, plant_kw = instructions.annual_kwh, instructions.plant_kw
+        profile = StandardProfile(
+            zone,
+            ANNUAL_KWH if annual_kwh is None else annual_kwh,
+            plant_w / W_PER_KW if plant_kw is None else plant_kw,
+        )
+        return forecast_slots(self._history, profile, wanted)
+
+
+def _list_tradable_slots(
+    context: Context, plans: Sequence[DayPlan]
+) -> Iterator[tuple[int, SlotState]]:
+    """Yield the uncleared slots that still take transactions and in which the member is metered."""
+    view, market, member, now_s = context
+    for plan in plans:
+        closed = (s for s in plan.list_waiting(Phase.CLEARED) if now_s < plan.compute_lapse_s(s))
+        open_ = (s for s in plan.list_waiting(Phase.CLOSED) if now_s < plan.compute_gate_s(s))
+        for start_s in (*closed, *open_):
+            slot = cast("SlotState", view.value(slot_key(market.market, start_s)))
+            if active_meters(view, member, slot):
+                yield start_s, slot
