@@ -35,11 +35,12 @@ def page(visit: Visit, title: str, *body: str, status: int = 200) -> Response[st
         Html('<link rel="icon" href="data:,">'),
         tag("script", src=asset_address("live.js"), defer=True),
     )
+    notice = tag("p", words("frame.rehearsal"), class_="problem") if visit.site.is_rehearsal else ""
     body_element = tag(
         "body",
         tag("a", words("frame.skip"), href="#content", class_="skip"),
         tag("header", tag("a", visit.site.name, href="/", class_="name"), _render_links(visit)),
-        tag("main", tag("h1", title), *body, id="content"),
+        tag("main", notice, tag("h1", title), *body, id="content"),
         tag("footer", _render_languages(visit), _render_account(visit)),
     )
     text = f"<!DOCTYPE html>\n{tag('html', tag('head', head), body_element, lang=words.language)}\n"

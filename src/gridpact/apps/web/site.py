@@ -52,6 +52,7 @@ class Site:
     tries: Tries = field(default_factory=Tries)
     challenges: Challenges = field(default_factory=Challenges)
     currency: str = "EUR"
+    is_rehearsal: bool = False
 
     def links(self, role: Role | None) -> list[Link]:
         """Return the navigation links that are visible to a role."""

@@ -68,6 +68,7 @@ def community_site(folder: Path, key: SigningKey | None = None, mail_password: s
         language=language_for(office.settings.language, "en"),
         country=office.settings.country,
         currency=office.settings.currency,
+        is_rehearsal=office.is_rehearsal,
         accounts=Accounts(folder / FILE),
         now_s=now_s,
         parts=[

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, cast
 
 from gridpact.community.books.tables import Table, format_cell
-from gridpact.community.invoicing.labels import list_tax_numbers
+from gridpact.community.invoicing.labels import REHEARSAL, list_tax_numbers, mark_rehearsal
 from gridpact.community.invoicing.pdf import HOME, draw_payment_code, format_address
 from gridpact.community.periods.documents import community_of
 from gridpact.core.errors import InputError, Problem
@@ -54,15 +54,18 @@ def write_pdf(office: Office, letter: Letter) -> bytes:
     community, settings, recipient = community_of(office), office.settings, letter.recipient
     translator = Translator(settings.language, settings.country)
     numbers = list_tax_numbers(community, translator).values()
+    title, parts = translator.render(letter.title), letter.parts
+    if office.is_rehearsal:
+        parts = [REHEARSAL, *(part for part in parts if not isinstance(part, Transfer))]
     page = {
         "language": settings.language.partition("_")[0],
-        "title": translator.render(letter.title),
+        "title": mark_rehearsal(title, translator, is_rehearsal=office.is_rehearsal),
         "issued": translator.render(letter.day),
         "community": community.name,
         "sender": format_address(community),
         "contact": [line for line in (community.email, *numbers) if line],
         "recipient": format_address(recipient, community.country) if recipient else [],
-        "parts": [_lay_out(part, community, translator, settings) for part in letter.parts],
+        "parts": [_lay_out(part, community, translator, settings) for part in parts],
         "page": translator.gettext("Page {page} of {pages}", page="{page}", pages="{pages}"),
     }
     try:

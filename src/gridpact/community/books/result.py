@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.books.records import charges_vat, sign_of
 from gridpact.community.database.journal import Account
+from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
     from gridpact.community.books.records import Records
@@ -83,13 +84,16 @@ def compute_result(records: Records, year: int) -> YearResult:
     """Compute the figures of a year."""
     amounts: dict[tuple[Account, str], int] = defaultdict(int)
     suspense: dict[str, int] = defaultdict(int)
+    penalties = Message("Penalties").translate(records.settings.language)
     for row in records.journal:
         if row.day.year <= year:
             suspense[row.voucher] -= row.change_of(Account.SUSPENSE)
         for account in (row.debit, row.credit):
             if row.day.year == year and account in RESULT_ACCOUNTS:
-                is_other = account in {Account.OTHER_INCOME, Account.OTHER_COSTS}
-                category = records.entries[row.voucher].category if is_other else ""
+                category = ""
+                if account in {Account.OTHER_INCOME, Account.OTHER_COSTS}:
+                    entry = records.entries.get(row.voucher)  # none for a statement of penalties
+                    category = entry.category if entry else penalties
                 amounts[account, category] -= row.change_of(account)
     rows = [
         ResultRow(*key, amounts[key])
@@ -158,7 +162,7 @@ def _sum_non_deductible_vat(records: Records, year: int) -> int:
     # The invoices tell the status at the time, which the settings may no longer have.
     charged: dict[str, bool] = {}
     for period, _, document in records.documents.values():
-        if document.kind == "invoice":
+        if document.purpose == "invoice":
             is_taxed = any(line.vat.category == "S" for line in document.lines)
             charged[period] = charged.get(period, False) or is_taxed
     return sum(

@@ -122,7 +122,7 @@ def _summarize(document: Document) -> CreditNote:
         document.issued,
         document.first_day,
         document.last_day,
-        sign * sum(line.quantity_milli for line in document.lines if line.unit == "kWh"),
+        sign * document.energy_wh,
         sign * document.net_cents,
         sign * (document.total_cents - document.net_cents),
     )

@@ -162,7 +162,10 @@ def _post_document(db: Connection, document: Document) -> None:
     energy = Account.ENERGY_SALES if is_invoice else Account.ENERGY_PURCHASES
     amounts: dict[Account, int] = defaultdict(int)
     for line in document.lines:
-        amounts[energy if line.unit == "kWh" else Account.FEES] += line.net_cents
+        # A premium for certificates is part of the price of green energy.
+        is_supply = line.is_energy or line.item in ("certificates", "grid-energy")
+        other = Account.OTHER_INCOME if line.item == "penalty" else Account.FEES
+        amounts[energy if is_supply else other] += line.net_cents
     vat = Account.OUTPUT_VAT if is_invoice else Account.INPUT_VAT
     amounts[vat] = document.total_cents - document.net_cents
     # An invoice debits the member, a credit note credits it, and a cancellation does the opposite.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import Any
 
-from gridpact.community.invoicing.labels import name_set_off
+from gridpact.community.invoicing.labels import REHEARSAL, name_set_off
 from gridpact.community.invoicing.types import Document, Line, Party, Vat
 from gridpact.core.text.translation import Translator
 
@@ -26,6 +26,8 @@ def write_xml(document: Document) -> bytes:
 
     # A reason belongs to what is not taxed (BR-S-10); that of a special rate is a note.
     rates = [total.vat.reason for total in document.vat_totals if total.vat.category == "S"]
+    translator = Translator(document.language, document.community.country)
+    notes = (translator.render(REHEARSAL) if document.rehearsal else "", *document.notes, *rates)
     before_cents = document.owed_cents - document.due_cents
     parts: dict[str, Any] = {
         "BT-1": document.number,
@@ -37,7 +39,7 @@ def write_xml(document: Document) -> bytes:
         "BT-73": document.first_day,
         "BT-74": document.last_day,
         "BT-83": document.reference,
-        "BG-1": [{"BT-22": note} for note in (*document.notes, *rates) if note],
+        "BG-1": [{"BT-22": note} for note in notes if note],
         "BG-3": [{"BT-25": number} for number in (document.cancels, document.replaces) if number],
         "BG-4": _party(document.seller, document),
         "BG-7": _party(document.buyer, document),
@@ -61,13 +63,14 @@ def write_xml(document: Document) -> bytes:
     if before_cents:
         parts["BT-113"] = _cents(before_cents)
     if set_off := name_set_off(document):
-        parts["BT-20"] = Translator(document.language, document.community.country).render(set_off)
+        parts["BT-20"] = translator.render(set_off)
     if len(document.metering_points) == 1:
         parts["BT-18"] = {None: document.metering_points[0]}
-    if document.due_cents > 0 and document.mandate:
+    is_payable = document.due_cents > 0 and not document.rehearsal
+    if is_payable and document.mandate:
         parts |= {"BT-81": DIRECT_DEBIT, "BT-89": document.mandate.reference}
         parts |= {"BT-90": document.seller.creditor_id, "BT-91": document.buyer.iban}
-    elif document.due_cents > 0 and document.seller.iban:
+    elif is_payable and document.seller.iban:
         means = SEPA_TRANSFER if document.uses_sepa else TRANSFER
         parts |= {"BT-81": means, "BT-84": document.seller.iban}
         parts |= {"BT-85": document.seller.name, "BT-86": document.seller.bic}
@@ -107,6 +110,7 @@ def _line(number: str, line: Line) -> dict[str, Any]:
         "BT-151": line.vat.category,
         "BT-152": _rate(line.vat),
         "BT-153": line.what,
+        "BT-155": line.item or None,  # checkers compare each item with the ledger
     }
 
 

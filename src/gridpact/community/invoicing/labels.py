@@ -17,12 +17,20 @@ if TYPE_CHECKING:
 Payment = Literal["pay", "collect", "receive", "expect_pay", "expect_receive", "cancel", "nothing"]
 
 COLUMNS = (Message("Description"), Message("Quantity"), Message("Price"), Message("Amount"))
+REHEARSAL = Message("This is a rehearsal. Nothing is owed: do not pay or book any amount.")
+
+
+def mark_rehearsal(title: str, translator: Translator, *, is_rehearsal: bool) -> str:
+    """Return a title or subject, which in a rehearsal begins by saying so."""
+    return translator.gettext("Rehearsal: {title}", title=title) if is_rehearsal else title
 
 
 def name_kind(document: Document) -> Message:
     """Name a document as an invoice, a credit note or a cancellation."""
     if document.cancels:
         return Message("Cancellation", context="document")
+    if document.purpose == "penalties":
+        return Message("Statement of penalties")
     if document.kind == "invoice":
         return Message("Invoice")
     return Message("Credit note (self-billing)")
@@ -31,13 +39,18 @@ def name_kind(document: Document) -> Message:
 def format_title(document: Document, translator: Translator) -> str:
     """Return the kind and number of a document, or mark it as a preview."""
     kind = name_kind(document)
+    title = translator.gettext("Preview: {kind}", kind=kind)
     if document.number:
-        return f"{translator.render(kind)} {document.number}"
-    return translator.gettext("Preview: {kind}", kind=kind)
+        title = f"{translator.render(kind)} {document.number}"
+    return mark_rehearsal(title, translator, is_rehearsal=bool(document.rehearsal))
 
 
 def name_amount_due(document: Document, payment: Payment) -> Message:
     """Return the heading above the amount that is due."""
+    if document.rehearsal and payment in {"pay", "collect", "receive"}:
+        return Message("You would receive") if payment == "receive" else Message("You would pay")
+    if document.purpose == "penalties" and payment == "receive":
+        return Message("You receive by {day}", day=document.due)
     if payment == "receive" and document.total_cents * document.due_cents < 0:
         return Message("You get back")
     return {
@@ -118,7 +131,13 @@ def summarize(document: Document, translator: Translator) -> list[str]:
     fee_cents = document.total_cents - document.energy_cents
     if extra_cents and fee_cents and not document.cancels:
         fees = translator.format_cents(fee_cents)
-        sentences.append(Message("This comparison leaves out the fees of {amount}.", amount=fees))
+        sentences.append(
+            Message("This comparison leaves out the other items of {amount}.", amount=fees)
+            if any(line.item and not line.is_energy for line in document.lines)
+            else Message("This comparison leaves out the fees of {amount}.", amount=fees)
+        )
+    if document.rehearsal:
+        sentences.insert(0, REHEARSAL)
     if share is not None and not document.cancels:
         sentences.append(
             Message("{share}% of your consumption came from the community.", share=share)

@@ -138,7 +138,7 @@ def page_of(document: Document) -> dict[str, Any]:
         "totals": _totals(document, translator),
         "notes": [*(t.vat.reason for t in document.vat_totals if t.vat.reason), *document.notes],
         "chart": _chart(document, translator),
-        "payment": _payment(document, payment, translator),
+        "payment": None if document.rehearsal else _payment(document, payment, translator),
         "check": check if document.check_code else None,
         # Only the layout knows the page numbers, so it fills these placeholders.
         "page": translator.gettext("Page {page} of {pages}", page="{page}", pages="{pages}"),

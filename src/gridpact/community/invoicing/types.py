@@ -18,6 +18,15 @@ from gridpact.core.units import NANO_PER_CURRENCY, floor_divide
 
 NANO_PER_CENT = NANO_PER_CURRENCY // 100
 
+Item = Literal["energy", "certificates", "grid-energy", "network-fee", "handling-fee", "penalty"]
+"""The things that a market bills, in the order of their rows."""
+Purpose = Literal["invoice", "self_billed", "penalties"]
+"""A member has at most one valid document of each purpose in a period.
+
+A contractual penalty is not a supply, and EN 16931 allows no other line beside one that is outside
+the scope of VAT (BR-O-11). So penalties are on an invoice of their own.
+"""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Party:
@@ -84,6 +93,13 @@ class Line:
     last_day: date | None = None
     one_off_fee: str | UnsetType = UNSET
     """Key of the one-off fee that this line bills, so that no other invoice bills it again."""
+    item: Item | UnsetType = UNSET
+    """The thing that a market billed; unset for shared energy and for the community's own fees."""
+
+    @property
+    def is_energy(self) -> bool:
+        """Whether the line is for energy between members."""
+        return self.item == "energy" if self.item else self.unit == "kWh"
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,6 +175,19 @@ class Document:
     """ISO 4217 code of a document that is paid outside SEPA; without it, euros by SEPA."""
     set_off: SetOff | UnsetType = UNSET
     """Like a payment, a set-off outlasts a cancellation, and a replacement states it again."""
+    rehearsal: bool | UnsetType = UNSET
+    """Set on a document of a rehearsal, which nobody has to pay."""
+
+    @property
+    def purpose(self) -> Purpose:
+        """The document's kind, unless it bills penalties."""
+        return "penalties" if any(line.item == "penalty" for line in self.lines) else self.kind
+
+    @property
+    def energy_wh(self) -> int:
+        """The billed energy between members."""
+        lines = (line for line in self.lines if line.is_energy and line.unit == "kWh")
+        return sum(line.quantity_milli for line in lines)
 
     @property
     def set_off_cents(self) -> int:
@@ -210,7 +239,7 @@ class Document:
     @property
     def energy_cents(self) -> int:
         """Total of the energy lines with their VAT; the rest of the total is fees."""
-        totals = _sum_by_vat([line for line in self.lines if line.unit == "kWh"])
+        totals = _sum_by_vat([line for line in self.lines if line.is_energy])
         return sum(total.net_cents + total.vat_cents for total in totals)
 
     @property

@@ -19,6 +19,7 @@ from gridpact.community.membership.keys import key_changes
 from gridpact.community.membership.table import read_members
 from gridpact.community.periods.corrections import Correction, corrections
 from gridpact.community.periods.issue_log import plans, require_issued
+from gridpact.community.periods.market_days import plan_day_billing
 from gridpact.community.readings.gaps import days_with_readings, unread_points
 from gridpact.community.readings.operator_points import contradictions, latest_points
 from gridpact.community.readings.settlement import settling
@@ -110,6 +111,7 @@ def update_of(office: Office, path: Path) -> Update:
         ]
     settlement = settling(office, people, days, {})
     tasks += settlement.tasks
+    tasks += plan_day_billing(office, tasks, recheck=bool(tasks))
     before = {person.id: person.member for person in known}
     waiting = {day: names for day, names in settlement.waiting.items() if day in open_days}
     return Update(

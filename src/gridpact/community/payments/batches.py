@@ -16,6 +16,7 @@ from gridpact.community.database.batches import (
     set_batch_state,
 )
 from gridpact.community.database.connection import read_database, write_database
+from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.payments.balances import FOLDER, batches_of, payments_of
 from gridpact.community.payments.orders import plan_files
 from gridpact.community.periods.issue_log import issued_documents
@@ -27,7 +28,7 @@ from gridpact.community.restore import (
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, free_name, make_folder, write_atomically
 from gridpact.core.text.amounts import counted
-from gridpact.core.text.translation import Message
+from gridpact.core.text.translation import Message, Money
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -61,13 +62,16 @@ def prepare(office: Office, now: datetime) -> tuple[dict[Path, str], list[Proble
     Returns:
         A summary of each file to send, and the reasons for all that was left out.
     Raises:
-        InputError: the community's own data are wrong, or a restore is not complete.
+        InputError: the community's own data are wrong, a restore is not complete, or the
+            community is a rehearsal.
     """
     require_confirmed_restore(office)
     require_matched_entries(office)
     finished, unwritten = _find_interrupted(office)
     known = _list_batches(office, without=unwritten)
     files = plan_files(office, known, now)
+    if office.is_rehearsal and files.batches:
+        raise InputError([Problem(str(office.folder), _describe_rehearsal(office, files.batches))])
     folder = office.folder / FOLDER
     make_folder(folder)
     taken = {batch.file for batch in known} | {path.name for path in folder.iterdir()}
@@ -140,6 +144,17 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
     with write_database(office.folder) as db:
         set_batch_state(db, withdrawn, "withdrawn")
     return _summarize(withdrawn, "payment"), list(_find_outdated(office, withdrawn))
+
+
+def _describe_rehearsal(office: Office, batches: Sequence[Batch]) -> Message:
+    sums = (sum(max(0, sign * batch.cents) for batch in batches) for sign in SIGNS.values())
+    debits, payouts = (Money(cents * NANO_PER_CENT, office.settings.currency) for cents in sums)
+    return Message(
+        "A rehearsal writes no files for the bank. "
+        "A real community would now collect {debits} and pay out {payouts}.",
+        debits=debits,
+        payouts=payouts,
+    )
 
 
 def _list_batches(office: Office, without: Sequence[Batch]) -> list[Batch]:

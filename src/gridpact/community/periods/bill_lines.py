@@ -8,9 +8,10 @@ It is *deferred* if its bill is closed before the period to which its day now be
 from __future__ import annotations
 
 from collections import defaultdict
-from datetime import UTC, date, datetime
+from datetime import date
 from typing import TYPE_CHECKING
 
+from gridpact.community.bill_items import get_day
 from gridpact.community.billing_calendar import parse_first_day
 from gridpact.core.codec import decode
 from gridpact.core.model import BillLine
@@ -30,11 +31,17 @@ class BillLines:
 
     Args:
         closed: the bills that were closed so far, by period.
+        projected: for a preview, lines that are not on the ledger yet, by the key of their bill.
     """
 
     def __init__(
-        self, store: LedgerStore, office: Office, closed: Mapping[str, Sequence[ClosedBill]]
+        self,
+        store: LedgerStore,
+        office: Office,
+        closed: Mapping[str, Sequence[ClosedBill]],
+        projected: Mapping[str, Sequence[BillLine]] | None = None,
     ) -> None:
+        self._projected = projected or {}
         self._store, self._calendar, self._closed = store, office.settings.calendar, set(closed)
         self._moved_to: dict[tuple[str, str], list[BillLine]] = defaultdict(list)
         self._moved: dict[str, set[BillLine]] = defaultdict(set)
@@ -48,7 +55,8 @@ class BillLines:
         self._open_bills: dict[str, list[str]] = defaultdict(list)
         for key in sorted(key for key in office.entries if key.startswith("bill/")):
             _, member, name = key.split("/")
-            if issued_key(member, name) not in office.entries:
+            # A market's daily bills name no period. Their lines are copied to the period's bill.
+            if parse_first_day(name) and issued_key(member, name) not in office.entries:
                 self._open_bills[member].append(name)
 
     def list_invoiced(self, member: str, period: str) -> list[BillLine]:
@@ -58,7 +66,7 @@ class BillLines:
     def list_corrections(self, member: str, period: str) -> list[BillLine]:
         """Return the lines for days of a closed period that wait on the member's open bills."""
         lines = (line for name in self._open_bills[member] for line in self._read(member, name))
-        return [line for line in lines if self._calendar.name_period(_day_of(line)) == period]
+        return [line for line in lines if self._calendar.name_period(get_day(line)) == period]
 
     def list_obsolete_bills(self, member: str, period: str) -> list[str]:
         """Return the open bills of a former period length that are closed along with a period."""
@@ -77,7 +85,7 @@ class BillLines:
         due: list[BillLine] = []
         deferred: list[BillLine] = []
         for line in self._read(member, name):
-            day = _day_of(line)
+            day = get_day(line)
             day_period = self._calendar.name_period(day)
             is_correction = day_period in self._closed or (name == period and day < first_day)
             (due if day_period == period or is_correction else deferred).append(line)
@@ -94,15 +102,12 @@ class BillLines:
         return {
             name: due
             for name, lines in bills.items()
-            if (due := [line for line in lines if first_day <= _day_of(line) <= last_day])
+            if (due := [line for line in lines if first_day <= get_day(line) <= last_day])
         }
 
     def _read(self, member: str, name: str) -> list[BillLine]:
         """Return the lines of a bill that were neither moved nor deferred."""
         elsewhere = self._moved[member].union(self._deferred[member].get(name, ()))
-        rows = self._store.documents(bill_key(member, name))
-        return [line for row in rows if (line := decode(BillLine, row.data)) not in elsewhere]
-
-
-def _day_of(line: BillLine) -> date:
-    return datetime.fromtimestamp(line.slot_start_s, UTC).date()
+        key = bill_key(member, name)
+        stored = (decode(BillLine, row.data) for row in self._store.documents(key))
+        return [line for line in (*stored, *self._projected.get(key, ())) if line not in elsewhere]

@@ -14,6 +14,7 @@ import numpy as np
 from msgspec import UNSET, UnsetType
 
 from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
+from gridpact.community.invoicing.types import NANO_PER_CENT, Item
 from gridpact.community.readings.series import FED_IN
 from gridpact.community.tariffs.fees import FeeCharge, charge_whole_months
 from gridpact.community.tariffs.prices import SHARED_CENTS, Comparison, micro_per_kwh
@@ -95,6 +96,16 @@ class Row(NamedTuple):
     unit: Literal["kWh", "month", "piece"] = "kWh"
     vat: Vat = NO_VAT
     one_off_fee: str | UnsetType = UNSET
+    item: Item | UnsetType = UNSET
+
+    @property
+    def amount_nano(self) -> int:
+        """Quantity times price; a market's item is rounded to cents by itself, as readers do."""
+        amount_nano = money_nano(self.price_micro, self.quantity_milli)
+        if not self.item:
+            return amount_nano
+        (cents,) = round_to_cents([abs(amount_nano)])
+        return (cents if amount_nano > 0 else -cents) * NANO_PER_CENT
 
 
 class ComparedEnergy(NamedTuple):
@@ -152,6 +163,7 @@ class Writer:
     issued: date
     due: date
     sepa: bool = True
+    is_rehearsal: bool = False
 
     def write(
         self,
@@ -164,8 +176,9 @@ class Writer:
     ) -> Document:
         """Write a member's invoice or credit note."""
         translator = self.translator
-        cents = round_to_cents([money_nano(row.price_micro, row.quantity_milli) for row in rows])
-        energy_wh = sum(row.quantity_milli for row in rows if row.unit == "kWh")
+        cents = round_to_cents([row.amount_nano for row in rows])
+        energy_rows = (row for row in rows if row.unit == "kWh" and row.item in (UNSET, "energy"))
+        energy_wh = sum(row.quantity_milli for row in energy_rows)
         comparison_notes = self._note_comparisons(kind, compared) if energy_wh > 0 else []
         collects = kind == "invoice" and self.sepa and self.community.creditor_id
         pair = (self.community, member.party)
@@ -199,6 +212,7 @@ class Writer:
             elsewhere_cents=_price_elsewhere(kind, compared) if energy_wh > 0 else None,
             language=translator.language,
             non_sepa_currency=UNSET if self.sepa else translator.currency,
+            rehearsal=self.is_rehearsal or UNSET,
         )
 
     def _note_comparisons(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
@@ -359,7 +373,7 @@ class Billing:
         compared = ComparedEnergy(days[0], int(part.sum()), self._prices.comparison)
         elsewhere_price = compared.prices.get_price(delivered=kind == "self_billed")
         elsewhere_nano = money_nano(elsewhere_price, compared.energy_wh)
-        amounts_nano = (money_nano(row.price_micro, row.quantity_milli) for row in rows)
+        amounts_nano = (row.amount_nano for row in rows)
         sign = 1 if kind == "invoice" else -1
         gain_nano = sign * (elsewhere_nano - sum(amounts_nano))
         if not rows:

@@ -24,6 +24,12 @@ from gridpact.community.periods.issue_log import (
     read_bills,
     require_issued,
 )
+from gridpact.community.periods.market_days import (
+    explain_open_days,
+    get_first_day,
+    plan_day_billing,
+    project_billing,
+)
 from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.periods.replacements import draft_replacements
 from gridpact.community.readings.gaps import silent_days, waiting_days
@@ -41,11 +47,12 @@ from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.prover import prove_states
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
+    from gridpact.core.model import BillLine
     from gridpact.node.signer.keyfile import SigningKey
 
 
@@ -69,6 +76,8 @@ def close(
         InputError: as `drafts`, or a document cannot be rendered. Nothing was changed.
     """
     office.finish(key)
+    require_confirmed_restore(office)
+    office.write(plan_day_billing(office), key)
     bills = drafts(office, period, today, issue_date)
     paths = issue_bills(office, period, bills, key, progress)
     # New bills were drafted from current days. Otherwise a stale day must not become final.
@@ -77,11 +86,24 @@ def close(
     return paths
 
 
+def preview(office: Office, period: str, today: date) -> list[ClosedBill]:
+    """Return `drafts` as they will be once `close` has billed a market's final days."""
+    office, lines = project_billing(office)
+    return drafts(office, period, today, projected=lines)
+
+
 def drafts(
-    office: Office, period: str, today: date, issue_date: date | None = None
+    office: Office,
+    period: str,
+    today: date,
+    issue_date: date | None = None,
+    *,
+    projected: Mapping[str, Sequence[BillLine]] | None = None,
 ) -> list[ClosedBill]:
     """Return the bills that closing a period would add, without writing anything.
 
+    Args:
+        projected: lines that are not on the ledger yet, as for `BillLines`.
     Raises:
         InputError: the period is not over or not settled, the date is impossible, closing another
             period was interrupted, or the folder is an unconfirmed backup.
@@ -103,9 +125,14 @@ def drafts(
         _require_settled(office, period, issue_date)
         _require_final_values(office, period)
         _require_no_stranded_corrections(office, period)
-    with office.ledger() as store:
-        draft = draft_replacements if is_closed else _draft_bills
-        bills = list(draft(store, office, period, issue_date))
+    closed = plans(office)
+    # A running node adds blocks, but all proofs and the check code must be of the same one.
+    with office.ledger() as store, store.one_moment():
+        index = BillLines(store, office, closed, projected)
+        if is_closed:
+            bills = draft_replacements(index, office, closed, period, issue_date)
+        else:
+            bills = list(_draft_bills(store, index, office, period, issue_date))
     if bills or not is_closed:  # stale days must not keep missing files from being written
         require_current(office, period)
     if any(bill.documents for bill in bills):
@@ -137,8 +164,14 @@ def _require_settled(office: Office, period: str, today: date) -> None:
     if last_day >= today:
         message = Message("The period ends on {day}. Close it after that.", day=last_day)
         raise InputError([Problem(period, message)])
+    if last_day < (first_day := get_first_day(office)):
+        message = Message("Trading begins on {day}. Close a later period.", day=first_day)
+        raise InputError([Problem(period, message)])
     people = read_people(office.folder)
     if open_days := days_to_settle(office, people, period):
+        if office.is_trading:
+            reasons = explain_open_days(office, open_days)
+            raise InputError([Problem(period, reason) for reason in reasons])
         waiting = list(waiting_days(office, people, open_days))
         # Readings of an interrupted import are settled by the next one.
         waiting = waiting or [f"{open_days[0]} is not settled, though all readings are there"]
@@ -185,15 +218,15 @@ def days_to_settle(office: Office, people: Sequence[Person], period: str) -> lis
         day
         for day in days_between(*office.settings.days_of(period))
         if settled_day(office, day) is None
+        and day >= get_first_day(office)
         and any(holding.first_day <= day <= holding.last_day for holding in holdings)
     ]
 
 
 def _draft_bills(
-    store: LedgerStore, office: Office, period: str, issue_date: date
+    store: LedgerStore, index: BillLines, office: Office, period: str, issue_date: date
 ) -> Iterator[ClosedBill]:
-    closed, numbering = plans(office), Numbering(office, issue_date)
-    index, billed_fees = BillLines(store, office, closed), list_billed_fees(closed)
+    numbering, billed_fees = Numbering(office, issue_date), list_billed_fees(plans(office))
     # Members without energy are included, because they may owe a fee.
     people = [person for person in read_people(office.folder) if not person.is_forgotten]
     obsolete = {person.id: index.list_obsolete_bills(person.id, period) for person in people}

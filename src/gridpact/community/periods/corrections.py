@@ -13,6 +13,7 @@ from gridpact.community.periods.issue_log import list_unreplaced, plans
 from gridpact.community.readings.staleness import simulate
 from gridpact.core.text.amounts import money_text
 from gridpact.ledger.days.types import (
+    BillDay,
     MemberDay,
     SettleDay,
     member_day_key,
@@ -61,7 +62,7 @@ def corrections(
     days = {
         task.body.day
         for task in tasks
-        if isinstance(task.body, SettleDay)
+        if isinstance(task.body, SettleDay | BillDay)
         and office.settings.period(date.fromisoformat(task.body.day)) in issued
     }
     if not days:

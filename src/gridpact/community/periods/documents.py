@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import dataclasses
 from collections import defaultdict
-from datetime import UTC, date, datetime, timedelta
+from datetime import date, timedelta
 from functools import cache, partial
 from itertools import groupby
 from typing import TYPE_CHECKING
 
 from stdnum import bic
 
-from gridpact.community.invoicing.types import Day, Document, Party
+from gridpact.community.bill_items import classify_line, get_day, get_energy_wh, get_purpose
+from gridpact.community.invoicing.types import Day, Document, Party, Vat
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.ledger_days import energy_of, member_day
-from gridpact.community.office import SETTINGS
+from gridpact.community.office import MARKET, SETTINGS
 from gridpact.community.periods.billing import (
     ENERGY_LINES,
     MEMBERSHIP_FEE,
@@ -25,12 +26,16 @@ from gridpact.community.periods.billing import (
     fee_rows,
     note_estimates,
 )
+from gridpact.community.periods.market_days import get_first_day
+from gridpact.community.periods.market_notes import note_market
+from gridpact.community.periods.market_rows import sum_market_rows
 from gridpact.community.readings.quality import note_marks
 from gridpact.community.tariffs.fees import charge_fees, charge_whole_months
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import days_between
+from gridpact.ledger.days.trading import TradedDay, traded_key
 from gridpact.markets.sharing.days.pricing import get_window_name
 
 if TYPE_CHECKING:
@@ -38,11 +43,11 @@ if TYPE_CHECKING:
 
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.invoicing.tax_profile import TaxProfile
-    from gridpact.community.invoicing.types import Vat
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
 
 KINDS: dict[LineKind, Kind] = {LineKind.PURCHASE: "invoice", LineKind.SALE: "self_billed"}
+NOT_A_SUPPLY = Message("No VAT: contractual penalties and damages are not payment for a supply.")
 
 
 def documents_of(
@@ -74,15 +79,19 @@ def documents_of(
         issued=today,
         due=today + timedelta(days=settings.due_days),
         sepa=profile.sepa,
+        is_rehearsal=office.is_rehearsal,
     )
-    period_days = list(days_between(first_day, last_day))
+    period_days = list(days_between(max(first_day, get_first_day(office)), last_day))
     labels = {name: price.label for name, price in settings.time_of_day.items()}
     documents = []
     for line_kind, kind in KINDS.items():
         status = settings.vat if kind == "invoice" else member.vat
         get_vat = cache(partial(profile.get_vat, status, language=settings.language))
-        own_lines = [line for line in lines if line.kind == line_kind]
-        rows = _sum_energy(own_lines, kind, translator, period_days, get_vat, labels)
+        own_lines = [line for line in lines if get_purpose(line) == kind]
+        if office.is_trading:
+            rows = sum_market_rows(own_lines, kind, period, settings.calendar, translator, get_vat)
+        else:
+            rows = _sum_energy(own_lines, kind, translator, period_days, get_vat, labels)
         notes = list(settings.notes)
         if any(not first_day <= (row.first_day or first_day) <= last_day for row in rows):
             reason = translator.gettext(
@@ -98,16 +107,24 @@ def documents_of(
             rows += fee_rows(charges, (first_day, last_day), get_vat)
         if not rows:
             continue
-        days, quality_notes = _read_days(office, person, line_kind, period_days)
-        notes[:0] = map(translator.render, quality_notes)
+        days, messages = _read_days(office, person, line_kind, period_days)
+        if office.is_trading:
+            messages[:0] = note_market(office, person.id, kind, rows, days)
+        notes[:0] = map(translator.render, messages)
         compared = [
             ComparedEnergy(day, energy_wh, settings.prices.get_comparison(day), get_vat(day))
             for day, energy_wh in _sum_days(own_lines).items()
             if energy_wh
         ]
-        document = writer.write(member, kind, rows, days, compared, notes)
+        documents.append(writer.write(member, kind, rows, days, compared, notes))
+    penalties = [line for line in lines if get_purpose(line) == "penalties"]
+    no_vat = Vat("O", 0, translator.render(NOT_A_SUPPLY))
+    calendar = settings.calendar
+    rows = sum_market_rows(penalties, "penalties", period, calendar, translator, lambda _: no_vat)
+    if rows:
+        documents.append(writer.write(member, "invoice", rows, (), (), settings.notes))
+    for document in documents:
         _check(document, member.name, profile)
-        documents.append(document)
     return documents
 
 
@@ -140,19 +157,11 @@ def _check(document: Document, member: str, profile: TaxProfile) -> None:
         raise InputError(problems) from error
 
 
-def _get_day(line: BillLine) -> date:
-    return datetime.fromtimestamp(line.slot_start_s, UTC).date()
-
-
-def _get_energy_wh(line: BillLine) -> int:
-    """Return a line's energy; it is negative if the line reverses an earlier one."""
-    return -line.energy_wh if line.correction < 0 else line.energy_wh
-
-
 def _sum_days(lines: Sequence[BillLine]) -> dict[date, int]:
     sums: dict[date, int] = defaultdict(int)
     for line in lines:
-        sums[_get_day(line)] += _get_energy_wh(line)
+        if classify_line(line) == (get_purpose(line), "energy"):
+            sums[get_day(line)] += get_energy_wh(line)
     return sums
 
 
@@ -177,11 +186,9 @@ def _sum_energy(
         spans |= dict.fromkeys(days, (days[0], days[-1]))
     sums: dict[tuple[date, date, int, str], int] = defaultdict(int)
     for line in lines:
-        day = _get_day(line)
+        day = get_day(line)
         price_micro = line.price_sum_micro_per_kwh // 2
-        sums[*spans.get(day, (day, day)), price_micro, get_window_name(line)] += _get_energy_wh(
-            line
-        )
+        sums[*spans.get(day, (day, day)), price_micro, get_window_name(line)] += get_energy_wh(line)
     rows = []
     for (first, last, price_micro, window), energy_wh in sorted(sums.items(), reverse=True):
         text = translator.render(ENERGY_LINES[kind])
@@ -214,7 +221,11 @@ def _read_days(
             for point in (readings.points if readings else ())
             if point.point in billed and (point.taken_wh if taken else point.given_wh)
         ]
-        estimated += any(point.estimated for point in points)
+        # A market estimates the slots of a silent meter itself, until daily readings replace them.
+        traded = (
+            None if readings else office.value(traded_key(person.id, MARKET, str(day)), TradedDay)
+        )
+        estimated += any(part.estimated for part in (traded.slots if traded else points))
         substitute += any(point.substitute for point in points)
         provisional += any(point.provisional for point in points)
     notes = [note_estimates(estimated, len(days))] if estimated else []

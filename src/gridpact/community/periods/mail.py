@@ -11,6 +11,7 @@ from base64 import b64encode
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from email.headerregistry import Address
 from email.message import EmailMessage
 from email.policy import SMTP as STRICT
@@ -28,7 +29,9 @@ from ssl import create_default_context
 from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
+from msgspec import UNSET
 
+from gridpact.community.invoicing.labels import REHEARSAL, format_title, mark_rehearsal
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.directory import read_people
@@ -215,9 +218,9 @@ def send_text(
     message = EmailMessage(STRICT.clone(cte_type="7bit"))
     message["From"] = Address(office.settings.name, *sender.groups())
     message["To"] = Address(member.name, *address_of(member).rsplit("@", 1))
-    message["Subject"], message["Date"] = subject, now
+    message["Date"] = now
     message["Message-ID"] = make_msgid(domain=sender[2])
-    message.set_content(text)
+    _set_text(office, message, subject, text)
     if attachment:
         message.add_attachment(
             attachment.read_bytes(), "application", "pdf", filename=attachment.name
@@ -245,7 +248,7 @@ def _message(office: Office, folder: Path, letter: Letter) -> EmailMessage:
     translator = Translator(settings.language, settings.country, settings.currency)
     message = EmailMessage(STRICT.clone(cte_type="7bit"))
     message["To"] = Address(letter.name, *letter.address.rsplit("@", 1))
-    message["Subject"] = f"{settings.name}: {', '.join(page['title'] for page in pages)}"
+    titles = (format_title(replace(item, rehearsal=UNSET), translator) for item in letter.documents)
     body = translator.gettext(
         "Hello {name},\n\nattached:\n{documents}\n\n"
         "If you have questions, just reply.\n\n{community}\n",
@@ -253,12 +256,20 @@ def _message(office: Office, folder: Path, letter: Letter) -> EmailMessage:
         documents=lines,
         community=settings.name,
     )
-    message.set_content(body)
+    _set_text(office, message, f"{settings.name}: {', '.join(titles)}", body)
     for document in letter.documents:
         name = f"{document.number}.pdf"
         data = (folder / name).read_bytes()
         message.add_attachment(data, maintype="application", subtype="pdf", filename=name)
     return message
+
+
+def _set_text(office: Office, message: EmailMessage, subject: str, text: str) -> None:
+    """Set subject and text; in a rehearsal both begin by saying so."""
+    translator = Translator(office.settings.language, office.settings.country)
+    message["Subject"] = mark_rehearsal(subject, translator, is_rehearsal=office.is_rehearsal)
+    notice = f"{translator.render(REHEARSAL)}\n\n" if office.is_rehearsal else ""
+    message.set_content(notice + text)
 
 
 def _log_in(server: SMTP, user: str, password: str) -> None:

@@ -25,10 +25,10 @@ def apply_payment_terms(documents: Sequence[Document], settings: Settings) -> li
     states what is really paid for it, and the one remaining payment has a single reference.
     """
     documents = list(documents)
-    if settings.netting and len(documents) == 2:
-        first, second = documents
+    if settings.netting and [item.purpose for item in documents[:2]] == ["invoice", "self_billed"]:
+        first, second = documents[:2]
         if (cents := min(first.due_cents, second.due_cents)) > 0:
-            documents = [
+            documents[:2] = [
                 replace(first, set_off=SetOff(second.number, cents)),
                 replace(second, set_off=SetOff(first.number, cents)),
             ]

@@ -45,9 +45,7 @@ def rebuild_period(folder: Path, period: str, issue_date: date) -> Path:
         InputError: the file is not lost, or the documents cannot be reproduced.
     """
     settings, path = read_settings(folder / SETTINGS), folder / DOCUMENTS / period / PLAN
-    if not settings.days_of(period)[1] < issue_date <= clock.today(settings):
-        text = Message("{day} is not between the end of the period and today.", day=issue_date)
-        raise InputError([Problem("--date", text)])
+    _, last_day = settings.days_of(period)
     if (folder / DATABASE).exists() or path.exists():
         text = Message(
             "The office has a record of this period. Close it again to write missing files."
@@ -65,6 +63,10 @@ def rebuild_period(folder: Path, period: str, issue_date: date) -> Path:
         ignore = shutil.ignore_patterns(LEDGER, DOCUMENTS, PAYMENTS, "*.sqlite*")
         copy = shutil.copytree(folder, Path(scratch, "office"), ignore=ignore)
         office = Office(copy, settings, dict(store.entries()))
+        office.genesis = store.genesis
+        if not last_day < issue_date <= clock.today(office):
+            text = Message("{day} is not between the end of the period and today.", day=issue_date)
+            raise InputError([Problem("--date", text)])
         office.genesis = store.genesis
         bills = list(_rebuild(store, office, BillLines(store, office, closed), period, issue_date))
     bills.sort(key=lambda bill: bill.first_number)

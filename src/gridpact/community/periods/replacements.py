@@ -5,39 +5,73 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING
 
+from gridpact.community.bill_items import get_purpose
 from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.invoicing.types import Document, SetOff
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.membership.directory import read_people
 from gridpact.community.payments.balances import paid_and_sent
 from gridpact.community.periods.bill_lines import BillLines
-from gridpact.community.periods.documents import KINDS, documents_of, list_billed_fees
-from gridpact.community.periods.issue_log import Numbering, list_unreplaced, plans
+from gridpact.community.periods.documents import documents_of, list_billed_fees
+from gridpact.community.periods.issue_log import Numbering, list_unreplaced
 from gridpact.community.periods.payment_terms import apply_payment_terms
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping, Sequence
     from datetime import date
 
     from gridpact.community.office import Office
-    from gridpact.node.storage.store import LedgerStore
 
 
 def draft_replacements(
-    store: LedgerStore, office: Office, period: str, issue_date: date
-) -> Iterator[ClosedBill]:
+    index: BillLines,
+    office: Office,
+    closed: Mapping[str, Sequence[ClosedBill]],
+    period: str,
+    issue_date: date,
+) -> list[ClosedBill]:
     """Draft a replacement for each cancelled document of a period.
 
     It has the current energy, address, taxes and fees. It keeps the payment reference of the
     cancelled document, so earlier payments count towards it.
     """
-    closed, numbering = plans(office), Numbering(office, issue_date)
+    bills = list(_draft(index, office, closed, period, issue_date))
+    successors = {
+        document.replaces: document.number
+        for bill in (*closed[period], *bills)
+        for document in bill.documents
+        if document.replaces
+    }
+    # The other side of a set-off may have been replaced too, earlier or by a later draft.
+    for bill in bills:
+        bill.documents[:] = [_renew_set_off(document, successors) for document in bill.documents]
+    return bills
+
+
+def _renew_set_off(document: Document, successors: Mapping[str, str]) -> Document:
+    if not document.set_off:
+        return document
+    number = document.set_off.number
+    while number in successors:
+        number = successors[number]
+    return dataclasses.replace(document, set_off=SetOff(number, document.set_off.cents))
+
+
+def _draft(
+    index: BillLines,
+    office: Office,
+    closed: Mapping[str, Sequence[ClosedBill]],
+    period: str,
+    issue_date: date,
+) -> Iterator[ClosedBill]:
+    numbering = Numbering(office, issue_date)
     people = {person.id: person for person in read_people(office.folder) if not person.is_forgotten}
-    index, billed_fees = BillLines(store, office, closed), list_billed_fees(closed)
+    billed_fees = list_billed_fees(closed)
     for bill, old in list_unreplaced(closed, period):
         if (member := bill.member) not in people:
             continue
         invoiced, moved = (
-            [line for line in lines if KINDS.get(line.kind) == old.kind]
+            [line for line in lines if get_purpose(line) == old.purpose]
             for lines in (
                 index.list_invoiced(member, period),
                 index.list_corrections(member, period),
@@ -60,7 +94,7 @@ def draft_replacements(
             for draft in documents_of(
                 office, people[member], period, invoiced + moved, issue_date, billed_fees[member]
             )
-            if draft.kind == old.kind
+            if draft.purpose == old.purpose
         ]
         documents = apply_payment_terms(documents, office.settings)
         for document in documents:  # a payout may have become a repayment, which needs an IBAN

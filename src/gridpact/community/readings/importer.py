@@ -13,6 +13,7 @@ from gridpact.community.membership.terms import point_id
 from gridpact.community.office import Task
 from gridpact.community.periods.corrections import Correction, corrections
 from gridpact.community.periods.issue_log import require_issued
+from gridpact.community.periods.market_days import plan_day_billing
 from gridpact.community.preview_pages import csv_bytes
 from gridpact.community.readings.amounts import Comparison, compare_amounts, sum_ledger, sum_updates
 from gridpact.community.readings.estimates import with_estimates
@@ -182,6 +183,7 @@ def import_of(
     # An interrupted import may have left readings that no settlement has followed.
     settlements = settling(office, people, {*changed, *silent, *unsettled}, energies)
     tasks = [*plan_reports(energies), *settlements.tasks]
+    tasks += plan_day_billing(office, tasks, recheck=False)
     taken_wh, fed_in_wh = _sums_wh(
         office, {key: energy for key, energy in energies.items() if key not in aligned.stored}
     )

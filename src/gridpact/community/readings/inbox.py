@@ -157,7 +157,7 @@ def process_inbox(
     """
     from gridpact.community.readings.importer import keep_findings  # `status` needs no reader
 
-    folder, today = office.folder, clock.today(office.settings, now_s)
+    folder, today = office.folder, clock.today(office, now_s)
     make_folder(folder / INBOX)
     held_before = read_list(folder / HELD, HeldFile)
     report = InboxReport({}, [], [], [])

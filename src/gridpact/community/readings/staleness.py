@@ -23,6 +23,7 @@ from gridpact.ledger.days.types import (
     ReportDay,
     SettleDay,
     energy_key,
+    marks_key,
     split_marks,
 )
 from gridpact.ledger.kernel.memory_state import PlainState
@@ -94,7 +95,9 @@ def simulate(office: Office, tasks: Iterable[Task]) -> tuple[PlainState, set[dat
         body, draft, verdict = task.body, state.draft(0), Verdict.ACCEPTED
         payload = task.payload
         if isinstance(payload, MarkedEnergy):
-            payload, _ = split_marks(payload)  # quality marks change no amount
+            payload, marks = split_marks(payload)
+            if isinstance(body, ReportDay):  # in a market, a provisional value replaces no reading
+                draft.put(marks_key(body.participant, MARKET, body.day), marks)
         if isinstance(body, ReportDay) and isinstance(payload, DayEnergy):
             draft.put(energy_key(body.participant, MARKET, body.day), payload)
         elif effect := rules.kinds[task.kind].effect:

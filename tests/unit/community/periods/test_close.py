@@ -7,7 +7,7 @@ from datetime import UTC, date, datetime, timedelta
 import pytest
 from msgspec import structs
 from pypdf import PdfReader
-from tests.support.community_folder import ADA, SUN, TODAY, day_file, join, month, take
+from tests.support.community_folder import ADA, SUN, TODAY, day_file, join, month, new_office, take
 
 from gridpact.community import clock
 from gridpact.community.office import KEY, SETTINGS, Office
@@ -16,7 +16,7 @@ from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close, drafts
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.periods.mail import _message, letters_of
-from gridpact.community.settings import example, read_settings
+from gridpact.community.settings import example
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 
@@ -162,10 +162,10 @@ def test_an_earlier_future_date_does_not_block_later_documents(office):
 
 
 def test_today_is_the_date_in_the_time_zone_of_the_community(tmp_path):
-    path, now_s = tmp_path / SETTINGS, datetime(2026, 6, 30, 22, 30, tzinfo=UTC).timestamp()
+    office, now_s = new_office(tmp_path), datetime(2026, 6, 30, 22, 30, tzinfo=UTC).timestamp()
     for zone, expected in (("Europe/Vienna", date(2026, 7, 1)), ("UTC", date(2026, 6, 30))):
-        path.write_text(example("Sonnfeld", zone, "en"), "utf-8")
-        assert clock.today(read_settings(path), now_s) == expected
+        (office.folder / SETTINGS).write_text(example("Sonnfeld", zone, "en"), "utf-8")
+        assert clock.today(Office.open(office.folder), now_s) == expected
 
 
 def test_a_period_that_holds_only_corrections_cannot_be_skipped(office):

@@ -112,3 +112,19 @@ def test_paying_an_invoice_that_was_set_off_is_an_overpayment(close_june):
 def test_a_payout_that_waits_for_the_debits_is_promised_a_week_later(close_june):
     documents = list_suns(close_june(0.6, payout_after_collection="true"))
     assert [document.due for document in documents] == [date(2026, 7, 17), date(2026, 7, 24)]
+
+
+@pytest.mark.parametrize("together", [True, False])
+def test_a_replacement_names_the_valid_document_of_its_set_off(close_june, together):
+    office = close_june(0.6, netting="true")
+    key, (invoice, credit_note) = unlock(office.folder / KEY), list_suns(office)
+    cancel(office, credit_note.number, key, date(2026, 7, 3))
+    if not together:
+        close_month(office, 6)
+    cancel(office, invoice.number, key, date(2026, 7, 3))
+    close_month(office, 6)
+    new = {document.replaces: document for document in list_suns(office)}
+    assert new[invoice.number].set_off.number == new[credit_note.number].number
+    valid_invoice = new[invoice.number] if together else invoice
+    assert new[credit_note.number].set_off.number == valid_invoice.number
+    check_books(office)

@@ -62,7 +62,7 @@ def confirm_restore(
 
     office = open_office(folder, command)
     restore.confirm_restore(office, last_number)
-    number = Numbering(office, clock.today(office.settings)).take_number()
+    number = Numbering(office, clock.today(office)).take_number()
     typer.echo(f"confirmed; the next document is {number}")
     if last_number:
         typer.echo(

@@ -48,7 +48,7 @@ def books(
     office = open_office(folder)
     records = read_records(office)
     result = compute_result(records, year)
-    files = export_year(office, records, year, out, clock.today(office.settings)) if out else []
+    files = export_year(office, records, year, out, clock.today(office)) if out else []
     if as_json:
         producers = compute_producer_statements(records, year)
         print_records(records, **asdict(result), producers=producers, files=files)
@@ -80,7 +80,7 @@ def account(
     office = open_office(folder)
     records = read_records(office)
     statement = compute_account_statements(records, year)[records.find_member(member)]
-    letter = compose_account_statement(records, statement, clock.today(office.settings))
+    letter = compose_account_statement(records, statement, clock.today(office))
     if pdf:
         write_atomically(pdf, write_pdf(office, letter), OWNER_ONLY)
     if as_json:
@@ -110,7 +110,7 @@ def invoices(
     records = read_records(office)
     rows = [
         row
-        for row in list_invoices(office, records, clock.today(office.settings))
+        for row in list_invoices(office, records, clock.today(office))
         if year in (None, row.day.year) and (row.open_cents or not only_open)
     ]
     if as_json:

@@ -141,7 +141,7 @@ def import_(
         lambda keys: import_of(office, files, keys, estimates=estimate),
         profile_keys(settings or []),
     )
-    require_past(plan, clock.today(office.settings), files)
+    require_past(plan, clock.today(office), files)
     for line in plan.about_files:
         typer.echo(line)
     print_amounts(plan.comparison)
@@ -229,7 +229,7 @@ def close(
     quality = list(map(str, find_period_marks(office, read_people(folder), period).describe()))
     before = {path.name for path in (folder / "documents" / period).glob("*.pdf")}
     with progress_bar("documents", quiet=False) as show:
-        key, today = open_key(office, passphrase_file), clock.today(office.settings)
+        key, today = open_key(office, passphrase_file), clock.today(office)
         pages = close_period(office, period, key, today, show, issue_date=day and day.date())
     for line in quality:
         typer.echo(f"! {line}")
@@ -259,7 +259,7 @@ def cancel(
     output = JsonOutput(command, as_json)
     office = open_office(folder, command)
     page, period = cancel_document(
-        office, number, open_key(office, passphrase_file), clock.today(office.settings)
+        office, number, open_key(office, passphrase_file), clock.today(office)
     )
     typer.echo(f"{number} is cancelled by {page}")
     for item, cents, sent, file, *_ in dues(office):
@@ -310,7 +310,7 @@ def status(folder: Folder) -> None:
         typer.echo(line)
     if own := [person.member.name for person in members if holds_own_key(office, person)]:
         typer.echo(f"members with a key of their own: {', '.join(own)}")
-    for line in open_lines(office, clock.today(office.settings)):
+    for line in open_lines(office, clock.today(office)):
         typer.echo(line)
 
 

@@ -76,8 +76,8 @@ def add(
         message = f"{amount!r} is not a positive amount. Write it like 1250 or 12.50."
         raise InputError([Problem(option, message)])
     office = open_office(folder, command)
-    booked = day.date() if day else clock.today(office.settings)
-    if booked > clock.today(office.settings):
+    booked = day.date() if day else clock.today(office)
+    if booked > clock.today(office):
         raise InputError([Problem("--date", f"{booked} is in the future. Correct the date.")])
     kind = _parse_category(category, vat, neutral)
     _print_entries(office, as_json, add_cash_entry(office, booked, sign * cents, text, kind))

@@ -39,6 +39,6 @@ class JsonOutput:
         from gridpact.community.books.records import read_records
 
         if self._stdout:
-            rows = list_invoices(office, read_records(office), clock.today(office.settings))
+            rows = list_invoices(office, read_records(office), clock.today(office))
             invoices = [row for row in rows if row.number in numbers]
             self.print(currency=office.settings.currency, **values, invoices=invoices)

@@ -113,7 +113,7 @@ def pay(
         )
         raise InputError([Problem("pay", text)])
     office = open_office(folder, None if list_open or list_all else command)
-    today = clock.today(office.settings)
+    today = clock.today(office)
     data: dict[str, object]
     if books:
         references, paid = _split_assignments(meant or ())
@@ -198,7 +198,8 @@ def _prepare(office: Office) -> Output:
     from gridpact.community.payments.batches import prepare
     from gridpact.core.text.amounts import counted
 
-    written, left_out = prepare(office, datetime.now().astimezone())
+    now = clock.now(office) if office.is_rehearsal else datetime.now().astimezone()
+    written, left_out = prepare(office, now)
     printer, refunds = _make_printer(office), unconfirmed_refunds(office)
     lines = [*(f"! {problem}" for problem in left_out), *printer.format_refunds(refunds)]
     if unmatched := sum(entry.state in PENDING for entry in entries_of(office).values()):

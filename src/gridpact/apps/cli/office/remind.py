@@ -49,7 +49,7 @@ def remind(
 
     office = open_office(folder, command)
     records, password = read_records(office), mail_password(password_file)
-    today = clock.today(office.settings)
+    today = clock.today(office)
     plan = reminders.plan_reminders(office, records, today, days)
     if not dry_run:
         reminders.issue_reminders(office, records, plan.reminders)

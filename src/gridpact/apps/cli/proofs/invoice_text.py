@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-from datetime import UTC, datetime
 from decimal import Decimal, InvalidOperation
 from typing import TYPE_CHECKING
 
-from gridpact.core.model import LineKind
+from gridpact.community.bill_items import classify_line, get_day
 from gridpact.ledger.kernel.proofs import ProofError
 
 if TYPE_CHECKING:
@@ -19,6 +18,8 @@ if TYPE_CHECKING:
 
 INVOICES, CANCELLATIONS = {"380", "381"}, {"381", "261"}
 """EN 16931 document type codes; the cancellation of an invoice is in both sets."""
+CHARGES = "market charges"
+"""The part of a total that a market billed for anything but energy between members."""
 
 
 def document_texts(
@@ -33,7 +34,7 @@ def document_texts(
         sources: proved bills of a former period length that hold days of the document.
 
     Raises:
-        ProofError: the document's energy differs from the bill, or its parts do not add up.
+        ProofError: energy or market charges differ from the bill, or its parts do not add up.
     """
     root = _parse_xml(xml)
     key_kind, _, member_period = statement.key.partition("/")
@@ -52,11 +53,14 @@ def document_texts(
     if not re.fullmatch("[A-Z]{3}", currency) or ledger_currency not in {"", currency}:
         raise ProofError(f"the invoice data cannot be read: wrong currency {currency!r}")
     rows = root.findall(".//{*}IncludedSupplyChainTradeLineItem")
-    parts = dict.fromkeys(("energy", "corrections", "fee"), Decimal(0))
+    parts = dict.fromkeys(("energy", CHARGES, "corrections", "fee"), Decimal(0))
+    purpose = "invoice" if kind in INVOICES else "self_billed"
     for row in rows:
         is_early = "" < text("BillingSpecifiedPeriod/DateTimeString", row) < first_day
         is_energy = row.find(".//{*}BilledQuantity[@unitCode='KWH']") is not None
-        part = ("corrections" if is_early else "energy") if is_energy else "fee"
+        item = text("SellerAssignedID", row) or ("energy" if is_energy else "")
+        purpose = "penalties" if item == "penalty" and kind in INVOICES else purpose
+        part = _name_part(item, is_early=is_early) if item else "fee"
         parts[part] += _parse_amount(text("LineTotalAmount", row))
     parts["VAT"] = _parse_amount(text("TaxTotalAmount") or "0")
     sum_of_parts, total = sum(parts.values()), _parse_amount(text("GrandTotalAmount"))
@@ -67,8 +71,8 @@ def document_texts(
     if first_day != _format_first_day(period):
         raise ProofError(f"{number} begins on {first_day}, its proof is of {period}")
 
-    proved = dict.fromkeys(("energy", "corrections"), Decimal(0))
-    billed, sign = (LineKind.PURCHASE, -1) if kind in INVOICES else (LineKind.SALE, 1)
+    proved = dict.fromkeys(("energy", CHARGES, "corrections"), Decimal(0))
+    sign = -1 if kind in INVOICES else 1
     bills = {bill.key: bill for bill in (*sources, statement)}
     if any(not key.startswith(f"bill/{member}/") for key in bills):
         raise ProofError(f"{number} contains the proof of another member's bill")
@@ -81,19 +85,19 @@ def document_texts(
     for key, bill in bills.items():
         has_corrections = _format_first_day(key.rpartition("/")[2]) >= first_day
         for line in bill.lines:
-            if line.kind != billed:
+            target = classify_line(line)
+            if target is None or target[0] != purpose:
                 continue
-            day = f"{datetime.fromtimestamp(line.slot_start_s, UTC):%Y%m%d}"
-            part = "corrections" if day < first_day else "energy"
-            if day[:6] <= last_month and (has_corrections or part == "energy"):
+            day = f"{get_day(line):%Y%m%d}"
+            part = _name_part(target[1], is_early=day < first_day)
+            if day[:6] <= last_month and (has_corrections or day >= first_day):
                 proved[part] += Decimal(sign * line.amount_nano).scaleb(-9)
     cents = Decimal(len(rows)).scaleb(-2)  # each row is rounded
     other = {part: parts[part] - amount for part, amount in proved.items()}
-    if abs(other["energy"]) >= cents and not old:
-        amounts = (
-            f"{parts['energy']} {currency}, that on the ledger {proved['energy']:.2f} {currency}"
-        )
-        raise ProofError(f"the energy on {number} is {amounts}")
+    for part, subject in (("energy", "the energy"), (CHARGES, f"the sum of {CHARGES}")):
+        if abs(other[part]) >= cents and not old:
+            amounts = f"{parts[part]} {currency}, that on the ledger {proved[part]:.2f} {currency}"
+            raise ProofError(f"{subject} on {number} is {amounts}")
 
     name = text(f"{'Buyer' if kind in INVOICES else 'Seller'}TradeParty/Name")
     verb = "takes back" if kind in CANCELLATIONS else "replaces"
@@ -116,6 +120,12 @@ def document_texts(
     return (
         texts if changed else [*texts, "if something is corrected later, a later document has it"]
     )
+
+
+def _name_part(item: str, *, is_early: bool) -> str:
+    if is_early:
+        return "corrections"
+    return "energy" if item == "energy" else CHARGES
 
 
 def _parse_xml(xml: bytes) -> _Element:

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from array import array
-from datetime import UTC, datetime
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.day_chart import DayCurve
+from gridpact.community.bill_items import classify_line, get_day, get_energy_wh
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import MARKET
-from gridpact.core.model import LineKind, Verdict
+from gridpact.community.readings.staleness import simulate
+from gridpact.core.model import Verdict
 from gridpact.core.units import floor_divide, money_nano
+from gridpact.ledger.days.corrections import divide_day
+from gridpact.ledger.days.intervals import DayReadings
+from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
@@ -46,6 +50,7 @@ class Energies:
         self._open_days = office.open_days()
         # Caching a method would keep the whole office in memory after the files have changed.
         self._split = lru_cache(DAYS_KEPT)(partial(_split, office))
+        self._divide = lru_cache(DAYS_KEPT)(partial(_divide, office))
 
     def days_of(self, member: str) -> list[date]:
         """Return the settled days on which a member took part and whose readings still exist."""
@@ -57,6 +62,8 @@ class Energies:
 
     def curve(self, member: str, day: date) -> DayCurve | None:
         """Return a member's energy of a settled day by interval; None without readings."""
+        if self._office.is_trading:
+            return self._divide(day).get(member)
         own = energy_of(self._office, member, day)
         by_point = self._split(day) if own is not None else {}
         points = [energy for energy in own.points if energy.point in by_point] if own else []
@@ -78,6 +85,25 @@ class Energies:
             substitute=tuple(sorted({index for point in points for index in point.substitute})),
             provisional=tuple(sorted({index for point in points for index in point.provisional})),
         )
+
+
+def _divide(office: Office, day: date) -> dict[str, DayCurve]:
+    """Divide a market's billed day among its members, slot by slot as the ledger does."""
+    prices = office.value(day_prices_key(MARKET, day.isoformat()), DayPrices)
+    if prices is None:
+        return {}
+    draft = simulate(office, ())[0].draft(0)
+    divided = divide_day(draft, office.market, DayReadings.read(draft, MARKET, prices))
+    return {
+        member: DayCurve(
+            array("q", (share.energy.import_wh for share in shares)),
+            array("q", (share.bought.total_wh for share in shares)),
+            array("q", (share.energy.export_wh for share in shares)),
+            array("q", (share.sold.total_wh for share in shares)),
+            estimated=tuple(index for index, share in enumerate(shares) if share.energy.estimated),
+        )
+        for member, shares in divided.corrected.items()
+    }
 
 
 def _split(office: Office, day: date) -> dict[str, tuple[array[int], ...]]:
@@ -120,19 +146,23 @@ def gain_nano(lines: Sequence[BillLine], settings: Settings, member_vat: str) ->
     """
     gain = 0
     for line in lines:
-        if line.kind in {LineKind.PURCHASE, LineKind.SALE}:
-            sign = -1 if line.correction < 0 else 1
-            day = datetime.fromtimestamp(line.slot_start_s, UTC).date()
-            sold = line.kind == LineKind.SALE
-            price = settings.prices.get_comparison(day).get_price(delivered=sold)
-            elsewhere_nano = sign * money_nano(price, line.energy_wh)
+        purpose, item = classify_line(line) or (None, None)
+        if item in {None, "grid-energy", "network-fee"}:  # the comparison prices include these
+            continue
+        day, sold = get_day(line), purpose == "self_billed"
+        rate_permille = elsewhere_nano = 0
+        if item != "penalty":
             status = member_vat if sold else settings.vat
             vat = settings.general_profile.get_vat(status, day, settings.language)
-            # The feed-in tariff is without VAT like the ledger's amounts; retail prices include it.
-            net_nano = line.amount_nano - elsewhere_nano if sold else line.amount_nano
-            gain += floor_divide(net_nano * (1000 + vat.rate_permille), 1000)
-            if not sold:
-                gain += elsewhere_nano
+            rate_permille = vat.rate_permille
+        if item == "energy":
+            price = settings.prices.get_comparison(day).get_price(delivered=sold)
+            elsewhere_nano = money_nano(price, get_energy_wh(line))
+        # The feed-in tariff is without VAT like the ledger's amounts; retail prices include it.
+        net_nano = line.amount_nano - elsewhere_nano if sold else line.amount_nano
+        gain += floor_divide(net_nano * (1000 + rate_permille), 1000)
+        if not sold:
+            gain += elsewhere_nano
     return gain
 
 

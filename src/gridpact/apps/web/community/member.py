@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from datetime import date, datetime, timedelta
+from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any
 
 from litestar import Request, Response, get
@@ -18,6 +18,7 @@ from gridpact.apps.web.day_chart import DayCurve, day_chart
 from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import Visit, only, visit_of
 from gridpact.apps.web.site import Link, Part
+from gridpact.community import clock
 from gridpact.community.office import INTERVAL_S
 from gridpact.core.errors import InputError
 from gridpact.core.model import LineKind
@@ -75,7 +76,7 @@ def _render_page(
 def _render_today(visit: Visit, copy: Copy, devices: Devices, person: Person) -> Html:
     """Render today's readings from the member's own device; empty if there are none."""
     words, zone = visit.words, copy.office.settings.zone
-    day = datetime.fromtimestamp(visit.site.now_s(), zone).date()
+    day = clock.today(copy.office, visit.site.now_s())
     first_s, end_s = (midnight_s(day + timedelta(days=n), zone) for n in (0, 1))
     readings = {reading.start_s: reading for reading in devices.seen(person.id, first_s)}
     if not readings:

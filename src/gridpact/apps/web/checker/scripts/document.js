@@ -3,7 +3,12 @@
 import { must } from "./refusal.js";
 
 const INVOICES = ["380", "381"], CANCELLATIONS = ["381", "261"];
-const PURCHASE = 1n, SALE = 2n;
+/** The document of each kind of line; a premium goes by its direction. */
+const PURPOSES = {
+  1: "invoice", 2: "credit", 3: "invoice", 4: "invoice", 5: "credit", 10: "invoice",
+  11: "penalties",
+};
+const PREMIUM = 14n, ENERGY_KINDS = [1n, 2n];
 const NANO_PER_CENT = 10n ** 7n;
 
 function readable(holds, what) {
@@ -41,14 +46,24 @@ function nano(text) {
   return BigInt(`${sign}${units}${fraction.padEnd(9, "0")}`);
 }
 
+const partOf = (isEnergy, isEarly) => (isEarly ? "corrections" : isEnergy ? "energy" : "charges");
+
+/** Return the document of a ledger line, as `gridpact.community.bill_items` does. */
+function purposeOf({ start, kind, reference }) {
+  if (!start) return "";
+  if (kind !== PREMIUM) return PURPOSES[kind];
+  return reference.endsWith("-received") ? "credit" : "invoice";
+}
+
 /** Add up the rows by what they are for. */
 function partsOf(rows, firstDay) {
-  const parts = { energy: 0n, corrections: 0n, fee: 0n };
+  const parts = { energy: 0n, charges: 0n, corrections: 0n, fee: 0n };
   for (const row of rows) {
     const start = say(row, "BillingSpecifiedPeriod/DateTimeString");
     const quantity = first(row, ["BilledQuantity"]);
-    const energy = start && start < firstDay ? "corrections" : "energy";
-    const part = quantity?.getAttribute("unitCode") === "KWH" ? energy : "fee";
+    const isEnergy = quantity?.getAttribute("unitCode") === "KWH";
+    const item = say(row, "SellerAssignedID") || (isEnergy ? "energy" : "");
+    const part = item ? partOf(item === "energy", start && start < firstDay) : "fee";
     parts[part] += nano(say(row, "LineTotalAmount"));
   }
   return parts;
@@ -96,7 +111,9 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = []) {
     `${number} begins on ${firstDay}, its proof is of ${proved.period}`);
 
   const isInvoice = INVOICES.includes(type);
-  const shown = { energy: 0n, corrections: 0n };
+  const hasPenalties = rows.some((row) => say(row, "SellerAssignedID") === "penalty");
+  const purpose = isInvoice ? (hasPenalties ? "penalties" : "invoice") : "credit";
+  const shown = { energy: 0n, charges: 0n, corrections: 0n };
   must(sources.every((bill) => bill.member === proved.member), "forged",
     `${number} contains the proof of another member's bill`);
   const bills = new Map([...sources, proved].map((bill) => [bill.period, bill]));
@@ -105,10 +122,10 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = []) {
   const rowDays = rows.map((row) => say(row, "BillingSpecifiedPeriod/DateTimeString"));
   const lastMonth = [lastDay || "999912", firstDay, ...rowDays].sort().pop().slice(0, 6);
   const lines = [...bills.values()].flatMap((bill) => bill.lines.filter((line) =>
-    line.kind === (isInvoice ? PURCHASE : SALE) && dayOf(line).slice(0, 6) <= lastMonth
+    purposeOf(line) === purpose && dayOf(line).slice(0, 6) <= lastMonth
       && (beginning(bill.period) >= firstDay || dayOf(line) >= firstDay)));
   for (const line of lines) {
-    const part = dayOf(line) < firstDay ? "corrections" : "energy";
+    const part = partOf(ENERGY_KINDS.includes(line.kind), dayOf(line) < firstDay);
     shown[part] += isInvoice ? -line.amount : line.amount;
   }
   const cents = BigInt(rows.length) * NANO_PER_CENT; // each row is rounded
@@ -121,6 +138,10 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = []) {
     `the energy on ${number} is ${money(parts.energy)}, ` +
       `that on the ledger ${money(shown.energy)}`,
     { here: parts.energy, there: shown.energy, currency });
+  must(!("charges" in open) || old, "other-charges",
+    `the sum of market charges on ${number} is ${money(parts.charges)}, ` +
+      `that on the ledger ${money(shown.charges)}`,
+    { here: parts.charges, there: shown.charges, currency });
   return {
     number, isInvoice, old, firstDay, total, parts, proved: shown, open, lines, currency,
     name: say(tree, `${isInvoice ? "Buyer" : "Seller"}TradeParty/Name`),

@@ -39,8 +39,9 @@ function ofDocument(found) {
   const relation = paper.old && say(paper.cancels ? "takes_back" : "replaces", { old: paper.old });
   const isOpen = Object.keys(paper.open).length > 0;
   const hasEnergy = paper.proved.energy || paper.proved.corrections;
-  const title = isOpen ? "partly" : hasEnergy ? "proved" : "proved_none";
-  const text = isOpen ? "partly_text" : hasEnergy ? "proved_text" : "";
+  const proved = paper.proved.charges ? "proved_charges" : hasEnergy ? "proved" : "proved_none";
+  const title = isOpen ? "partly" : proved;
+  const text = isOpen ? "partly_text" : proved === "proved" ? "proved_text" : "";
   const whose = say("in_record", { name: paper.name, member });
   return [
     verdict(isOpen ? "partly" : "proved", say(title), text && say(text), relation),

@@ -13,12 +13,19 @@ from gridpact.apps.web.community.office.components import button, button_link, f
 from gridpact.apps.web.community.office.context import today_of
 from gridpact.apps.web.community.office.drafts import PATH, drafts_of, hash_drafts
 from gridpact.apps.web.community.office.jobs import PageError
-from gridpact.apps.web.community.office.periods import TO_CLOSE, Period, State, periods_of
+from gridpact.apps.web.community.office.periods import (
+    TO_CLOSE,
+    Period,
+    State,
+    list_open_days,
+    periods_of,
+)
 from gridpact.apps.web.community.office.progress import to_job
 from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import visit_of
 from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import read_bills
+from gridpact.community.periods.market_days import explain_open_days
 from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.core.text.markup import Html, joined, tag
 
@@ -101,6 +108,9 @@ def _period_row(words: Words, copy: Copy, period: Period) -> Html:
     text = joined(tag("b", name), " ", words(f"office.closing.{period.state}"))
     if period.state is State.PROVISIONAL:
         reasons = explain_wait_for_final_values(copy.office, copy.members, period.name)
+        text = joined(text, " ", " ".join(map(words.translator.render, reasons)))
+    if period.state is State.NOT_FINAL:
+        reasons = list(explain_open_days(copy.office, list_open_days(copy, period.name)))
         text = joined(text, " ", " ".join(map(words.translator.render, reasons)))
     if period.state in TO_CLOSE:
         step = close_button(words, period)

@@ -28,9 +28,9 @@ class Workplace:
 
 def now_of(visit: Visit, copy: Copy) -> datetime:
     """Return the current time in the community's time zone."""
-    return datetime.fromtimestamp(visit.site.now_s(), copy.office.settings.zone)
+    return clock.now(copy.office, visit.site.now_s())
 
 
 def today_of(visit: Visit, copy: Copy) -> date:
     """Return the community's current date."""
-    return clock.today(copy.office.settings, visit.site.now_s())
+    return clock.today(copy.office, visit.site.now_s())

@@ -91,9 +91,9 @@ def _list_tasks(workplace: Workplace, visit: Visit, copy: Copy) -> Iterator[tupl
         if period.state in TO_CLOSE and job is None:  # the job may be closing this period
             name = words.writing.period(period.first_day, period.last_day)
             yield words(f"office.todo.{period.state}", name), close_button(words, period)
-        elif period.state is State.PROVISIONAL:
+        elif period.state in {State.PROVISIONAL, State.NOT_FINAL}:
             name = words.writing.period(period.first_day, period.last_day)
-            text = f"{name} {words('office.closing.provisional')}"
+            text = f"{name} {words(f'office.closing.{period.state}')}"
             yield text, button_link(words("office.closing.link"), "/office/closing")
     for text in missing(visit, copy):
         yield text, button_link(words("office.readings.send"), "/office/readings")

@@ -23,7 +23,7 @@ from gridpact.apps.web.layout import page
 from gridpact.apps.web.request_context import visit_of
 from gridpact.community.invoicing import write_pdf
 from gridpact.community.invoicing.labels import name_kind
-from gridpact.community.periods.close import drafts
+from gridpact.community.periods.close import preview
 from gridpact.community.readings.quality import find_period_marks
 from gridpact.core.codec import sha256
 from gridpact.core.text.markup import Html, tag
@@ -78,8 +78,8 @@ def draft_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
         documents = await sync_to_thread(drafts_of, copy.office, name, today_of(visit, copy))
         if not 0 <= place < len(documents):
             raise NotFoundException
-        preview = dataclasses.replace(documents[place], number="", check_code="")
-        data = await sync_to_thread(write_pdf, preview)
+        draft = dataclasses.replace(documents[place], number="", check_code="")
+        data = await sync_to_thread(write_pdf, draft)
         return Response(data, media_type="application/pdf")
 
     return [preview_period, send_draft]
@@ -87,7 +87,7 @@ def draft_pages(workplace: Workplace) -> list[HTTPRouteHandler]:
 
 def drafts_of(office: Office, period: str, today: date) -> list[Document]:
     """Return the documents that closing a period would issue."""
-    return [paper for bill in drafts(office, period, today) for paper in bill.documents]
+    return [paper for bill in preview(office, period, today) for paper in bill.documents]
 
 
 def hash_drafts(documents: Sequence[Document]) -> str:

@@ -95,7 +95,7 @@ def gains_cents(issued: Sequence[ClosedBill]) -> dict[str, int]:
             if paper.cancels or paper.number in cancelled:
                 continue
             elsewhere, total = paper.elsewhere_cents, paper.total_cents
-            if elsewhere is None and total < 0:  # refunds an earlier excess
+            if elsewhere is None and total < 0 and paper.purpose != "penalties":  # a refund
                 continue
             gain = (elsewhere or 0) - total
             cents_by_member[bill.member] = cents_by_member.get(bill.member, 0) + (

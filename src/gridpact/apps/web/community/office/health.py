@@ -8,7 +8,6 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.audit_page import PATH as AUDIT
-from gridpact.apps.web.community.office.context import now_of
 from gridpact.apps.web.community.replays import FILE, Finding
 from gridpact.community.backup import LAST, Backup
 from gridpact.community.json_lists import read_list
@@ -45,7 +44,8 @@ def health(visit: Visit, copy: Copy) -> Html:
 def _list_status_lines(visit: Visit, copy: Copy) -> Iterator[tuple[str, str, bool]]:
     """Yield the key, the text and a warning flag of each status line."""
     words, folder, zone = visit.words, copy.office.folder, copy.office.settings.zone
-    writing, now = words.writing, now_of(visit, copy)
+    # Backups are dated by the wall clock, even in a rehearsal.
+    writing, now = words.writing, datetime.fromtimestamp(visit.site.now_s(), zone)
     if settled := copy.office.open_days():
         yield "settled", writing.day(settled[-1]), False
     if backups := read_list(folder / LAST, Backup):

@@ -17,6 +17,7 @@ from litestar.response import Redirect
 
 from gridpact.apps.web.community.office.components import bullets, button, reasons
 from gridpact.community import clock
+from gridpact.community.periods.market_days import list_unbilled_days, plan_day_billing
 from gridpact.community.readings.formats import (
     describe_columns,
     forget_format,
@@ -73,12 +74,21 @@ class InboxWatcher:
         while self._jobs.can_write and not stop.is_set():
             try:
                 await self.poll(time.time())
+                await self.bill_final_days()
             except GridpactError as error:  # such as another command's lock; the next poll retries
                 _log.warning("inbox not processed", reason=str(error))
             except Exception:  # noqa: BLE001 - a bug is logged, and must not end the watching
                 _log.exception("inbox not processed")
             with suppress(TimeoutError):
                 await asyncio.wait_for(stop.wait(), POLL_S)
+
+    async def bill_final_days(self) -> None:
+        """Bill a market's newly final days, so that members see them without an import."""
+        if self._jobs.running is None and list_unbilled_days((await self._source.copy()).office):
+            await sync_to_thread(
+                self._jobs.run_now,
+                lambda office, key: office.write(plan_day_billing(office, recheck=False), key),
+            )
 
     async def poll(self, now_s: float) -> None:
         """Process the inbox, unless nothing has changed since the last pass."""
@@ -90,7 +100,7 @@ class InboxWatcher:
             return
         copy = await self._source.copy()
         formats = {path: path.stat().st_mtime_ns for path in list_format_files(folder).values()}
-        today = clock.today(copy.office.settings, now_s)
+        today = clock.today(copy.office, now_s)
         inputs = files, formats, copy.marks, today, list_held(folder)
         if inputs != self._processed:
             await sync_to_thread(

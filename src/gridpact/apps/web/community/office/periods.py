@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.periods.close import days_to_settle
 from gridpact.community.periods.issue_log import DOCUMENTS, exclude_forgotten, list_unreplaced
+from gridpact.community.periods.market_days import get_first_day, list_unbilled_days
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.readings.quality import explain_wait_for_final_values
 
@@ -24,6 +25,8 @@ class State(StrEnum):
     RUNNING = "running"
     WAITING = "waiting"
     """The period has ended, but readings are missing."""
+    NOT_FINAL = "not_final"
+    """The period has ended, but the market has not finished all its days."""
     PROVISIONAL = "provisional"
     """All readings are there, but the settings require final values."""
     READY = "ready"
@@ -51,6 +54,8 @@ def periods_of(copy: Copy, today: date) -> Iterator[Period]:
     office, settings = copy.office, copy.office.settings
     plans = copy.plans
     firsts = [*days_with_readings(office)[:1], *(settings.days_of(name)[0] for name in plans)]
+    if office.is_trading:
+        firsts = [get_first_day(office)]
     last_day = today
     while firsts and last_day >= min(firsts):
         name = settings.period(last_day)
@@ -58,6 +63,12 @@ def periods_of(copy: Copy, today: date) -> Iterator[Period]:
         papers = plans.get(name, [])
         yield Period(name, first_day, last_day, _find_state(copy, name, papers, today), papers)
         last_day = first_day - timedelta(days=1)
+
+
+def list_open_days(copy: Copy, name: str) -> list[date]:
+    """Return the days for which a period waits; closing bills a market's final days itself."""
+    final = set(list_unbilled_days(copy.office))
+    return [day for day in days_to_settle(copy.office, copy.members, name) if day not in final]
 
 
 def _find_state(copy: Copy, name: str, papers: Sequence[ClosedBill], today: date) -> State:
@@ -74,7 +85,7 @@ def _find_state(copy: Copy, name: str, papers: Sequence[ClosedBill], today: date
         return State.REPLACING if replaces else State.ISSUED
     if office.settings.days_of(name)[1] >= today:
         return State.RUNNING
-    if days_to_settle(office, copy.members, name):
-        return State.WAITING
+    if list_open_days(copy, name):
+        return State.NOT_FINAL if office.is_trading else State.WAITING
     waits = explain_wait_for_final_values(office, copy.members, name)
     return State.PROVISIONAL if waits else State.READY

@@ -26,7 +26,7 @@ NAMES = (*ENERGY_PRICES, FEE)
 _TYPED = re.compile(r"\d{1,7}([.,]\d{1,4})?", re.ASCII)
 
 
-def price_fields(words: Words, prices: Prices, unbilled: date | None, proposed: date) -> Html:
+def price_fields(words: Words, settings: Settings, unbilled: date | None, proposed: date) -> Html:
     """Render a field for each price and one for the effective date of changes.
 
     Args:
@@ -39,17 +39,22 @@ def price_fields(words: Words, prices: Prices, unbilled: date | None, proposed: 
             name,
             inputmode="decimal",
             required=True,
-            value=f"{list_steps(prices, name)[-1][1]:f}".replace(
+            value=f"{list_steps(settings.prices, name)[-1][1]:f}".replace(
                 ".", "," if words.language == "de" else "."
             ),
         )
-        for name in NAMES
+        for name in _list_names(settings)
     ]
     if unbilled is not None:
         first, usual = unbilled.isoformat(), max(unbilled, proposed).isoformat()
         since = field(words("office.settings.since"), "since", "date", value=usual, min=first)
         fields.append(since)
     return joined(*fields)
+
+
+def _list_names(settings: Settings) -> tuple[str, ...]:
+    """Return the editable prices; those of a market are terms on its ledger."""
+    return (FEE,) if settings.is_trading else NAMES
 
 
 def with_prices(
@@ -74,7 +79,7 @@ def _list_changes(
     settings: Settings, typed: Mapping[str, str], unbilled: date | None
 ) -> Iterator[tuple[str, str]]:
     prices, profile = settings.prices, settings.general_profile
-    for name in NAMES:
+    for name in _list_names(settings):
         value = typed.get(name, "").strip()
         if not _TYPED.fullmatch(value):
             raise PageError("office.settings.no_number", value)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import closing
-from datetime import date, datetime, timedelta
+from datetime import date, timedelta
 from decimal import Decimal
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -31,6 +31,7 @@ from gridpact.apps.web.community.office.progress import to_job
 from gridpact.apps.web.community.office.sender_fields import sender_fields, with_sender
 from gridpact.apps.web.layout import form, page
 from gridpact.apps.web.request_context import visit_of
+from gridpact.community import clock
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, check_currency
 from gridpact.community.readings.gaps import days_with_readings
@@ -153,9 +154,7 @@ def _render_page(
         else form(
             f"{PATH}/prices",
             words("office.settings.save"),
-            price_fields(
-                words, settings.prices, _find_unbilled_day(office), _propose_day(visit, office)
-            ),
+            price_fields(words, settings, _find_unbilled_day(office), _propose_day(visit, office)),
             before,
         ),
         tag("p", words("office.settings.note"), class_="note"),
@@ -194,7 +193,7 @@ def _propose_day(visit: Visit, office: Office) -> date:
     if first_unbilled_day(office) == FIRST_DATE:
         return FIRST_DATE
     settings = office.settings
-    today = datetime.fromtimestamp(visit.site.now_s(), settings.zone).date()
+    today = clock.today(office, visit.site.now_s())
     first, last = settings.days_of(settings.period(today))
     return today if today == first else last + timedelta(days=1)
 

@@ -1,0 +1,52 @@
+"""The document and the item under which each line of a ledger bill is invoiced."""
+
+from __future__ import annotations
+
+from datetime import UTC, date, datetime
+from typing import TYPE_CHECKING
+
+from gridpact.core.model import BillLine, LineKind
+
+if TYPE_CHECKING:
+    from gridpact.community.invoicing.types import Item, Purpose
+
+_FIXED: dict[LineKind, tuple[Purpose, Item]] = {
+    LineKind.PURCHASE: ("invoice", "energy"),
+    LineKind.SALE: ("self_billed", "energy"),
+    LineKind.GRID_IMPORT: ("invoice", "grid-energy"),
+    LineKind.GRID_EXPORT: ("self_billed", "grid-energy"),
+    LineKind.NETWORK_FEE: ("invoice", "network-fee"),
+    LineKind.HANDLING_FEE: ("invoice", "handling-fee"),
+    LineKind.DAMAGES: ("penalties", "penalty"),
+}
+"""The kinds of line on a period's bill, apart from premiums."""
+
+
+def classify_line(line: BillLine) -> tuple[Purpose, Item] | None:
+    """Return the document and the item of a line.
+
+    Returns:
+        None for a line without a day, with which closing adds fees and taxes to a bill.
+    """
+    if not line.slot_start_s:
+        return None
+    if line.kind == LineKind.PREMIUM:
+        sells = line.reference.endswith("-received")
+        return "self_billed" if sells else "invoice", "certificates"
+    return _FIXED.get(line.kind)
+
+
+def get_purpose(line: BillLine) -> Purpose | None:
+    """Return the document on which a line is invoiced, as `classify_line`."""
+    target = classify_line(line)
+    return target[0] if target else None
+
+
+def get_day(line: BillLine) -> date:
+    """Return the day of a line on a period's bill."""
+    return datetime.fromtimestamp(line.slot_start_s, UTC).date()
+
+
+def get_energy_wh(line: BillLine) -> int:
+    """Return the energy that a line bills; it is negative if the line reverses an earlier one."""
+    return -line.energy_wh if line.correction < 0 else line.energy_wh

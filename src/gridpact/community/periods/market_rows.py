@@ -1,0 +1,137 @@
+"""The rows of a trading community's documents: one for each item, at its mean price."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from itertools import groupby
+from typing import TYPE_CHECKING, get_args
+
+from gridpact.community.bill_items import classify_line, get_day, get_energy_wh
+from gridpact.community.invoicing.types import NANO_PER_CENT, Item
+from gridpact.community.periods.billing import Row
+from gridpact.core.text.translation import Message
+from gridpact.core.units import floor_divide, money_nano
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+    from datetime import date
+
+    from gridpact.community.billing_calendar import BillingCalendar
+    from gridpact.community.invoicing.types import Purpose, Vat
+    from gridpact.core.model import BillLine
+    from gridpact.core.text.translation import Translator
+
+_TEXTS: dict[tuple[Purpose, Item], Message] = {
+    ("invoice", "energy"): Message("Energy bought", context="invoice row"),
+    ("self_billed", "energy"): Message("Energy sold", context="invoice row"),
+    ("invoice", "certificates"): Message("Green certificates bought"),
+    ("self_billed", "certificates"): Message("Green certificates sold"),
+    ("invoice", "grid-energy"): Message("Energy from the grid"),
+    ("self_billed", "grid-energy"): Message("Energy fed into the grid"),
+    ("invoice", "network-fee"): Message("Network fee"),
+    ("invoice", "handling-fee"): Message("Fees for contracts"),
+    ("penalties", "penalty"): Message("Penalties and damages, less those owed to you"),
+}
+_LUMP_SUMS = {"handling-fee", "penalty"}
+
+
+def sum_market_rows(
+    lines: Sequence[BillLine],
+    purpose: Purpose,
+    period: str,
+    calendar: BillingCalendar,
+    translator: Translator,
+    get_vat: Callable[[date], Vat],
+) -> list[Row]:
+    """Add up the lines of one document by period, VAT rate and item.
+
+    An earlier period gets one row that reverses what was billed and one with the new amount,
+    because the mean price of their difference would mean nothing.
+    """
+
+    def get_span(line: BillLine) -> tuple[str, Vat]:
+        return calendar.name_period(get_day(line)), get_vat(get_day(line))
+
+    rows: list[Row] = []
+    corrections: list[Row] = []
+    for (name, vat), span in groupby(sorted(lines, key=get_day), get_span):
+        by_item: dict[tuple[Purpose, Item] | None, list[BillLine]] = defaultdict(list)
+        for line in span:
+            by_item[classify_line(line)].append(line)
+        for item in get_args(Item):
+            if not (group := by_item[purpose, item]):
+                continue
+            text = _TEXTS[purpose, item]
+            if name == period:
+                for label, part in _split_shared(group, text, item):
+                    rows += _price(part, label, purpose, item, vat, translator)
+                continue
+            span_name = translator.format_period(*calendar.days_of(name))
+            reversals, replacements = _split_corrections(group)
+            before = Message("Correction of {period}: {item}, before", period=span_name, item=text)
+            after = Message("Correction of {period}: {item}, now", period=span_name, item=text)
+            corrections += _price(reversals, before, purpose, item, vat, translator)
+            corrections += _price(replacements, after, purpose, item, vat, translator)
+    return rows + corrections
+
+
+def _split_shared(
+    lines: Sequence[BillLine], text: Message, item: Item
+) -> list[tuple[Message, Sequence[BillLine]]]:
+    """Separate contracted energy from the remainder, whose price no limit of the member binds."""
+    if item != "energy":
+        return [(text, lines)]
+    traded = [line for line in lines if not line.reference.endswith(".shared")]
+    shared = [line for line in lines if line.reference.endswith(".shared")]
+    return [
+        (Message("{item} by contract", item=text), traded),
+        (Message("{item} without a contract", item=text), shared),
+    ]
+
+
+def _split_corrections(lines: Sequence[BillLine]) -> tuple[list[BillLine], list[BillLine]]:
+    """Return reversals and replacements, without the versions that were never invoiced."""
+    reversals: list[BillLine] = []
+    replacements = [line for line in lines if line.correction >= 0]
+    for line in (line for line in lines if line.correction < 0):
+        original = line.slot_start_s, line.kind, line.energy_wh, -line.amount_nano
+        for other in replacements:
+            if (other.slot_start_s, other.kind, other.energy_wh, other.amount_nano) == original:
+                replacements.remove(other)
+                break
+        else:
+            reversals.append(line)
+    return reversals, replacements
+
+
+def _price(
+    lines: Sequence[BillLine],
+    text: Message,
+    purpose: Purpose,
+    item: Item,
+    vat: Vat,
+    translator: Translator,
+) -> Iterator[Row]:
+    """Yield rows whose quantities times prices give the lines' amount to within half a cent."""
+    if not lines:
+        return
+    sign = 1 if purpose == "self_billed" else -1
+    amount_nano = sign * sum(line.amount_nano for line in lines)
+    energy_wh = 0 if item in _LUMP_SUMS else sum(map(get_energy_wh, lines))
+    span = get_day(lines[0]), get_day(lines[-1])
+    if energy_wh:
+        # EN 16931 has no negative prices, so a negative mean price becomes a lump sum below.
+        price_micro = max(0, _divide_to_nearest(amount_nano, energy_wh))
+        yield Row(translator.render(text), energy_wh, price_micro, *span, vat=vat, item=item)
+        amount_nano -= money_nano(price_micro, energy_wh)
+        text = Message("{item}: difference to the printed price", item=text)
+    if cents := floor_divide(abs(amount_nano) + NANO_PER_CENT // 2, NANO_PER_CENT):
+        count_milli = 1000 if amount_nano > 0 else -1000
+        price_micro = cents * NANO_PER_CENT // 1000
+        yield Row(translator.render(text), count_milli, price_micro, *span, "piece", vat, item=item)
+
+
+def _divide_to_nearest(amount_nano: int, energy_wh: int) -> int:
+    """Return the mean price in millionths per kWh; a reversal gets the price of its original."""
+    sign = 1 if energy_wh > 0 else -1
+    return floor_divide(sign * (2 * amount_nano + energy_wh), 2 * abs(energy_wh))
