@@ -64,7 +64,7 @@ def replace_member_key(
     people = [new if other is person else other for other in people]
     write_people(office.folder, people)
     office.finish(key)
-    office.write([_plan_key_change(new)], key)
+    office.write([plan_key_change(new)], key)
     return new
 
 
@@ -80,7 +80,7 @@ def key_changes(office: Office, people: Sequence[Person]) -> list[Task]:
             continue
         stored = office.value(member_key_key(person.id, MARKET), MemberKey)
         if _get_target_key(person) != (stored or MemberKey(party.public_key, 0)):
-            tasks.append(_plan_key_change(person))
+            tasks.append(plan_key_change(person))
     return tasks
 
 
@@ -88,7 +88,8 @@ def _get_target_key(person: Person) -> MemberKey:
     return MemberKey(bytes.fromhex(person.public_key), int(not person.sealed_key))
 
 
-def _plan_key_change(person: Person) -> Task:
+def plan_key_change(person: Person) -> Task:
+    """Return the transaction that records a member's key and who holds it."""
     wanted = _get_target_key(person)
     body = SetMemberKey(MARKET, person.id, wanted.public_key, wanted.own, 0)
     return Task(Kind.MEMBER_KEY, body, None, f"key of {person.member.name}")

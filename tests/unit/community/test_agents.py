@@ -1,0 +1,149 @@
+"""The agents that the office runs, and the command that instructs them."""
+
+from __future__ import annotations
+
+import json
+import shutil
+
+import pytest
+from tests.support.node_runs import advance, at, count_verdicts, read_value
+from tests.support.trading_community import day, day_file, found, run
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.community.agents import office_agents
+from gridpact.community.office import KEY, LEDGER, MARKET, Office
+from gridpact.core.model import Side, SlotContracts, SlotOrders, Verdict
+from gridpact.core.registry import order_books
+from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Written
+from gridpact.node.signer.keyfile import unlock
+from gridpact.operations.view import read_ledger
+
+ADA, SUN, BEN = "m1", "m2", "m3"
+
+
+@pytest.fixture(scope="module")
+def prepared(tmp_path_factory):
+    prices = ("--term", "retail=30", "--term", "feed_in=8", "--term", "network_fee=2")
+    return found(tmp_path_factory.mktemp("trading"), "auction", *prices).folder
+
+
+@pytest.fixture
+def folder(prepared, tmp_path):
+    return shutil.copytree(prepared, tmp_path / "c")
+
+
+def trade(folder, until_s):
+    """Run the duties and new agents, as after a restart; return the failures."""
+    return advance(folder, until_s, office_agents(folder, unlock(folder / KEY)))
+
+
+def list_orders(folder, member, start_s):
+    stored = read_value(folder, position_key("orders", member, MARKET, start_s), SlotOrders)
+    orders = stored.orders if stored else []
+    return [(order.side, order.energy_wh, order.price_micro_per_kwh) for order in orders]
+
+
+def instruct(folder, member, *changes):
+    options = [part for change in changes for part in ("--set", change)]
+    return json.loads(run("community", "instruct", folder, member, "--json", *options))["given"]
+
+
+@pytest.mark.parametrize("market", order_books())
+def test_members_without_history_or_instructions_trade_on_the_first_day(market, tmp_path):
+    folder = found(tmp_path, market).folder
+    assert trade(folder, at(1, 12)) == []
+    ((side, energy_wh, _),) = list_orders(folder, SUN, at(1, 12))
+    assert side == Side.OFFER
+    assert 1000 < energy_wh < 2000  # from the 5 kW in the member table
+    assert list_orders(folder, SUN, at(1, 20)) == []  # a plant without a consumption point
+    assert [side for side, *_ in list_orders(folder, ADA, at(1, 20))] == [Side.BID]
+    if market != "muda":  # which needs a buyer and a seller in each half of the members
+        assert read_value(folder, position_key("contracts", SUN, MARKET, at(1, 12)), SlotContracts)
+
+
+def test_a_restart_doubles_no_order(folder):
+    for hour in (-10, -9, 3):
+        assert trade(folder, at(1, hour)) == []
+    assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
+    assert len(list_orders(folder, ADA, at(1, 20))) == 1
+
+
+def test_forecast_follows_readings_that_arrive_days_late(folder, tmp_path):
+    trade(folder, at(3, 6))
+    run("community", "import", folder, day_file(tmp_path, day(1), sun=3.0))
+    trade(folder, at(3, 13))
+    assert list_orders(folder, ADA, at(4, 20)) == [(Side.BID, 1000, 280_000)]
+    assert list_orders(folder, SUN, at(4, 8)) == [(Side.OFFER, 3000, 80_000)]
+
+
+@pytest.mark.parametrize(
+    ("member", "change", "prices"),
+    [
+        (SUN, "sell_above=12.5", [125_000]),
+        (SUN, "sell_above=2", [80_000]),
+        (SUN, "sell_above=29", []),
+        (SUN, "sell=false", []),
+        (ADA, "buy_below=20", [200_000]),
+        (ADA, "buy_below=7", []),
+        (ADA, "trade=false", []),
+    ],
+)
+def test_orders_follow_the_instructions(folder, member, change, prices):
+    instruct(folder, member, change)
+    trade(folder, at(1, -11))
+    assert [price for *_, price in list_orders(folder, member, at(1, 12))] == prices
+
+
+def test_instructions_are_changed_removed_and_replaced(folder, tmp_path):
+    assert instruct(folder, "Sun GmbH") == {"annual_kwh": 0, "plant_kw": 5}
+    given = instruct(folder, "Sun GmbH", "sell_above=9", "annual_kwh=")
+    assert given == {"plant_kw": 5, "sell_above": 9}
+    (tmp_path / "sun.toml").write_text("buy = false\n")
+    lines = run("community", "instruct", folder, SUN, "--from", tmp_path / "sun.toml").splitlines()
+    assert ["buy", "false"] in map(str.split, lines)
+    assert ["sell_above", "automatic", "default"] in map(str.split, lines)
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ("sel_above=9", "sell_above"),
+        ("sell_above=900", "900 is not allowed"),
+        ("sell_above=12,5", "'12,5' is not allowed"),
+        ("sell_above=nan", "nan is not allowed"),
+        ("sell_above", "has no value"),
+        ("buy=", "is not set"),
+    ],
+)
+def test_invalid_instructions_change_nothing(folder, change, message):
+    before = Office.open(folder).entries
+    done = call("community", "instruct", folder, ADA, "--set", change)
+    assert done.code == 2
+    assert message in done.err
+    assert Office.open(folder).entries == before
+
+
+def test_an_agent_with_unreadable_instructions_blocks_nobody(folder):
+    with read_ledger(folder / LEDGER) as view:
+        ada = office_agents(folder, unlock(folder / KEY))(view)[0].author
+    garbage = StoredInstructions(b"[")
+    send(folder / LEDGER, [Written(ada, Kind.STANDING_INSTRUCTIONS, SetInstructions(), garbage)])
+    (failure,) = trade(folder, at(1, -11))
+    assert failure.what.startswith("agent of m1: ")
+    assert list_orders(folder, ADA, at(1, 12)) == []
+    assert list_orders(folder, BEN, at(1, 12))
+
+
+def test_the_office_stops_trading_for_a_member_with_its_own_key(folder, tmp_path):
+    public_key = run("meter", "key", tmp_path / "member.key").split()[-1]
+    run("community", "key", folder, "--member", ADA, "--public-key", public_key)
+    assert trade(folder, at(1, -11)) == []
+    assert list_orders(folder, ADA, at(1, 12)) == []
+    assert list_orders(folder, BEN, at(1, 12))
+    assert (
+        "holds their own key" in call("community", "instruct", folder, ADA, "--set", "buy=true").err
+    )
