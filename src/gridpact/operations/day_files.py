@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 
 from gridpact.core.model import Quality
+from gridpact.ledger.days.intervals import slot_wh
 from gridpact.ledger.days.types import (
     DayEnergy,
     DayMarks,
@@ -100,13 +101,3 @@ def sum_by_slot(points: list[MarkedPoint], plan: DayPlan, time_zone: str) -> lis
             )
         )
     return readings
-
-
-def slot_wh(energies: list[int], day_length_s: int, from_s: int, until_s: int) -> int:
-    """Return the energy between two times of a day, in seconds since its start."""
-
-    def until(time_s: int) -> int:
-        index, part = divmod(time_s * len(energies), day_length_s)
-        return sum(energies[:index]) + (energies[index] * part // day_length_s if part else 0)
-
-    return until(until_s) - until(from_s)

@@ -13,7 +13,7 @@ from gridpact.core.errors import StoreError
 from gridpact.core.files import write_atomically
 from gridpact.core.model import Role
 from gridpact.ledger.rules.genesis import Market
-from gridpact.node.engine.clock import compute_market_time_s
+from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.replica.folders import LEDGER
 from gridpact.operations.duty import Context, Job, Overdue, Request
 from gridpact.operations.metering import list_missing_readings
@@ -31,8 +31,7 @@ def overdue_work(folder: Path, view: LedgerView, now_s: int) -> list[Overdue]:
 
     This needs no running node, because it asks the duties what they would do now.
     """
-    rehearsal = view.genesis.rehearsal
-    latest_s = now_s - TOLERANCE_S * (1 if rehearsal is None else rehearsal.speed)
+    latest_s = now_s - _compute_tolerance_s(view)
     earliest: dict[tuple[str, str], Overdue] = {}
     for market in view.genesis.markets:
         for item in _list_due_work(view, market, now_s, latest_s):
@@ -45,7 +44,19 @@ def overdue_work(folder: Path, view: LedgerView, now_s: int) -> list[Overdue]:
 def read_overdue_work(folder: Path) -> list[Overdue]:
     """Return `overdue_work` for the current state and market time of a node's folder."""
     with read_ledger(folder / LEDGER) as view:
-        return overdue_work(folder, view, read_market_time_s(view))
+        now_s = read_market_time_s(view)
+        overdue = overdue_work(folder, view, now_s)
+        # Market time never falls behind the last block, so a clock that is behind stops it.
+        lag_s = now_s - compute_market_time_s(view.genesis, time.time())
+        if not is_stepped(view.genesis) and lag_s > _compute_tolerance_s(view):
+            what = f"correct the clock: it is {lag_s} s behind the last block"
+            overdue.append(Overdue(what, now_s, "operator"))
+        return overdue
+
+
+def _compute_tolerance_s(view: LedgerView) -> int:
+    rehearsal = view.genesis.rehearsal
+    return TOLERANCE_S * (1 if rehearsal is None else rehearsal.speed)
 
 
 def read_market_time_s(view: StoreView) -> int:

@@ -7,7 +7,7 @@ import signal
 import threading
 import time
 from collections.abc import Coroutine, Iterator, Sequence
-from contextlib import AsyncExitStack, contextmanager, nullcontext
+from contextlib import AsyncExitStack, contextmanager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -28,7 +28,7 @@ from gridpact.node.rpc.server import build_status, is_listening
 from gridpact.operations.clocks import MarketClock, RunningClock, SteppedClock
 from gridpact.operations.duty import Assignment, Overdue
 from gridpact.operations.loop import Loop, log_failure
-from gridpact.operations.overdue import read_overdue_work, save_failures
+from gridpact.operations.overdue import read_market_time_s, read_overdue_work, save_failures
 from gridpact.operations.planner import Reader, Roster
 from gridpact.operations.roles import assign_duties
 from gridpact.operations.standby import Standby
@@ -104,7 +104,10 @@ class NodeService:
         what = f"run the node: {error}"
         if self.outage is None or self.outage.what != what:
             log_failure("node", error)
-            self.outage = Overdue(what, int(time.time()), "operator")
+            now_s = int(time.time())
+            with suppress(GridpactError), read_ledger(self.folder / LEDGER) as view:
+                now_s = read_market_time_s(view)
+            self.outage = Overdue(what, now_s, "operator")
             save_failures(self.folder, [self.outage])
 
     async def _run_embedded(self, until_s: int | None) -> None:

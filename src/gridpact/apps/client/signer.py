@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import msgspec
-from nacl.utils import random
 
 from gridpact.apps.client.messages import (
     CHALLENGE_PATH,
@@ -15,10 +14,9 @@ from gridpact.apps.client.server import Market, Response, Server
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party
-from gridpact.ledger.kernel.envelope import SALT_BYTES, envelope_signed_by, sealed_payload
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.client.submitter import NEVER_S
+from gridpact.node.client.signing import Author, Written, sign_transaction
 from gridpact.node.signer.keyfile import SigningKey
 
 
@@ -30,18 +28,8 @@ class Signer:
 
     def sign(self, nonce: int, kind: Kind, body: Wire, payload: Wire | None) -> tuple[bytes, bytes]:
         """Build and sign a transaction; return its envelope and its sealed payload."""
-        sealed = b"" if payload is None else sealed_payload(random(SALT_BYTES), payload)
-        envelope = envelope_signed_by(
-            self.key.sign,
-            genesis_hash=bytes.fromhex(self.market.genesis),
-            sender=self.party,
-            nonce=nonce,
-            kind=int(kind),
-            expiry_s=NEVER_S,
-            body=body,
-            sealed=sealed,
-        )
-        return envelope, sealed
+        transaction = Written(Author(self.party, self.key.sign), kind, body, payload)
+        return sign_transaction(bytes.fromhex(self.market.genesis), transaction, nonce)
 
     async def last_nonce(self, server: Server) -> int:
         """Fetch the last nonce that the party has used.

@@ -8,10 +8,10 @@ from pathlib import Path
 
 from nacl.bindings import crypto_sign
 
-from gridpact.core.errors import InputError, Problem, StoreError, invariant
-from gridpact.core.model import Clock, Party, Phase, Verdict
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.model import Party, Phase, Verdict
 from gridpact.ledger.kernel import Entry
-from gridpact.ledger.rules.keys import CLOCK, party_key
+from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, MovePhase
 from gridpact.node.client.keys import SimulatedKeys
 from gridpact.node.client.submitter import Author, Submitter, Written
@@ -147,9 +147,6 @@ async def open_embedded(ledger: Path) -> EmbeddedEngine:
 
 def barrier(entries: Mapping[str, Entry], operator: Author) -> Written:
     """Return the barrier that executes all deferred transactions on an idle ledger."""
-    clock = entries[CLOCK].value
-    invariant(isinstance(clock, Clock), "no clock")
-    phase = clock.phase if isinstance(clock, Clock) else 0
     market, start_s = final_slot(entries)
-    body = MovePhase(market, phase + 1, Phase.FINAL, start_s, 1, 0)
+    body = MovePhase(market, 0, Phase.FINAL, start_s, 1, 0)
     return Written(operator, Kind.PHASE, body, None)

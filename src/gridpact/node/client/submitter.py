@@ -1,4 +1,4 @@
-"""The one place that signs transactions, counts nonces and numbers barriers.
+"""Submission of transactions to an engine.
 
 A submitter stores nothing. Nonces and the phase number come from the same state as the decision to
 send, so they act as a compare-and-swap: a transaction that was planned on an outdated state, such
@@ -8,57 +8,29 @@ as after a crash with transactions in flight, loses its nonce instead of being e
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from typing import NamedTuple, cast
 
-from msgspec.structs import replace
-from nacl.utils import random
-
-from gridpact.core.codec import Wire, sha256
+from gridpact.core.codec import sha256
 from gridpact.core.model import Clock, Party, Verdict
-from gridpact.ledger.kernel.envelope import SALT_BYTES, envelope_signed_by, sealed_payload
 from gridpact.ledger.rules.keys import CLOCK, party_key
-from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
+from gridpact.ledger.rules.transactions import Barrier, Kind
+from gridpact.node.client.signing import (
+    NEVER_S,
+    Author,
+    Position,
+    Written,
+    number_transactions,
+    sign_transaction,
+)
 from gridpact.node.engine.port import EnginePort
 from gridpact.node.rpc import RemoteEngine
 
-NEVER_S = 2**40
-"""Default expiry time of a transaction, which is effectively never."""
+__all__ = ["NEVER_S", "Author", "Outcome", "Position", "Submitter", "Written"]
+
 BARRIER_ATTEMPTS = 20
 """How often a barrier is sent while other operators take its phase number."""
-
-
-def _random_salt(_nonce: int) -> bytes:
-    return random(SALT_BYTES)
-
-
-@dataclass(frozen=True, slots=True)
-class Author:
-    """A party and its signing function."""
-
-    party: str
-    sign: Callable[[bytes], bytes]
-    salt: Callable[[int], bytes] = _random_salt
-    """Returns the payload salt for a nonce; simulations derive it from their seed."""
-
-
-class Written(NamedTuple):
-    """An unsigned transaction and its author."""
-
-    author: Author
-    kind: Kind
-    body: Wire
-    payload: Wire | None
-    expiry_s: int = NEVER_S
-
-
-class Position(NamedTuple):
-    """The counters of the state on which transactions were planned."""
-
-    phase: int
-    nonces: dict[str, int]
-    """Last used nonce by party; a missing party has used none."""
 
 
 class Outcome(NamedTuple):
@@ -66,6 +38,23 @@ class Outcome(NamedTuple):
 
     verdict: Verdict
     nonce: int
+
+
+def _fill_nonce_gaps(
+    genesis_hash: bytes, numbered: Sequence[tuple[Written, int]], admissions: Sequence[Verdict]
+) -> Iterator[tuple[bytes, bytes]]:
+    """Yield a transaction without effect for each nonce that a rejection has left unused.
+
+    A validator would otherwise hold the sender's later transactions for ever.
+    """
+    pairs = list(zip(numbered, admissions, strict=True))
+    last = {item.author.party: nonce for (item, nonce), verdict in pairs if not verdict}
+    for (item, nonce), verdict in pairs:
+        is_unused = verdict not in {Verdict.ACCEPTED, Verdict.NONCE_USED}
+        if is_unused and nonce < last.get(item.author.party, 0):
+            # No barrier has the number 0, so this one is rejected at execution.
+            filler = Written(item.author, Kind.BARRIER, Barrier(0), None)
+            yield sign_transaction(genesis_hash, filler, nonce)
 
 
 class Submitter:
@@ -108,43 +97,30 @@ class Submitter:
     async def _submit_once(
         self, written: Sequence[Written], position: Position | None = None
     ) -> list[Outcome]:
-        phase, last_nonces = position or await self._read_position(written)
-        last_nonces = dict(last_nonces)
-        bodies, nonces = [], []
-        for author, _, given_body, _, _ in written:
-            body = given_body
-            if isinstance(body, MovePhase | Barrier):
-                phase = body.number or phase + 1
-                body = replace(body, number=phase)
-            bodies.append(body)
-            last_nonces[author.party] = last_nonces.get(author.party, 0) + 1
-            nonces.append(last_nonces[author.party])
-        # `map` is lazy, so the engine verifies earlier signatures while later ones are made.
-        verdicts = await self.transmit(map(self._sign, written, bodies, nonces))
-        return list(map(Outcome, verdicts, nonces))
+        numbered = number_transactions(written, position or await self._read_position(written))
+        # Signing is lazy, so the engine verifies earlier signatures while later ones are made.
+        chain = self._engine.genesis_hash
+        signed = (sign_transaction(chain, *item) for item in numbered)
+        verdicts = await self.transmit(signed, partial(_fill_nonce_gaps, chain, numbered))
+        return [Outcome(verdict, item[1]) for verdict, item in zip(verdicts, numbered, strict=True)]
 
-    def _sign(self, transaction: Written, body: Wire, nonce: int) -> tuple[bytes, bytes]:
-        author, kind, _, payload, expiry_s = transaction
-        sealed = b"" if payload is None else sealed_payload(author.salt(nonce), payload)
-        envelope = envelope_signed_by(
-            author.sign,
-            genesis_hash=self._engine.genesis_hash,
-            sender=author.party,
-            nonce=nonce,
-            kind=int(kind),
-            expiry_s=expiry_s,
-            body=body,
-            sealed=sealed,
-        )
-        return envelope, sealed
+    async def transmit(
+        self,
+        signed: Iterable[tuple[bytes, bytes]],
+        fill_gaps: Callable[[Sequence[Verdict]], Iterable[tuple[bytes, bytes]]] = lambda _: (),
+    ) -> list[Verdict]:
+        """Submit envelopes with their sealed payloads, and wait for the result of each.
 
-    async def transmit(self, signed: Iterable[tuple[bytes, bytes]]) -> list[Verdict]:
-        """Submit envelopes with their sealed payloads, and wait for the result of each."""
+        Args:
+            fill_gaps: given a remote node's admission verdicts, returns more envelopes to submit.
+        """
         engine, ids, admissions = self._engine, [], []
         if isinstance(engine, RemoteEngine):  # concurrent calls share one request
             batch = list(signed)
             ids = [sha256(envelope) for envelope, _ in batch]
             admissions = await asyncio.gather(*(engine.submit(*item) for item in batch))
+            for item in fill_gaps(admissions):
+                await engine.submit(*item)
         else:
             for envelope, sealed in signed:
                 ids.append(sha256(envelope))

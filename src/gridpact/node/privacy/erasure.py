@@ -13,18 +13,27 @@ from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
-from gridpact.core.codec import CodecError, Wire, decode
+from nacl.bindings import crypto_sign, crypto_sign_BYTES
+
+from gridpact.core.codec import CodecError, decode
 from gridpact.core.errors import InputError, Problem, StoreError, invariant
 from gridpact.core.model import BillLine, Clock, LineKind, Party, Phase, Role, SlotState, Verdict
 from gridpact.ledger.allowances.keys import is_bound
 from gridpact.ledger.allowances.types import AllowanceHolding
 from gridpact.ledger.app.application import Application, Candidate
 from gridpact.ledger.kernel import Account, Document, Entry, account_key, owner_of
-from gridpact.ledger.kernel.envelope import Transaction, sign_envelope
+from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.keys import CLOCK, closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind, MovePhase
 from gridpact.ledger.settlement.bills import SUMMED_WITH
 from gridpact.node.client.keys import SimulatedKeys
+from gridpact.node.client.signing import (
+    Author,
+    Position,
+    Written,
+    number_transactions,
+    sign_transaction,
+)
 from gridpact.node.engine.embedded import simulated_time
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.engine.local import LiveLedger
@@ -122,23 +131,15 @@ def _close(
     if not isinstance(clock, Clock) or party is None:
         return 0
     market, start_s = final_slot(before)
-    barrier = MovePhase(market, clock.phase + 1, Phase.FINAL, start_s, 1, 0)
-    transactions: list[tuple[Kind, Wire]] = [
-        (Kind.CLOSE_ACCOUNT, CloseAccount(participant, 0)),
-        (Kind.PHASE, barrier),
+    author = Author(operator, lambda digest: crypto_sign(digest, key)[:crypto_sign_BYTES])
+    barrier, expiry_s = MovePhase(market, 0, Phase.FINAL, start_s, 1, 0), max(clock.closed_s)
+    transactions = [
+        Written(author, Kind.CLOSE_ACCOUNT, CloseAccount(participant, 0), None, expiry_s),
+        Written(author, Kind.PHASE, barrier, None, expiry_s),
     ]
     candidates = []
-    for number, (kind, body) in enumerate(transactions, start=1):
-        raw = sign_envelope(
-            genesis_hash=application.genesis_hash,
-            signing_key=key,
-            sender=operator,
-            nonce=party.nonce + number,
-            kind=int(kind),
-            expiry_s=max(clock.closed_s),
-            body=body,
-            sealed=b"",
-        )
+    for item in number_transactions(transactions, Position(clock.phase, {operator: party.nonce})):
+        raw, _ = sign_transaction(application.genesis_hash, *item)
         transaction = application.readable(raw)
         if isinstance(transaction, Transaction):
             candidates.append(Candidate(transaction, b"", party.public_key, True))

@@ -7,7 +7,7 @@ import contextlib
 import socket
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import cast
+from typing import TYPE_CHECKING, cast
 
 import structlog
 
@@ -15,13 +15,15 @@ from gridpact.core.codec import encode
 from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node.engine.embedded import EmbeddedEngine
-from gridpact.node.engine.local import LocalEngine
 from gridpact.node.engine.port import EnginePort
 from gridpact.node.privacy.erasure import Forgotten, remove_closed_from
 from gridpact.node.rpc import messages as api
 from gridpact.node.rpc.messages import NodeStatus
 from gridpact.node.runtime.frames import FrameError
 from gridpact.node.runtime.ports import OwnerServer, unix_address
+
+if TYPE_CHECKING:
+    from gridpact.node.engine.local import LocalEngine
 
 REQUESTS_MAX = 1024
 """Maximum concurrent requests per client; further requests wait."""

@@ -6,6 +6,7 @@ import resource
 import signal
 import subprocess
 import sys
+import time
 from contextlib import contextmanager, suppress
 from urllib.request import urlopen
 
@@ -15,12 +16,17 @@ from tests.support.trading_community import admit, day, day_file, found, init, r
 from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.office import LEDGER
+from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.core.model import Phase, Verdict
+from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import NEVER_S, Author, Written
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.ports import free_ports
+from gridpact.node.signer.keyfile import unlock_with
+from gridpact.operations.overdue import read_overdue_work
 from gridpact.operations.view import read_ledger
 
 
@@ -48,6 +54,13 @@ def count_barriers(folder):
 def wait_for_barriers(folder, count):
     target = count_barriers(folder) + count
     wait_until(lambda: count_barriers(folder) >= target)
+
+
+def send_behind_a_rejected_transaction(folder):
+    office = Author(OFFICE, unlock_with(folder / KEY).sign)
+    early = Written(office, Kind.PHASE, MovePhase(MARKET, 0, Phase.OPEN, 0, 1, NEVER_S), None)
+    barrier = Written(office, Kind.BARRIER, Barrier(0), None)
+    assert send(folder / LEDGER, [early, barrier]) == [Verdict.TOO_EARLY, Verdict.ACCEPTED]
 
 
 def test_a_rehearsal_runs_until_a_day_and_says_what_is_overdue(tmp_path):
@@ -84,6 +97,15 @@ def test_a_node_serves_commands_and_survives_kill_and_a_full_disk(tmp_path):
     run("audit", folder / LEDGER)
 
 
+def test_a_clock_behind_the_last_block_is_reported(tmp_path, monkeypatch):
+    folder = init(tmp_path, "auction", "--rehearsal", 1)
+    now = time.time()
+    with monkeypatch.context() as patch:
+        patch.setattr(time, "time", lambda: now + 3600)
+        admit(folder)
+    assert any(item.what.startswith("correct the clock") for item in read_overdue_work(folder))
+
+
 @pytest.mark.slow
 def test_serve_runs_the_duties_and_reports_its_health(tmp_path):
     folder, [port] = init(tmp_path, "auction", "--rehearsal", 60), free_ports("127.0.0.1", 1)
@@ -100,7 +122,9 @@ def test_serve_runs_the_duties_and_reports_its_health(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("engine", ["pbft", "raft"])
+@pytest.mark.parametrize(
+    "engine", ["pbft", "raft", pytest.param("cometbft", marks=pytest.mark.service)]
+)
 def test_a_standby_takes_over_from_a_killed_operator(tmp_path, engine):
     options = ("--local-validators", 4, "--engine", engine, "--term", "wait=1h")
     folder = init(tmp_path, "auction", "--rehearsal", 3600, *options)
@@ -108,6 +132,7 @@ def test_a_standby_takes_over_from_a_killed_operator(tmp_path, engine):
     with start("node", third), start("node", fourth), start("node", standby):
         with start("node", folder):
             admit(folder)
+            send_behind_a_rejected_transaction(folder)
             wait_for_barriers(third, 10)
         wait_until(lambda: read_phase(third, at(2)) == Phase.FINAL)
         with start("node", folder):
