@@ -9,14 +9,16 @@ from tests.support.ledger_harness import (
     OPERATOR,
     PRICES,
     SLOT,
+    VALIDATORS,
     Bench,
     genesis_with,
 )
 
-from gridpact.core.model import SlotState
+from gridpact.core.model import AccountMode, Phase, Role, SlotState, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.app import genesis5
 from gridpact.ledger.orderbook.rules import book_market
+from gridpact.ledger.rules.genesis import Validator
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.slots import all_have_reported
 from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, Timetable
@@ -24,6 +26,7 @@ from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.timetable import find_next_phase, find_next_tariff, find_plan
 from gridpact.ledger.rules.transactions import Barrier, Kind, SetDayTariff
 from gridpact.node import SimulatedKeys
+from gridpact.node.client.submitter import Submitter
 
 TIMETABLE = Timetable(
     open_s=7_200, gate_s=600, day_ahead=0, clearing_s=120, readings_s=7_200, grace_s=1_800
@@ -111,3 +114,50 @@ class TimedBench(Bench):
             sent.append(due)
         self.now_s = time_s
         return sent
+
+
+class LateMarket:
+    """Signs for a market whose operator opened the day and left; its first slot is long over."""
+
+    def __init__(self, now_s, validators=VALIDATORS, rehearsal=None):
+        self.past_s = now_s - 7_200
+        self.coming_s = now_s + 3 * LENGTH_S
+        """A slot whose gate closes 35 minutes after `now_s`."""
+        keys = SimulatedKeys(7)
+        added = [(name, Role.VALIDATOR) for name in validators if name not in VALIDATORS]
+        genesis = replace(
+            genesis_with(keys, parties=added),
+            markets=[book_market(MARKET, LENGTH_S)],
+            validators=[Validator(name, 1) for name in validators],
+        )
+        terms = replace(TERMS, start_s=self.past_s)
+        self.bench = Bench(with_terms(genesis, terms, rehearsal=rehearsal), keys)
+
+    def sign_opening(self):
+        """Return the blocks that admit the member `ann` and open the day."""
+        bench = self.bench
+        return [
+            [
+                bench.register("ann", AccountMode.POSTPAID),
+                bench.meter("ann"),
+                bench.tariff(first_s=self.past_s, slots=24),
+            ],
+            [bench.phase(Phase.OPEN, first_s=self.past_s, slots=24, number=1)],
+        ]
+
+    def sign_bid(self, start_s):
+        return self.bench.bid("ann", 200_000, 100, slot_s=start_s)
+
+    async def open(self, engine):
+        for block in self.sign_opening():
+            assert set(await Submitter(engine).transmit(block)) == {Verdict.ACCEPTED}
+
+    async def check_gates(self, engine):
+        """Assert that the engine enforces the timetable while no operator acts."""
+        transmit = Submitter(engine).transmit
+        bids = [self.sign_bid(self.past_s), self.sign_bid(self.coming_s)]
+        assert await transmit(bids) == [Verdict.GATE_CLOSED, Verdict.ACCEPTED]
+        early = self.bench.phase(Phase.CLOSED, first_s=self.past_s, slots=12, number=2)
+        assert await engine.submit(*early) == Verdict.TOO_EARLY
+        due = self.bench.phase(Phase.CLOSED, first_s=self.past_s, slots=9, number=2, sender="val-2")
+        assert await transmit([due]) == [Verdict.ACCEPTED]

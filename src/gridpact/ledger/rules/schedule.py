@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from datetime import date, timedelta
+
 import msgspec
 
 from gridpact.core.model import OPEN_PHASES, Phase, Verdict
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Mechanism
 from gridpact.ledger.rules.keys import position_group
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import (
     DayPlan,
     Lapse,
@@ -20,21 +24,37 @@ from gridpact.ledger.rules.timetable import (
     schedule_key,
 )
 
+DAY_MAX_S = 26 * SECONDS_PER_HOUR
+"""Longest day, when the clocks go back by two hours."""
 
-def add_priced_slots(schedule: Schedule, day: str, starts: range, end_s: int) -> Schedule | None:
-    """Return the schedule after a tariff, or None if the tariff does not fit it.
+
+def schedule_tariff(draft: Draft, market: str, day: str, starts: range, end_s: int) -> bool:
+    """Enter a tariff in the market's schedule, if it has one; return False if it does not fit.
 
     A tariff either covers the whole next day, or changes the prices of slots within one such day.
     """
-    if starts[0] == schedule.next_start_s and day > schedule.last_day:
-        zeros = [0] * len(OPEN_PHASES)
-        added = TradingDay(day, starts[0], end_s, len(starts), zeros, zeros)
-        return Schedule(end_s, day, [*schedule.days, added])
-    within = any(
-        known.day == day and known.start_s <= starts[0] and end_s <= known.end_s
-        for known in schedule.days
-    )
-    return schedule if within else None
+    schedule = draft.get(schedule_key(market), Schedule)
+    if schedule is None:
+        return True
+    if starts[0] != schedule.next_start_s:
+        return any(
+            known.day == day and known.start_s <= starts[0] and end_s <= known.end_s
+            for known in schedule.days
+        )
+    # Days are never taken back, so one wrong date or length would spoil all later days.
+    if day != _find_next_day(draft, market, schedule) or end_s - starts[0] > DAY_MAX_S:
+        return False
+    zeros = [0] * len(OPEN_PHASES)
+    added = TradingDay(day, starts[0], end_s, len(starts), zeros, zeros)
+    draft.put(schedule_key(market), Schedule(end_s, day, [*schedule.days, added]))
+    return True
+
+
+def _find_next_day(draft: Draft, market: str, schedule: Schedule) -> str | None:
+    if not schedule.last_day:
+        return draft.require(terms_key(market), TermsHistory).terms[0].first_day
+    last_day = date.fromisoformat(schedule.last_day)
+    return None if last_day == date.max else str(last_day + timedelta(days=1))
 
 
 def follow_timetable(call: Call, market: Market, phase: Phase, starts: range) -> Verdict:

@@ -8,8 +8,7 @@ from gridpact.ledger.rules.calendar import Run, calendar_key, with_run
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, slots_of_range
 from gridpact.ledger.rules.keys import slot_key, tariff_key
-from gridpact.ledger.rules.schedule import add_priced_slots
-from gridpact.ledger.rules.timetable import Schedule, schedule_key
+from gridpact.ledger.rules.schedule import schedule_tariff
 from gridpact.ledger.rules.transactions import SetDayTariff, SetTariff
 
 
@@ -84,13 +83,9 @@ def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) 
         calendar = with_run(draft, market, run)
         if calendar is None:
             return Verdict.SLOTS_OVERLAP
-    schedule = draft.get(schedule_key(body.market), Schedule)
-    if schedule is not None:
-        end_s = starts[-1] + _last_length_s(market, body)
-        schedule = add_priced_slots(schedule, body.tariff.billing_day, starts, end_s)
-        if schedule is None:
-            return Verdict.RANGE_WRONG
-        draft.put(schedule_key(body.market), schedule)
+    end_s = starts[-1] + _last_length_s(market, body)
+    if not schedule_tariff(draft, body.market, body.tariff.billing_day, starts, end_s):
+        return Verdict.RANGE_WRONG
     network = network_account(body.tariff.region)
     if draft.entry(network) is None:
         draft.put(network, Account(int(AccountMode.POSTPAID), Account.NO_LIMIT, 0, 0))

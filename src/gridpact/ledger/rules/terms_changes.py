@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import date
+
 from gridpact.core.codec import Natural, Wire
 from gridpact.core.model import Phase, Verdict
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
@@ -47,6 +49,10 @@ def build_default_timetable(
 def list_terms_problems(terms: MarketTerms, market: Market, mechanism: Mechanism) -> list[str]:
     """Return the reasons why terms do not suit a market, each with its remedy."""
     problems = []
+    try:
+        date.fromisoformat(terms.first_day)
+    except ValueError:
+        problems.append(f"first_day is {terms.first_day}, which is not a date; correct it")
     if not (leaves_room(terms.build_tariff(terms.first_day)) or mechanism.any_tariff(market)):
         problems.append(
             f"the retail price {terms.retail_micro_per_kwh} does not exceed the feed-in price plus "

@@ -52,8 +52,13 @@ def compute_tolerance_s(application: Application) -> int:
 
 def is_plausible(application: Application, time_s: int) -> bool:
     """Return whether a proposal's header time agrees with this computer's clock."""
-    difference_s = abs(time_s - read_header_time_s(application))
-    return not application.is_timed or difference_s <= compute_tolerance_s(application)
+    if not application.is_timed:
+        return True
+    clock_s = compute_market_time_s(application.genesis, read_wall_s())
+    tolerance_s = compute_tolerance_s(application)
+    # The tolerance counts from the clock alone. Counted from the last header, a proposer could
+    # gain it again with every block.
+    return clock_s - tolerance_s <= time_s <= max(clock_s + tolerance_s, application.time_s)
 
 
 def describe_lag(application: Application) -> str:

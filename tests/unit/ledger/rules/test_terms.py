@@ -48,6 +48,7 @@ def test_new_terms_apply_from_their_first_day():
     ("terms", "verdict"),
     [
         (replace(LATER, market="other"), Verdict.UNKNOWN_MARKET),
+        (replace(LATER, first_day="2023-11-31"), Verdict.TERMS_WRONG),
         (replace(LATER, timetable=None), Verdict.TERMS_WRONG),
         (replace(LATER, timetable=replace(TIMETABLE, gate_s=0)), Verdict.TERMS_WRONG),
         (replace(LATER, first_day="2023-11-13"), Verdict.TERMS_WRONG),

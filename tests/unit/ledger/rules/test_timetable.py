@@ -172,6 +172,8 @@ def test_slot_trades_until_its_delivery_begins_and_lapses_from_then_on(name, lap
     bench.run_until(END_S)
     report_readings(bench)
     assert bench.run_until(END_S + TIMETABLE.readings_s)[-1].phase == Phase.FINAL
+    if lapses:
+        assert (bench.slot().grid_import_wh, bench.slot().grid_export_wh) == (0, 0), "all is shared"
     assert [bench.account(member)[1] for member in MEMBERS] == [0] * 3
     namespaces = {key.partition("/")[0] for key in bench.application.state.entries}
     assert not namespaces & {"orders", "deals", "call", "clearing", "best", "bids", "placed"}
@@ -201,6 +203,8 @@ def test_day_waits_for_its_carbon_but_not_for_ever():
         (SLOT + LENGTH_S, 2, "2023-11-14", Verdict.ACCEPTED),
         (END_S + LENGTH_S, 4, "2023-11-15", Verdict.RANGE_WRONG),
         (END_S, 4, "2023-11-14", Verdict.RANGE_WRONG),
+        (END_S, 4, "2032-11-15", Verdict.RANGE_WRONG),
+        (END_S, 105, "2023-11-15", Verdict.RANGE_WRONG),
         (SLOT + LENGTH_S, 2, "2023-11-15", Verdict.RANGE_WRONG),
         (SLOT + LENGTH_S, 4, "2023-11-14", Verdict.RANGE_WRONG),
     ],
