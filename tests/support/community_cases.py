@@ -55,7 +55,6 @@ from gridpact.ledger.days.types import (
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, bill_key
-from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules
 from gridpact.node import SimulatedKeys
@@ -188,10 +187,8 @@ COMMUNITY_VALUES = (
     MemberKey(KEY, 1),
     TimedPrices(86_400, [EVENING]),
     DayMarks([PointMarks("ann.point", [0], [1, 2])]),
-    TradedDay(1, [TradedSlot(900, 9, 0, 8, 0, 1, 5, -650_000, 0, 0)]),
-    DayPrices(
-        DAY, 900, 1_800, 0, 1, ReadingSource.DEVICES, FeePayer.BUYER, [SlotPrice(900, 7, 8)], KEY
-    ),
+    TradedDay(1, [TradedSlot(900, 9, 0, 8, 0, 1, 0, 5, -650_000, 0, 0)]),
+    DayPrices(DAY, 900, 1_800, 0, 1, FeePayer.BUYER, [SlotPrice(900, 7, 8)], KEY),
 )
 
 

@@ -9,7 +9,7 @@ from gridpact.core.model import SlotState, SlotTariff
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.records import read_by_member
-from gridpact.ledger.days.trading import SlotEnergy, TradedDay, TradedSlot
+from gridpact.ledger.days.trading import NO_ENERGY, SlotEnergy, TradedDay, TradedSlot
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
@@ -61,7 +61,7 @@ def divide_day(draft: Draft, market: Market, day: DayReadings) -> DividedDay:
         start_s, price = frozen.start_s, frozen.price_micro_per_kwh
         tariff = draft.require(slot_key(market.market, start_s), SlotState).tariff
         seconds = range(start_s, end_of_slot_s(draft, market, start_s))
-        absent = TradedSlot(start_s, 0, 0, 0, 0, 1, 0, 0, 0, 0)
+        absent = TradedSlot(start_s, *NO_ENERGY, 0, 0, 0, 0)
         records = {owner: by_start.get(owner, {}).get(start_s, absent) for owner in owners}
         settled = {owner: record.energy for owner, record in records.items()}
         latest = {owner: day.correct(owner, seconds, own) for owner, own in settled.items()}

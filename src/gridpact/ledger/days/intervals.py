@@ -18,7 +18,6 @@ from gridpact.ledger.days.types import (
     midnight_s,
 )
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.terms import ReadingSource
 
 _SHORTEST_DAY_H, _DAY_H, _LONGEST_DAY_H = 23, 24, 25
 
@@ -86,7 +85,11 @@ class DayReadings:
         points, versions = {}, {}
         for owner, energy in read_by_member(draft, "energy", market, prices.day, DayEnergy).items():
             # Readings of a point that the member does not hold on this day never count for it.
-            by_name = {point.point: point for point in join_marks(energy, marks.get(owner)).points}
+            by_name = {
+                point.point: point
+                for point in join_marks(energy, marks.get(owner)).points
+                if point.taken_wh or point.given_wh  # a point without values is missing, not zero
+            }
             held = percents.get(owner, {})
             versions[owner] = energy.version
             if held and held.keys() <= by_name.keys():
@@ -100,10 +103,9 @@ class DayReadings:
         """Return whether a member shares energy on this day; without a membership it does."""
         return self.percents.get(owner) != {}
 
-    def limit(
-        self, owner: str, slot: range, import_wh: int, export_wh: int, estimated: int
-    ) -> SlotEnergy:
+    def limit(self, owner: str, slot: range, metered: SlotEnergy) -> SlotEnergy:
         """Return a member's energy with the parts that may be exchanged with other members."""
+        import_wh, export_wh = metered.import_wh, metered.export_wh
         percents, points = self.percents.get(owner, {}), self.points.get(owner, [])
         percent = min(percents.values(), default=WHOLE_PERCENT)
         if not self.takes_part(owner):
@@ -119,26 +121,24 @@ class DayReadings:
                 surplus_wh += _scale(self._sum(point.given_wh, slot), percents[point.point])
         else:
             need_wh, surplus_wh = _scale(import_wh, percent), _scale(export_wh, percent)
-        return SlotEnergy(
-            import_wh, export_wh, min(need_wh, import_wh), min(surplus_wh, export_wh), estimated
+        return metered._replace(
+            need_wh=min(need_wh, import_wh), surplus_wh=min(surplus_wh, export_wh)
         )
 
-    def correct(self, owner: str, slot: range, settled: SlotEnergy | None) -> SlotEnergy:
-        """Return a member's energy according to the latest readings of the billed source.
-
-        Args:
-            settled: the energy with which the slot was settled; None if the member had none.
-        """
-        import_wh, export_wh, _, _, estimated = settled or SlotEnergy(0, 0, 0, 0, 1)
-        points = self.points.get(owner)
+    def correct(self, owner: str, slot: range, settled: SlotEnergy) -> SlotEnergy:
+        """Return a member's energy according to the latest readings of the billed source."""
+        points, latest = self.points.get(owner), settled
         if points is not None:
             is_estimate = any(self._is_estimate(point, slot) for point in points)
-            is_billed = self.prices.readings == ReadingSource.METERING_OPERATOR
-            if estimated or (is_billed and not is_estimate):
-                import_wh = sum(self._sum(point.taken_wh, slot) for point in points)
-                export_wh = sum(self._sum(point.given_wh, slot) for point in points)
-                estimated = int(is_estimate)
-        return self.limit(owner, slot, import_wh, export_wh, estimated)
+            # A slot has a device's readings only if the terms bill them, so the file does not
+            # override these. It does override values that were taken from an earlier file.
+            if settled.estimated or not (settled.by_device or is_estimate):
+                latest = settled._replace(
+                    import_wh=sum(self._sum(point.taken_wh, slot) for point in points),
+                    export_wh=sum(self._sum(point.given_wh, slot) for point in points),
+                    estimated=int(is_estimate),
+                )
+        return self.limit(owner, slot, latest)
 
     def _locate(self, intervals: int, slot: range) -> tuple[int, int, int]:
         day = range(self.prices.start_s, self.prices.end_s)

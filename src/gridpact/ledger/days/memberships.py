@@ -1,4 +1,4 @@
-"""Dated memberships, which say who holds a metering point on each day."""
+"""Dated memberships, which assign each metering point to one member per day."""
 
 from __future__ import annotations
 

@@ -28,6 +28,7 @@ from gridpact.core.model import (
 )
 from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.trading import (
+    NO_ENERGY,
     DayPrices,
     SlotEnergy,
     SlotPrice,
@@ -62,7 +63,6 @@ from gridpact.ledger.settlement.sharing import exchange_lines, exchanged_wh, sha
 
 BILLED_BY_OTHERS = (LineKind.GRID_IMPORT, LineKind.GRID_EXPORT, LineKind.NETWORK_FEE)
 """Line kinds that a member's own supplier and the grid operator bill."""
-_NO_ENERGY = SlotEnergy(0, 0, 0, 0, 0)
 _Result = TypeVar("_Result")
 _SlotFunction = Callable[[Draft, Market, int, SlotState], _Result]
 
@@ -148,7 +148,7 @@ class RealSettlement:
         for owner in used:
             stored = draft.get(traded_key(owner, market.market, day.prices.day), TradedDay)
             records = stored.slots if stored is not None else []
-            energies[owner] = next((r.energy for r in records if r.start_s == start_s), _NO_ENERGY)
+            energies[owner] = next((r.energy for r in records if r.start_s == start_s), NO_ENERGY)
         before = self._divide(draft, market, start_s, slot, day.prices, used, energies)
         postings = SlotPostings(draft, slot.tariff)
         for owner, lines in after.lines.items():
@@ -184,7 +184,9 @@ class RealSettlement:
         for owner, own in readings.items():
             export_wh, import_wh = registers_of(own)
             estimated = int(any(reading.quality != Quality.MEASURED for reading in own))
-            energies[owner] = day.limit(owner, seconds, import_wh, export_wh, estimated)
+            by_device = int(all(reading.sender == reading.meter for reading in own))
+            metered = SlotEnergy(import_wh, export_wh, 0, 0, estimated, by_device)
+            energies[owner] = day.limit(owner, seconds, metered)
         return day, self._divide(draft, market, start_s, slot, prices, readings, energies)
 
     def _divide(
@@ -271,8 +273,7 @@ def _read_prices(
         return msgspec.structs.replace(stored, start_s=first_s, end_s=end_s)
     history = draft.require(terms_key(market.market), TermsHistory)
     terms, is_first = history.at(start_s), int(history.terms[0].first_day == day)
-    frozen_terms = terms.own_supplier, terms.readings, payer
-    return DayPrices(day, first_s, end_s, is_first, *frozen_terms, [], b"")
+    return DayPrices(day, first_s, end_s, is_first, terms.own_supplier, payer, [], b"")
 
 
 def _store(draft: Draft, market: str, start_s: int, day: DayReadings, result: _Settlement) -> None:
@@ -295,5 +296,5 @@ _Record = TypeVar("_Record", SlotPrice, TradedSlot)
 
 
 def _insert(records: list[_Record], new: _Record) -> list[_Record]:
-    others = [record for record in records if record.start_s != new.start_s]
-    return sorted([*others, new], key=lambda record: record.start_s)
+    by_start = {record.start_s: record for record in (*records, new)}
+    return [by_start[start_s] for start_s in sorted(by_start)]

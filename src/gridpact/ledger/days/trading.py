@@ -7,7 +7,6 @@ from typing import NamedTuple
 from gridpact.core.codec import Int64, Name, Natural, Wire
 from gridpact.core.model import FeePayer
 from gridpact.core.model.certificates import Flag
-from gridpact.ledger.rules.terms import ReadingSource
 
 
 class SlotEnergy(NamedTuple):
@@ -21,6 +20,12 @@ class SlotEnergy(NamedTuple):
     """The part of the export that may go to other members."""
     estimated: int
     """1 if the import or the export was not measured."""
+    by_device: int
+    """1 if the member's own meters signed the readings, and 0 if a metering operator sent any."""
+
+
+NO_ENERGY = SlotEnergy(0, 0, 0, 0, estimated=1, by_device=0)
+"""The energy of a member without readings, which any file replaces."""
 
 
 class TradedSlot(Wire, frozen=True):
@@ -32,6 +37,7 @@ class TradedSlot(Wire, frozen=True):
     need_wh: Natural
     surplus_wh: Natural
     estimated: Flag
+    by_device: Flag
     bought_wh: Natural
     bought_nano: Int64
     """Amount for `bought_wh`; + = the member receives it."""
@@ -41,9 +47,8 @@ class TradedSlot(Wire, frozen=True):
     @property
     def energy(self) -> SlotEnergy:
         """The energy with which the slot was settled."""
-        return SlotEnergy(
-            self.import_wh, self.export_wh, self.need_wh, self.surplus_wh, self.estimated
-        )
+        amounts_wh = self.import_wh, self.export_wh, self.need_wh, self.surplus_wh
+        return SlotEnergy(*amounts_wh, self.estimated, self.by_device)
 
 
 class TradedDay(Wire, frozen=True):
@@ -74,7 +79,6 @@ class DayPrices(Wire, frozen=True):
     is_first: Flag
     """1 on the market's first day, which may start after midnight."""
     own_supplier: Flag
-    readings: ReadingSource
     payer: FeePayer
     slots: list[SlotPrice]
     billed_inputs: bytes

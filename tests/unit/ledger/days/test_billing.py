@@ -212,6 +212,20 @@ def test_a_file_replaces_the_estimate_for_a_dead_device_and_no_measurement():
     assert bench.list_lines("sun", NEXT_PERIOD) == []
 
 
+def test_a_file_corrects_the_values_that_an_earlier_file_gave_for_a_silent_device():
+    bench = bill_example(readings=ReadingSource.DEVICES)  # the metering operator sends all readings
+    bench.import_file({"ben": [-2_000]})
+    bench.bill_day()
+    assert bench.summarize("ben") == {"purchase shared": (2_000, -32 * CENT)}
+
+
+def test_a_metering_point_without_values_is_not_corrected_to_zero():
+    bench = bill_example()
+    bench.import_file({"ben": []})
+    bench.bill_day(NEXT_PERIOD)
+    assert bench.list_lines("ben", NEXT_PERIOD) == []
+
+
 def test_a_provisional_value_replaces_no_measurement():
     bench = bill_example()
     bench.import_file({"ben": [-1]}, provisional=[0])
