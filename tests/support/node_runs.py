@@ -35,7 +35,7 @@ def advance(folder, until_s, *rosters, away_until_s=0, timeouts=PATIENT):
         try:
             engine.jump_to(away_until_s)
             genesis, state = engine.application.genesis, engine.application.state
-            duties = assign_duties(genesis, open_duty_author(folder, state.entries))
+            duties = assign_duties(folder, genesis, open_duty_author(folder, state.entries))
             view = nullcontext(StateView(genesis, state))
             clock = SteppedClock(engine.read_time_s(), engine.jump_to)
             loop = Loop(engine, lambda: view, clock, *rosters, lambda _: duties, timeouts=timeouts)

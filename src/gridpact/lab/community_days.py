@@ -17,12 +17,12 @@ from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.grid import lagging_q_var
 from gridpact.lab.faulty_providers import command_of
 from gridpact.node import SimulatedKeys, Wallet
+from gridpact.operations.carbon_tracing import T_PER_MWH_PER_MG_PER_KWH
 from gridpact.simulation.outsourcing.communities import Community
 from gridpact.simulation.outsourcing.driver import ChainDriver
 from gridpact.simulation.outsourcing.jobs import JobTerms, OutsourcedRun, trace_on
 from gridpact.simulation.outsourcing.packages import PLACES, GridPart
 from gridpact.simulation.runner import DayTrader
-from gridpact.simulation.runner.slot_carbon import T_PER_MWH_PER_MG_PER_KWH
 from gridpact.simulation.scenario import import_mg_per_kwh, load_profiles
 
 if TYPE_CHECKING:

@@ -34,7 +34,7 @@ def overdue_work(folder: Path, view: LedgerView, now_s: int) -> list[Overdue]:
     latest_s = now_s - _compute_tolerance_s(view)
     earliest: dict[tuple[str, str], Overdue] = {}
     for market in view.genesis.markets:
-        for item in _list_due_work(view, market, now_s, latest_s):
+        for item in _list_due_work(folder, view, market, now_s, latest_s):
             if item.since_s <= latest_s:
                 key = (item.what, item.responsible)
                 earliest[key] = min(item, earliest.get(key, item))
@@ -85,11 +85,11 @@ def _load_failures(folder: Path) -> list[Overdue]:
 
 
 def _list_due_work(
-    view: LedgerView, market: Market, now_s: int, latest_s: int
+    folder: Path, view: LedgerView, market: Market, now_s: int, latest_s: int
 ) -> Iterator[Overdue]:
     context = Context(view, market, "", now_s)
     missing = RoleDuty("missing readings", "office", Role(0), list_missing_readings)
-    for entry in (missing, *list_duties(market)):
+    for entry in (missing, *list_duties(folder, market)):
         try:
             for step in entry.duty(context):
                 if isinstance(step, Overdue):

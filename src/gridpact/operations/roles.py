@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from functools import partial
+from pathlib import Path
 from typing import NamedTuple
 
 from gridpact.core.model import Role
 from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.node.client.submitter import Author
+from gridpact.operations.carbon import allocate_carbon
+from gridpact.operations.certificates import issue_certificates
 from gridpact.operations.duty import Assignment, Duty
 from gridpact.operations.metering import report_readings
 from gridpact.operations.phases import apply_deferred, move_phases
@@ -24,26 +28,30 @@ class RoleDuty(NamedTuple):
     duty: Duty
 
 
-def list_duties(market: Market) -> list[RoleDuty]:
-    """Return a market's duties in the order in which their transactions are sent."""
+def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
+    """Return the duties of a node's folder in the order in which their transactions are sent."""
     duties = [
         RoleDuty("tariffs", "price authority", Role.PRICE_AUTHORITY, set_tariffs),
         RoleDuty("readings", "metering operator", Role.METERING_OPERATOR, report_readings),
     ]
     if solver := MARKETS[market.mechanism].solver:
         duties.append(RoleDuty("solver", "operator", Role.OPERATOR, load(solver)))
+    if market.carbon is not None:
+        carbon = partial(allocate_carbon, folder)
+        duties.append(RoleDuty("carbon", "grid operator", Role.GRID_COMPANY, carbon))
     return [
         *duties,
+        RoleDuty("certificates", "issuer", Role.ISSUER, issue_certificates),
         # Barriers come last, so that they apply what the other duties have just deferred.
         RoleDuty("phases", "operator", Role.OPERATOR | Role.VALIDATOR, move_phases),
         RoleDuty("barriers", "operator", Role.OPERATOR, apply_deferred),
     ]
 
 
-def assign_duties(genesis: Genesis, author: Author) -> list[Assignment]:
+def assign_duties(folder: Path, genesis: Genesis, author: Author) -> list[Assignment]:
     """Return all duties of a ledger's markets for one party; the loop checks its roles."""
     return [
         Assignment(f"{entry.name} of {market.market}", author, market, entry.duty, entry.roles)
         for market in genesis.markets
-        for entry in list_duties(market)
+        for entry in list_duties(folder, market)
     ]

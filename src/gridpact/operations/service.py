@@ -124,7 +124,7 @@ class NodeService:
             if is_stepped(genesis):
                 clock = SteppedClock(engine.read_time_s(), engine.jump_to)
             view = StateView(genesis, application.state)
-            duties = assign_duties(genesis, author)
+            duties = assign_duties(self.folder, genesis, author)
             loop = self._build_loop(engine, lambda: nullcontext(view), clock, duties)
             await self._run_loop(loop, engine, until_s)
 
@@ -142,7 +142,8 @@ class NodeService:
                 lambda: compute_market_time_s(genesis, time.time()), _get_speed(genesis)
             )
             standby = Standby(author.party, is_operator=is_operator)
-            loop = self._build_loop(engine, read, clock, assign_duties(genesis, author), standby)
+            duties = assign_duties(self.folder, genesis, author)
+            loop = self._build_loop(engine, read, clock, duties, standby)
             await self._run_loop(loop, engine, until_s)
         finally:
             await engine.close()

@@ -23,6 +23,7 @@ from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.meters import DaySpan, ServiceDays, SetMeterService, service_days
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
+from gridpact.operations.carbon import BUSES
 from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
@@ -33,8 +34,6 @@ if TYPE_CHECKING:
     from gridpact.community.membership.table import TableEntry
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
-
-BUSES = "buses.json"
 
 
 class Connections(NamedTuple):

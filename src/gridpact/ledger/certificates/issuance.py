@@ -7,7 +7,7 @@ from a correction is offset first.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 import msgspec
@@ -26,14 +26,17 @@ from gridpact.ledger.certificates.bundles import bundle_of, split
 from gridpact.ledger.certificates.devices import LOAD, STORAGE, devices_by_owner, output_max_wh
 from gridpact.ledger.certificates.holdings import bundles_of, put_bundles
 from gridpact.ledger.certificates.keys import device_key, final_slots_key, measured_key
-from gridpact.ledger.certificates.measurements import active_wh, lengths_of, openings, register_of
+from gridpact.ledger.certificates.measurements import active_wh, openings, register_of
 from gridpact.ledger.certificates.sales import Takers
 from gridpact.ledger.certificates.storage import certifiable_output, is_closed
 from gridpact.ledger.certificates.transactions import IssueCertificates, IssuePayload
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.certificates.zones import certified_market, may_issue, require_zone, zone_of
 from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.calendar import end_of_slot_s
+from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules
+from gridpact.ledger.rules.terms import StateReader
 
 _AMOUNT_REJECTIONS = (Verdict.ALREADY_CERTIFIED, Verdict.BEYOND_METERED, Verdict.BEYOND_CAPACITY)
 
@@ -49,7 +52,7 @@ class Issuance(NamedTuple):
     deficit_wh: int
 
 
-class _PendingOutput(NamedTuple):
+class PendingOutput(NamedTuple):
     """A device with its uncertified output of one day."""
 
     owner: str
@@ -112,7 +115,7 @@ def apply_issue_certificates(
 
 def _pending_outputs(
     rules: Rules, draft: Draft, sender: str, body: IssueCertificates, payload: IssuePayload
-) -> list[_PendingOutput] | Verdict:
+) -> list[PendingOutput] | Verdict:
     """Return the output to certify per device, or the rejection code."""
     zone, market = zone_of(rules, draft, body.zone), certified_market(rules, draft)
     if zone is None or market is None:
@@ -128,21 +131,10 @@ def _pending_outputs(
     requested = set(payload.devices)  # a device that is named twice gets its certificates once
     if not devices.keys() >= requested:
         return Verdict.UNKNOWN_DEVICE
-    final = draft.get(final_slots_key(body.day), FinalSlots)
-    if final is None:
+    if draft.entry(final_slots_key(body.day)) is None:
         return Verdict.DAY_NOT_FINAL
-    opened = openings(draft, market, final.starts_s)
-    lengths_s = lengths_of(rules, draft, market, final.starts_s)
-    due = [
-        output
-        for name in sorted(requested or devices)
-        if (
-            output := _device_output(
-                draft, body.day, name, *devices[name], final, opened, lengths_s
-            )
-        )
-        is not None
-    ]
+    chosen = {name: devices[name] for name in requested or devices}
+    due = list_uncertified(draft, rules.markets[market], body.day, chosen)
     for output in due if requested else ():
         if not any(output.free_wh) and any(output.register.elsewhere_wh):
             return Verdict.OFFICIAL_CERTIFICATE
@@ -157,8 +149,26 @@ def _pending_outputs(
     return due
 
 
+def list_uncertified(
+    state: StateReader, market: Market, day: str, devices: Mapping[str, tuple[str, Device]]
+) -> list[PendingOutput]:
+    """Return the uncertified output of a day's final slots for each device that has readings.
+
+    Args:
+        devices: the owner and record of each device, by device id.
+    """
+    final = state.get(final_slots_key(day), FinalSlots) or FinalSlots([])
+    opened = openings(state, market.market, final.starts_s)
+    lengths_s = [end_of_slot_s(state, market, start_s) - start_s for start_s in final.starts_s]
+    outputs = (
+        _device_output(state, day, name, *devices[name], final, opened, lengths_s)
+        for name in sorted(devices)
+    )
+    return [output for output in outputs if output is not None]
+
+
 def _device_output(
-    draft: Draft,
+    draft: StateReader,
     day: str,
     name: str,
     owner: str,
@@ -166,7 +176,7 @@ def _device_output(
     final: FinalSlots,
     opened: Sequence[int],
     lengths_s: Sequence[int],
-) -> _PendingOutput | None:
+) -> PendingOutput | None:
     """Return a device's uncertified output of a day, or None if it has no readings."""
     capacity_wh = [output_max_wh(device.terms, length_s) for length_s in lengths_s]
     measured, register = draft.get(measured_key(owner, day), MeasuredDay), register_of(name, device)
@@ -181,14 +191,14 @@ def _device_output(
             ]
             beyond = any(given > limit for given, limit in zip(given_wh, capacity_wh, strict=True))
             if device.terms.technology != STORAGE:
-                return _PendingOutput(owner, name, device, readings, free_wh, 0, beyond)
+                return PendingOutput(owner, name, device, readings, free_wh, 0, beyond)
             if is_closed(device, day):
                 nothing = [0] * len(free_wh)
-                return _PendingOutput(
+                return PendingOutput(
                     owner, name, device, readings, nothing, device.stored_uwh, beyond
                 )
             discharge = certifiable_output(device, readings, free_wh, final.starts_s)
-            return _PendingOutput(
+            return PendingOutput(
                 owner, name, device, readings, discharge.free_wh, discharge.stored_uwh, beyond
             )
     return None
@@ -219,7 +229,7 @@ def certify(
 
 
 def _issue(
-    draft: Draft, body: IssueCertificates, zone: Zone, due: _PendingOutput, takers: Takers | None
+    draft: Draft, body: IssueCertificates, zone: Zone, due: PendingOutput, takers: Takers | None
 ) -> None:
     """Write one device's certificates and its remainder for the next issuance."""
     owner, device, register = due.owner, due.device, due.register

@@ -7,6 +7,7 @@ are retained as one list per register and day.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import cast
 
 from gridpact.core.model import SlotReadings, SlotState
 from gridpact.core.model.certificates import (
@@ -34,6 +35,7 @@ from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import position_group, slot_key
+from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.settlement import choose_readings
 
 RegisterReadings = dict[str, dict[str, tuple[list[int], list[int]]]]
@@ -146,9 +148,10 @@ def _certified_wh(
     return by_slot
 
 
-def openings(draft: Draft, market: str, starts: Sequence[int]) -> list[int]:
+def openings(state: StateReader, market: str, starts: Sequence[int]) -> list[int]:
     """Return the number of the phase that opened each slot."""
-    return [draft.require(slot_key(market, start_s), SlotState).opened_phase for start_s in starts]
+    slots = (state.get(slot_key(market, start_s), SlotState) for start_s in starts)
+    return [cast("SlotState", slot).opened_phase for slot in slots]
 
 
 def lengths_of(rules: Rules, draft: Draft, market: str, starts: Sequence[int]) -> list[int]:

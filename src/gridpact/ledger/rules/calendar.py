@@ -10,6 +10,7 @@ from __future__ import annotations
 from gridpact.core.codec import Natural, PositiveQuantity, Wire
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.terms import StateReader
 
 
 class Run(Wire, frozen=True):
@@ -86,7 +87,7 @@ def compute_calendar_end_s(calendar: Calendar, market: Market) -> int:
     return _end_s(calendar.runs[-1], market.slot_length_s)
 
 
-def end_of_slot_s(draft: Draft, market: Market, start_s: int) -> int:
+def end_of_slot_s(draft: StateReader, market: Market, start_s: int) -> int:
     """Return the end of a slot in Unix seconds."""
     calendar = draft.get(calendar_key(market.market), Calendar)
     for run in calendar.runs if calendar is not None else []:

@@ -1,12 +1,13 @@
 """Carbon accounting of a trading day: the grid operator traces flows and submits allotments.
 
-`slot_carbon` does the tracing. This module tracks the carbon in storage and signs the transactions.
+`operations` traces the slots and builds the transactions. This module adds what only a simulation
+knows: gross loads and the carbon in storage.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
@@ -16,27 +17,21 @@ from gridpact.core.model.assets import utc_text
 from gridpact.core.units import UWH_PER_WH
 from gridpact.energy.carbon import TracingError
 from gridpact.ledger.rules.keys import slot_carbon_key
-from gridpact.ledger.rules.transactions import (
-    AllotMemberCarbon,
-    AllotSlotCarbon,
-    Kind,
-    MemberCarbonPayload,
-)
-from gridpact.simulation.runner.slot_carbon import SlotTracer, connections_hash
+from gridpact.operations.carbon import SLOTS_PER_ALLOTMENT, SlotAllocation, build_allotment
+from gridpact.operations.carbon_tracing import SlotTracer
+from gridpact.simulation.runner.grid_operator import list_connections
 from gridpact.simulation.scenario import import_mg_per_kwh
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.core.model import CarbonPolicy, Profiles, Scenario
+    from gridpact.core.model import CarbonPolicy, NetworkPolicy, Profiles, Scenario
     from gridpact.core.model.carbon import FloatArray, Trace
     from gridpact.core.model.grid import Network, PowerFlow
+    from gridpact.operations.carbon_tracing import Connections, TracedSlot
     from gridpact.simulation.runner.market_agents import Delivered
     from gridpact.simulation.runner.outbox import Outbox, Signed
-    from gridpact.simulation.runner.slot_carbon import TracedSlot
 
-SLOTS_PER_ALLOTMENT = 24
-"""Number of slots whose totals always fit in one envelope."""
 MG_PER_KWH_MAX = 3_000_000
 """Cap on the carbon intensity of storage discharge. Self-discharge removes energy but no carbon, so
 the intensity of an idle storage would grow without bound. Carbon above the cap stays stored."""
@@ -65,6 +60,7 @@ class CarbonRun:
     """Imported share of each member's consumption, shape (members, slots); NaN if not traced."""
     storage_share: FloatArray = field(init=False)
     """Share of each member's consumption supplied by storage, shape (members, slots)."""
+    _connections: Connections = field(init=False)
     _tracer: SlotTracer = field(init=False)
     _imports: list[int] = field(init=False)
     _most: float = -1.0
@@ -76,7 +72,9 @@ class CarbonRun:
         self.held_ug = [0] * len(self.scenario.members)
         starts = [slot.start_s for slot in self.profiles.slots]
         self._imports = import_mg_per_kwh(self.policy, starts)
-        self._tracer = SlotTracer(self.scenario, self.network, self.policy.rules)
+        network = cast("NetworkPolicy", self.scenario.network)
+        self._connections = list_connections(network, self.scenario.members)
+        self._tracer = SlotTracer(self._connections, self.network, self.policy.rules)
         self.slots = [None] * len(starts)
         shape = (len(self.scenario.members), len(starts))
         self.import_share = np.full(shape, np.nan, dtype=np.float32)
@@ -109,13 +107,12 @@ class CarbonRun:
             self._sent += [self.profiles.slots[index].start_s for index in indices]
             start_s = self._sent[-len(indices)]
             market = self.scenario.market_id
-            for row, member in enumerate(self.scenario.members):
-                body = AllotMemberCarbon(market, start_s, member.participant_id, 0)
-                payload = MemberCarbonPayload([result.members[row] for result in traced])
-                transactions.append(self.outbox.by_operator(Kind.MEMBER_CARBON, body, payload))
-            slots = [result.slot for result in traced]
-            sums = AllotSlotCarbon(market, start_s, slots, connections_hash(self.scenario), 0)
-            transactions.append(self.outbox.by_operator(Kind.SLOT_CARBON, sums))
+            allocations = [SlotAllocation(result.slot, result.members) for result in traced]
+            names, connections = self._connections.members, self._connections.compute_hash()
+            transactions += [
+                self.outbox.by_operator(request.kind, request.body, request.payload)
+                for request in build_allotment(market, start_s, names, allocations, connections)
+            ]
         return transactions
 
     async def confirm(self) -> None:

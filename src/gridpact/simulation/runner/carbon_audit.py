@@ -28,8 +28,8 @@ from gridpact.ledger.rules.transactions import (
     MemberCarbonPayload,
 )
 from gridpact.node import LedgerStore
+from gridpact.operations.carbon_tracing import SlotTracer
 from gridpact.simulation.runner.grid_operator import Lines
-from gridpact.simulation.runner.slot_carbon import SlotTracer, connections_hash
 
 if TYPE_CHECKING:
     from gridpact.core.model import Scenario
@@ -70,7 +70,7 @@ def retrace(folder: Path, scenario: Scenario) -> CarbonAudit:
         raise InputError([Problem("--scenario", message)])
     audit = CarbonAudit()
     lines = Lines(scenario.network, scenario.members)
-    tracer = SlotTracer(scenario, lines.network, scenario.carbon.rules)
+    tracer = SlotTracer(lines.connections, lines.network, scenario.carbon.rules)
     zone = parse_zone(scenario.time_zone)
     row = row_of_days(scenario.first_day, scenario.days, zone, scenario.slot_length_s)
     store = LedgerStore.open(folder, writable=False)
@@ -134,7 +134,7 @@ def _compare(
 ) -> None:
     body = allotment.body
     names = [member.participant_id for member in scenario.members]
-    if body.connections != connections_hash(scenario) or set(names) != set(allotment.parts):
+    if body.connections != lines.connections.compute_hash() or set(names) != set(allotment.parts):
         found.violations.append(
             f"carbon from {body.first_start_s} on was traced with another network, power factor, "
             "or members connected elsewhere"

@@ -16,24 +16,24 @@ import msgspec
 
 from gridpact.core.model import ISSUER, Phase, Quality, Side, Verdict
 from gridpact.core.model.certificates import (
-    FREE,
     DailyUse,
     Device,
     DeviceTerms,
     Holding,
-    MeasuredDay,
     Support,
 )
 from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide
-from gridpact.ledger.certificates.devices import STORAGE, output_max_wh
-from gridpact.ledger.certificates.keys import device_key, holding_key, measured_key, use_key
-from gridpact.ledger.certificates.measurements import register_of
+from gridpact.ledger.certificates.devices import STORAGE
+from gridpact.ledger.certificates.keys import (
+    device_key,
+    final_slots_key,
+    holding_key,
+    measured_key,
+    use_key,
+)
 from gridpact.ledger.certificates.order_book import REGISTER
-from gridpact.ledger.certificates.storage import certifiable_output
 from gridpact.ledger.certificates.transactions import (
     DevicePayload,
-    IssueCertificates,
-    IssuePayload,
     OpenZone,
     Pick,
     PremiumPayload,
@@ -52,14 +52,19 @@ from gridpact.ledger.goods.types import (
     MatchGoods,
     PlaceGoodsOrder,
 )
+from gridpact.ledger.rules.calendar import calendar_key
+from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.transactions import BatchPayload, Kind, SlotReading
+from gridpact.operations.certificates import build_retirement, plan_issuance
 from gridpact.simulation.runner.certificate_orders import SlotOrder, orders_of
+from gridpact.simulation.runner.genesis import market_of
 from gridpact.simulation.runner.metering import EXPIRY_S, registers_wh
 
 if TYPE_CHECKING:
-    from gridpact.core.codec import Wire
+    from gridpact.core.codec import Wire, WireType
     from gridpact.core.model import CertificatePolicy, Profiles, Scenario, Slot
     from gridpact.core.quantize import IntArray
+    from gridpact.operations.duty import Request
     from gridpact.simulation.runner.market_agents import Delivered, MemberMeter
     from gridpact.simulation.runner.outbox import Outbox, Signed
 
@@ -78,12 +83,16 @@ class _MemberDevice:
     seen: list[tuple[int, int]] = field(default_factory=list)
     """(import, export) in Wh for each slot of the day so far."""
 
-    def given_wh(self, slots: Sequence[Slot]) -> int:
-        """Return the certifiable part of the day's output."""
-        return sum(
-            min(output_wh, output_max_wh(self.terms, slot.length_s))
-            for (_, output_wh), slot in zip(self.seen, slots, strict=True)
-        )
+
+@dataclass(frozen=True, slots=True)
+class _Values:
+    """State values that were fetched from an engine; reading any other key raises KeyError."""
+
+    values: dict[str, Wire | None]
+
+    def get(self, key: str, wire_type: type[WireType]) -> WireType | None:
+        value = self.values[key]
+        return value if isinstance(value, wire_type) else None
 
 
 class CertificateRun:
@@ -104,6 +113,7 @@ class CertificateRun:
         sellers."""
         self._scenario, self._profiles, self._meters = scenario, profiles, meters
         self._metered_wh, self._outbox, self._policy = metered_wh, outbox, policy
+        self._market = market_of(scenario)
         self._devices = [
             device
             for row in range(len(scenario.members))
@@ -179,7 +189,8 @@ class CertificateRun:
         return [
             self._outbox.by_operator(Kind.OPEN_ZONE, zone),
             *(
-                self._by_issuer(
+                self._outbox.by(
+                    ISSUER,
                     Kind.REGISTER_DEVICE,
                     RegisterDevice(device.name, device.owner, 0),
                     DevicePayload(device.terms),
@@ -248,12 +259,12 @@ class CertificateRun:
             for device in self._devices
             if device.terms.technology != STORAGE and not device.terms.official_go
         ]
-        await self._issue(slots, day, {device.name: device.given_wh(slots) for device in plants})
+        await self._issue(slots, day, plants)
         await self._retire(day)
         storages = [device for device in self._devices if device.terms.technology == STORAGE]
         if storages:
             await self._charge(day, storages)
-            await self._issue(slots, day, await self._given_back(slots, day, storages))
+            await self._issue(slots, day, storages)
             await self._retire(day)
         if self._policy.scheme.same_slot:
             for technology in sorted({device.terms.technology for device in plants}):
@@ -262,47 +273,36 @@ class CertificateRun:
         for device in self._devices:
             device.seen.clear()
 
-    async def _issue(self, slots: Sequence[Slot], day: str, energies_wh: dict[str, int]) -> None:
+    async def _issue(self, slots: Sequence[Slot], day: str, devices: list[_MemberDevice]) -> None:
         """Issue certificates for these devices and apply the issuance at a barrier."""
-        names = sorted(name for name, energy_wh in energies_wh.items() if energy_wh)
-        if not names:
-            return
-        body = IssueCertificates(self._outbox.market, day, 0)
-        payload = IssuePayload(names, sum(energies_wh.values()))
-        await self._outbox.send_sound([self._by_issuer(Kind.ISSUE_CERTIFICATES, body, payload)])
-        # The slots are already final; this only triggers a barrier.
-        await self._outbox.move(slots, Phase.FINAL)
-
-    async def _given_back(
-        self, slots: Sequence[Slot], day: str, storages: Sequence[_MemberDevice]
-    ) -> dict[str, int]:
-        """Return each battery's discharge that is backed by retired certificates, in Wh."""
-        engine = self._outbox.engine
-        devices = await engine.values(
-            [device_key(storage.owner, storage.name) for storage in storages]
-        )
-        days = await engine.values([measured_key(storage.owner, day) for storage in storages])
-        starts_s, certifiable_wh = [slot.start_s for slot in slots], {}
-        for storage, device, measured in zip(storages, devices, days, strict=True):
-            if isinstance(device, Device) and isinstance(measured, MeasuredDay):
-                register = register_of(storage.name, device)
-                (readings,) = (entry for entry in measured.registers if entry.register == register)
-                certifiable_wh[storage.name] = sum(
-                    certifiable_output(device, readings, readings.given_wh, starts_s).free_wh
-                )
-        return certifiable_wh
+        name = self._outbox.market
+        records = [device_key(device.owner, device.name) for device in devices]
+        keys = [
+            *records,
+            *(measured_key(device.owner, day) for device in devices),
+            *(slot_key(name, slot.start_s) for slot in slots),
+            final_slots_key(day),
+            calendar_key(name),
+        ]
+        state = _Values(dict(zip(keys, await self._outbox.engine.values(keys), strict=True)))
+        registered = {
+            device.name: (device.owner, record)
+            for device, key in zip(devices, records, strict=True)
+            if (record := state.get(key, Device)) is not None
+        }
+        if requests := plan_issuance(state, self._market, name, day, registered):
+            await self._outbox.send_sound(self._by(ISSUER, request) for request in requests)
+            # The slots are already final; this only triggers a barrier.
+            await self._outbox.move(slots, Phase.FINAL)
 
     async def _retire(self, day: str) -> None:
         """Retire each member's certificates against its consumption."""
         holdings, uses = await self._of_members(day)
-        scheme = self._policy.scheme
         await self._outbox.send_sound(
-            self._retirement(name, day, [] if scheme.same_slot else [day], None)
+            self._by(name, request)
             for name, holding in holdings.items()
             if name in uses
-            and _can_retire(
-                holding, uses[name], scheme.certificate_wh, same_slot=bool(scheme.same_slot)
-            )
+            for request in build_retirement(self._policy.scheme, day, holding, {day: uses[name]})
         )
 
     async def _order(self, slots: Sequence[Slot], day: str, technology: str) -> bool:
@@ -390,7 +390,12 @@ class CertificateRun:
             [holding_key(storage.owner, day) for storage in storages]
         )
         await self._outbox.send_sound(
-            self._retirement(storage.owner, day, [], storage.name)
+            self._outbox.by(
+                storage.owner,
+                Kind.RETIRE_CERTIFICATES,
+                RetireCertificates(0),
+                RetirePayload([Pick(day, None, [])], [], storage.name),
+            )
             for storage, holding in zip(storages, holdings, strict=True)
             if isinstance(holding, Holding)
             and any(
@@ -400,22 +405,5 @@ class CertificateRun:
             )
         )
 
-    def _retirement(self, owner: str, day: str, used: list[str], storage: str | None) -> Signed:
-        payload = RetirePayload([Pick(day, None, [])], used, storage)
-        return self._outbox.by(owner, Kind.RETIRE_CERTIFICATES, RetireCertificates(0), payload)
-
-    def _by_issuer(self, kind: Kind, body: Wire, payload: Wire) -> Signed:
-        return self._outbox.by(ISSUER, kind, body, payload)
-
-
-def _can_retire(holding: Holding, use: DailyUse, certificate_wh: int, *, same_slot: bool) -> bool:
-    """Return whether any certificate in the holding matches uncovered consumption."""
-    free_wh = [used - retired for used, retired in zip(use.used_wh, use.retired_wh, strict=True)]
-    if not same_slot:
-        return sum(free_wh) >= certificate_wh
-    return any(
-        count and wh >= certificate_wh
-        for bundle in holding.bundles
-        if bundle.locked_by == FREE
-        for count, wh in zip(bundle.counts, free_wh, strict=True)
-    )
+    def _by(self, sender: str, request: Request) -> Signed:
+        return self._outbox.by(sender, request.kind, request.body, request.payload)

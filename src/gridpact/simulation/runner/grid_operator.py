@@ -21,6 +21,7 @@ from gridpact.energy.grid import (
     unsupplied,
     violations,
 )
+from gridpact.operations.carbon_tracing import Connections
 from gridpact.simulation.runner.paths import Router, curtail_and_route
 
 if TYPE_CHECKING:
@@ -50,6 +51,12 @@ class Carried(NamedTuple):
     """Paths of the delivered energy; None in scenarios without routing."""
 
 
+def list_connections(policy: NetworkPolicy, members: Sequence[Member]) -> Connections:
+    """Return where a scenario's members are connected."""
+    names, buses = [member.participant_id for member in members], [member.bus for member in members]
+    return Connections(policy.reference, policy.power_factor_permille, names, buses)
+
+
 class Lines:
     """The scenario's network model, evaluated slot by slot."""
 
@@ -57,6 +64,7 @@ class Lines:
         self.policy = policy
         self._members = members
         self._buses = [member.bus for member in members]
+        self.connections = list_connections(policy, members)
         self.network = load_network(policy.reference, policy.folder)
         self.model = GridModel(self.network)
         self._vm_min_pu: FloatArray = np.full(len(self.network.buses), np.inf)
@@ -189,10 +197,7 @@ class Lines:
 
         The gross load draws the reactive power.
         """
-        w_per_wh = SECONDS_PER_HOUR / np.array([slot.length_s for slot in slots])
-        net_w = -np.array(net_wh, dtype=np.float64).T * w_per_wh
-        load_w = np.array(load_wh, dtype=np.float64).T * w_per_wh
-        return self.model.flow(self._at_buses(net_w), self._at_buses(self._q_var(load_w)))
+        return self.connections.solve(self.model, [s.length_s for s in slots], net_wh, load_wh)
 
     def _seen(
         self,

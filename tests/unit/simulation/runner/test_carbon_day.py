@@ -29,10 +29,11 @@ from gridpact.core.model import (
     SlotCarbon,
 )
 from gridpact.node import audit_ledger
+from gridpact.operations.carbon_tracing import Connections, SlotTracer, TracedSlot
 from gridpact.simulation.reports.page.report import write_report
 from gridpact.simulation.reports.summary import run_json
 from gridpact.simulation.runner.carbon_audit import CarbonAudit, retrace
-from gridpact.simulation.runner.slot_carbon import SlotTracer, TracedSlot, connections_hash
+from gridpact.simulation.runner.grid_operator import list_connections
 
 
 @pytest.fixture(scope="module")
@@ -311,10 +312,8 @@ def test_retracing_detects_a_different_network(village: Village, what: str) -> N
 def test_retracing_checks_members_even_if_the_connection_hash_matches(
     village: Village, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    stated = connections_hash(village.scenario)
-    monkeypatch.setattr(
-        "gridpact.simulation.runner.carbon_audit.connections_hash", lambda _: stated
-    )
+    stated = list_connections(village.scenario.network, village.scenario.members).compute_hash()
+    monkeypatch.setattr(Connections, "compute_hash", lambda _: stated)
     fewer = replace(village.scenario, members=village.scenario.members[:3])
     audit = retrace(village.ledger, fewer)
     assert audit.slots == 0

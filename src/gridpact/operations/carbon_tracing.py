@@ -14,46 +14,52 @@ import msgspec
 import numpy as np
 
 from gridpact.core.codec import Wire, encode, tagged_hash
-from gridpact.core.errors import invariant
 from gridpact.core.model import MemberCarbon, SlotCarbon
 from gridpact.core.units import SECONDS_PER_HOUR
-from gridpact.energy.carbon import Tracer
+from gridpact.energy.carbon import Tracer, TracingError
 from gridpact.energy.carbon.allocation import allot
 from gridpact.energy.carbon.io.solved_flow_homes import HomeNetwork, HomePower
+from gridpact.energy.grid import lagging_q_var, load_at_buses
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.core.model import CarbonRules, Scenario
+    from gridpact.core.model import CarbonRules
     from gridpact.core.model.carbon import FloatArray, Trace
     from gridpact.core.model.grid import Network, PowerFlow
     from gridpact.energy.carbon.io.solved_flow_homes import HomeFlow
+    from gridpact.energy.grid import GridModel
+
+    Energies = Sequence[Sequence[int]]
+    """Energy in Wh, indexed by slot and then by member."""
 
 ENERGIES = ("load_wh", "generated_wh", "charged_wh", "discharged_wh")
 T_PER_MWH_PER_MG_PER_KWH = 1e-6
 MW_PER_W = 1e-6
 
 
-class _Connections(Wire, frozen=True):
+class Connections(Wire, frozen=True):
     """Inputs of tracing that are not in the member payloads on the ledger."""
 
     network: str
+    """Reference of the grid model."""
     power_factor_permille: int
     members: list[str]
     buses: list[str]
 
+    def compute_hash(self) -> bytes:
+        """Return the hash that allotments carry."""
+        return tagged_hash(b"gridpact/connections/v1", encode(self))
 
-def connections_hash(scenario: Scenario) -> bytes:
-    """Return the hash of the network and member connections that allotments carry."""
-    network = scenario.network
-    invariant(network is not None, "carbon is traced on a network")
-    connections = _Connections(
-        network.reference if network is not None else "",
-        network.power_factor_permille if network is not None else 0,
-        [member.participant_id for member in scenario.members],
-        [member.bus for member in scenario.members],
-    )
-    return tagged_hash(b"gridpact/connections/v1", encode(connections))
+    def solve(
+        self, model: GridModel, lengths_s: Sequence[int], net_wh: Energies, load_wh: Energies
+    ) -> PowerFlow:
+        """Solve the power flows of slots, given net export and the gross load that draws var."""
+        w_per_wh = SECONDS_PER_HOUR / np.array(lengths_s)
+        net_w = -np.array(net_wh, dtype=np.float64).T * w_per_wh
+        load_w = np.array(load_wh, dtype=np.float64).T * w_per_wh
+        q_var = lagging_q_var(load_w, self.power_factor_permille / 1000)
+        return model.flow(*(load_at_buses(model.network, self.buses, x) for x in (net_w, q_var)))
 
 
 class Mix(NamedTuple):
@@ -79,14 +85,13 @@ class SlotTracer:
     """Traces the carbon of successive slots to the members on a network.
 
     Args:
-        scenario: provides the members and their buses.
+        connections: provides the members and their buses.
         network: the network to which the members are connected.
         rules: provides the emission factor of the members' plants.
     """
 
-    def __init__(self, scenario: Scenario, network: Network, rules: CarbonRules) -> None:
-        self._members = [member.participant_id for member in scenario.members]
-        self._buses = [member.bus for member in scenario.members]
+    def __init__(self, connections: Connections, network: Network, rules: CarbonRules) -> None:
+        self._connections = connections
         self._network, self._rules = network, rules
         self._homes: HomeNetwork | None = None
         self._tracer: Tracer | None = None
@@ -103,7 +108,8 @@ class SlotTracer:
         """
         hours = length_s / SECONDS_PER_HOUR
         if self._homes is None:
-            self._homes = HomeNetwork(self._network, flow, self._members, self._buses)
+            names, buses = self._connections.members, self._connections.buses
+            self._homes = HomeNetwork(self._network, flow, names, buses)
         homes = self._homes.attach(flow, _to_home_power(hours, members))
         tracer = self._tracer = self._tracer or Tracer(homes.flow.network)
         traced = tracer.trace(homes.flow, self._t_per_mwh(homes, mg_per_kwh, members))
@@ -145,6 +151,28 @@ class SlotTracer:
             for part, load, charged in zip(members, load_ug, charged_ug, strict=True)
         ]
         return TracedSlot(slot, member_carbon, traced, homes)
+
+    def trace_energies(
+        self,
+        model: GridModel,
+        lengths_s: Sequence[int],
+        mg_per_kwh: int,
+        energies: Sequence[Sequence[MemberCarbon]],
+    ) -> list[TracedSlot]:
+        """Solve and trace slots, given the energies by slot and member.
+
+        Raises:
+            TracingError: as for `trace`, or a power flow has no solution.
+        """
+        net_wh = [[part.net_wh for part in members] for members in energies]
+        load_wh = [[part.load_wh for part in members] for members in energies]
+        flows = self._connections.solve(model, lengths_s, net_wh, load_wh)
+        if not flows.converged.all():
+            raise TracingError("the network cannot carry these energies")
+        return [
+            self.trace(length_s, flows.snapshot(index), mg_per_kwh, members)
+            for index, (length_s, members) in enumerate(zip(lengths_s, energies, strict=True))
+        ]
 
     def mix(self, found: TracedSlot) -> Mix:
         """Trace each member's supply shares by giving one source type an intensity of 1."""

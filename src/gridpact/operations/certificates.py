@@ -1,0 +1,168 @@
+"""The issuer's duty to certify the output of members' plants, and members' retirements."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from datetime import date, timedelta
+from typing import cast
+
+from gridpact.core.model.certificates import (
+    FREE,
+    DailyUse,
+    Device,
+    FinalSlots,
+    Holding,
+    MeasuredDay,
+    Scheme,
+    Zone,
+)
+from gridpact.ledger.certificates.devices import LOAD
+from gridpact.ledger.certificates.issuance import list_uncertified
+from gridpact.ledger.certificates.keys import (
+    final_slots_key,
+    holding_key,
+    measured_key,
+    use_key,
+    zone_day_key,
+    zone_key,
+)
+from gridpact.ledger.certificates.transactions import (
+    IssueCertificates,
+    IssuePayload,
+    Pick,
+    RetireCertificates,
+    RetirePayload,
+)
+from gridpact.ledger.days.trading import TradedDay, traded_key
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
+from gridpact.ledger.rules.timetable import Schedule, schedule_key
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.operations.duty import Context, Request
+from gridpact.operations.view import LedgerView
+
+Devices = Mapping[str, tuple[str, Device]]
+"""The owner and record of each device, by device id."""
+
+
+def issue_certificates(context: Context) -> Iterator[Request]:
+    """Certify the measured output of every final day since the last one that has certificates."""
+    view, market = context.view, context.market
+    schedule = view.get(schedule_key(market.market), Schedule)
+    devices = view.scan("device/", Device)
+    if schedule is None or not schedule.last_day or not devices:
+        return
+    if view.pending(Kind.ISSUE_CERTIFICATES):
+        return
+    # A day waits until all earlier ones are final, so the walk back may stop at a certified day.
+    last_day = _add_days(schedule.days[0].day, -1) if schedule.days else schedule.last_day
+    for zone in sorted({device.terms.zone for device in devices.values()}):
+        of_zone = {
+            key.split("/")[2]: (key.split("/")[1], device)
+            for key, device in devices.items()
+            if device.terms.zone == zone and device.terms.technology != LOAD
+        }
+        # Oldest first, because energy short of a whole certificate is carried to the next day.
+        for day in reversed(list(_list_uncertified_days(view, market, zone, last_day, of_zone))):
+            measured = {
+                name: (owner, device)
+                for name, (owner, device) in of_zone.items()
+                if not _has_estimated_output(view, market, owner, day)
+            }
+            final = cast("FinalSlots", view.value(final_slots_key(day)))
+            terms = cast("TermsHistory", view.value(terms_key(market.market))).on(day)
+            due_s = final.starts_s[-1] + market.slot_length_s
+            due_s += terms.timetable.readings_s if terms.timetable else 0
+            for request in plan_issuance(view, market, zone, day, measured):
+                yield request._replace(due_s=due_s)
+
+
+def plan_issuance(
+    state: StateReader, market: Market, zone: str, day: str, devices: Devices
+) -> list[Request]:
+    """Return the issuance for the devices' uncertified output of a day, if there is any."""
+    outputs = [out for out in list_uncertified(state, market, day, devices) if any(out.free_wh)]
+    if not outputs:
+        return []
+    energy_wh = sum(sum(output.free_wh) for output in outputs)
+    payload = IssuePayload([output.name for output in outputs], energy_wh)
+    what = f"issue the certificates of {day}"
+    return [Request(Kind.ISSUE_CERTIFICATES, IssueCertificates(zone, day, 0), payload, what)]
+
+
+def plan_retirement(view: LedgerView, member: str, day: str) -> list[Request]:
+    """Return the retirement of a member's certificates of one production day, if any can retire.
+
+    In a scheme that does not match by slot, they cover the latest consumption up to that day.
+    """
+    holding = view.get(holding_key(member, day), Holding)
+    if holding is None or not holding.bundles:
+        return []
+    zone = holding.bundles[0].origin.zone
+    zones = (view.get(zone_key(market.market, zone), Zone) for market in view.genesis.markets)
+    scheme = next(filter(None, zones)).scheme
+    days = [_add_days(day, -back) for back in range(1 if scheme.same_slot else scheme.valid_days)]
+    uses = {name: use for name in days if (use := view.get(use_key(member, name), DailyUse))}
+    return build_retirement(scheme, day, holding, uses)
+
+
+def build_retirement(
+    scheme: Scheme, day: str, holding: Holding, uses: Mapping[str, DailyUse]
+) -> list[Request]:
+    """Return the retirement of a holding against uncovered consumption, if any of it matches.
+
+    Args:
+        day: production day of the holding.
+        uses: the member's consumption by day, in the order in which it is to be covered.
+    """
+    uncovered_wh = {
+        name: [used - retired for used, retired in zip(use.used_wh, use.retired_wh, strict=True)]
+        for name, use in uses.items()
+    }
+    free = [bundle.counts for bundle in holding.bundles if bundle.locked_by == FREE]
+    if scheme.same_slot:
+        used_days = []
+        matches = any(
+            count and energy_wh >= scheme.certificate_wh
+            for counts in free
+            for count, energy_wh in zip(counts, uncovered_wh.get(day, ()), strict=False)
+        )
+    else:
+        used_days = [name for name, energies_wh in uncovered_wh.items() if any(energies_wh)]
+        matches = bool(free) and sum(map(sum, uncovered_wh.values())) >= scheme.certificate_wh
+    if not matches:
+        return []
+    payload = RetirePayload([Pick(day, None, [])], used_days, None)
+    what = f"retire the certificates of {day}"
+    return [Request(Kind.RETIRE_CERTIFICATES, RetireCertificates(0), payload, what)]
+
+
+def _list_uncertified_days(
+    view: LedgerView, market: Market, zone: str, last_day: str, devices: Devices
+) -> Iterator[str]:
+    """Yield the final days with output, newest first, back to one that has been certified."""
+    scheme = cast("Zone", view.value(zone_key(market.market, zone))).scheme
+    for back in range(scheme.valid_days):
+        day = _add_days(last_day, -back)
+        if view.value(final_slots_key(day)) is None:
+            return
+        if view.value(zone_day_key(zone, day)) is None:
+            continue
+        for owner, _ in devices.values():
+            measured = view.get(measured_key(owner, day), MeasuredDay)
+            if measured and any(any(register.certified_wh) for register in measured.registers):
+                return
+        yield day
+
+
+def _has_estimated_output(view: LedgerView, market: Market, owner: str, day: str) -> bool:
+    """Return whether any of a member's export is estimated, so that its day is not certified.
+
+    The ledger certifies a device's day as a whole, and a retired certificate cannot be taken back.
+    """
+    traded = view.get(traded_key(owner, market.market, day), TradedDay)
+    return traded is not None and any(slot.estimated and slot.export_wh for slot in traded.slots)
+
+
+def _add_days(day: str, days: int) -> str:
+    return (date.fromisoformat(day) + timedelta(days)).isoformat()
