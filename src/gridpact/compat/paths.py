@@ -274,7 +274,6 @@ MOVED = {
     "ledger.trees": "ledger.kernel.trees",
     "live": "simulation.live",
     "live.day_book": "simulation.live.day_view",
-    "live.resuming": "simulation.live.recovery",
     "market": "compat.market",
     "market.integer": "compat.market.integer",
     "market.integer.microgrids": "compat.market.integer.microgrids",

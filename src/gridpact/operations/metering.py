@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from itertools import groupby
 from typing import NamedTuple, cast
 
@@ -21,18 +21,24 @@ _BILLED, _UNBILLED = "readings", "unbilled"
 _EMPTY = DayFile(0, [], [])
 
 
-class _MeterDay(NamedTuple):
+class MeterDay(NamedTuple):
     """A meter that owes readings for a day."""
 
     view: LedgerView
     plan: DayPlan
-    terms: MarketTerms
     owner: str
     meter: str
     is_main: bool
     """Whether it is the member's first meter, which carries the energy of the member's files."""
 
+    @property
+    def terms(self) -> MarketTerms:
+        """The terms of the day, in a real market."""
+        market = self.plan.market.market
+        return cast("MarketTerms", get_terms(self.view, market, self.plan.day.start_s))
+
     def list_readings(self, namespace: str, start_s: int) -> list[Reading]:
+        """Return the meter's billed or unbilled readings of a slot."""
         key = position_key(namespace, self.owner, self.plan.market.market, start_s)
         stored = self.view.get(key, SlotReadings)
         return [] if stored is None else [r for r in stored.readings if r.meter == self.meter]
@@ -43,15 +49,26 @@ class _MeterDay(NamedTuple):
         return [start_s for start_s in waiting if not self.list_readings(_BILLED, start_s)]
 
     def read_file(self) -> DayFile | None:
+        """Return the meter's part of the member's imported readings, if there are any."""
         file = read_day_file(self.view, self.terms.market, self.owner, self.plan.day.day)
         if file is None or self.is_main:
             return file
         return _EMPTY if self.terms.readings == ReadingSource.METERING_OPERATOR else None
 
     def report(self, first_s: int, payload: BatchPayload, verb: str, due_s: int | None) -> Request:
-        body = ReportBatch(self.terms.market, first_s, self.owner, self.meter)
+        """Return the request that reports consecutive slots."""
+        body = ReportBatch(self.plan.market.market, first_s, self.owner, self.meter)
         what = f"{verb} the readings of {self.meter} for {self.plan.day.day}"
         return Request(Kind.READING_BATCH, body, payload, what, due_s)
+
+    def fill_gaps(self, estimates: Mapping[int, SlotReading], version: int) -> Iterator[Request]:
+        """Report the estimates, given by consecutive slot starts, where a reading is missing."""
+        gaps = set(self.list_gaps())
+        for is_gap, group in groupby(estimates, key=gaps.__contains__):
+            if is_gap:
+                starts = list(group)
+                payload = BatchPayload(version, [estimates[start_s] for start_s in starts])
+                yield self.report(starts[0], payload, "estimate", self.plan.readings_deadline_s)
 
 
 def has_all_readings(view: LedgerView, market: str, start_s: int) -> bool:
@@ -74,19 +91,19 @@ def report_readings(context: Context) -> Iterator[Step]:
             continue
         yield Wake(plan.readings_deadline_s)
         is_late = context.now_s >= plan.readings_deadline_s
-        for meter in _list_meters(view, plan):
+        for meter in list_meters(view, plan):
             has_files = meter.terms.readings == ReadingSource.METERING_OPERATOR
             file = meter.read_file() if has_files else None
             if file is not None and file.is_complete:
                 yield from _report_file(meter, file)
             elif is_late:
-                yield from _fill_gaps(meter)
+                yield from _estimate_gaps(meter)
 
 
 def list_missing_readings(context: Context) -> Iterator[Overdue]:
     """Yield the meters that are late with their readings, before estimates replace them."""
     for plan in list_plans(context.view, context.market):
-        for meter in _list_meters(context.view, plan) if plan.list_waiting(Phase.METERED) else ():
+        for meter in list_meters(context.view, plan) if plan.list_waiting(Phase.METERED) else ():
             gaps, file = meter.list_gaps(), meter.read_file()
             if not gaps or (file is not None and file.is_complete):
                 continue
@@ -99,17 +116,17 @@ def list_missing_readings(context: Context) -> Iterator[Overdue]:
                 yield Overdue(f"send the readings of {plan.day.day}", since_s, meter.meter)
 
 
-def _list_meters(view: LedgerView, plan: DayPlan) -> Iterator[_MeterDay]:
+def list_meters(view: LedgerView, plan: DayPlan) -> Iterator[MeterDay]:
+    """Yield the meters that owe readings for an opened day."""
     market, start_s = plan.market.market, plan.day.start_s
-    terms = cast("MarketTerms", get_terms(view, market, start_s))
     # All slots of a day open together, so they need the same meters.
     slot = cast("SlotState", view.value(slot_key(market, start_s)))
     for owner in map(owner_of, view.keys("metering/")):
         for index, meter in enumerate(active_meters(view, owner, slot)):
-            yield _MeterDay(view, plan, terms, owner, meter.meter, index == 0)
+            yield MeterDay(view, plan, owner, meter.meter, index == 0)
 
 
-def _report_file(meter: _MeterDay, file: DayFile) -> Iterator[Request]:
+def _report_file(meter: MeterDay, file: DayFile) -> Iterator[Request]:
     # A complete file outranks the estimates that were made from the same or an earlier version.
     version = 2 * file.version + 2
     plan = meter.plan
@@ -122,21 +139,14 @@ def _report_file(meter: _MeterDay, file: DayFile) -> Iterator[Request]:
     yield meter.report(plan.day.start_s, payload, "report", None)
 
 
-def _fill_gaps(meter: _MeterDay) -> Iterator[Request]:
-    gaps = set(meter.list_gaps())
-    if not gaps:
-        return
-    plan, file = meter.plan, meter.read_file()
-    version = 1 if file is None else 2 * file.version + 1
-    estimates = zip(plan.starts, _estimate_day(meter, file), strict=True)
-    for is_gap, group in groupby(estimates, key=lambda item: item[0] in gaps):
-        if is_gap:
-            starts, readings = zip(*group, strict=True)
-            payload = BatchPayload(version, list(readings))
-            yield meter.report(starts[0], payload, "estimate", plan.readings_deadline_s)
+def _estimate_gaps(meter: MeterDay) -> Iterator[Request]:
+    if meter.list_gaps():
+        file = meter.read_file()
+        estimates = dict(zip(meter.plan.starts, _estimate_day(meter, file), strict=True))
+        yield from meter.fill_gaps(estimates, 1 if file is None else 2 * file.version + 1)
 
 
-def _estimate_day(meter: _MeterDay, file: DayFile | None) -> list[SlotReading]:
+def _estimate_day(meter: MeterDay, file: DayFile | None) -> list[SlotReading]:
     """Return the best available value of each slot.
 
     In order of preference: the file's own values, the member's device, an earlier day's file, and

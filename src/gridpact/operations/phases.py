@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from functools import partial
 
+import msgspec
+
 from gridpact.core.model import Phase
+from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.rules.timetable import (
+    DayPlan,
     DuePhase,
     compute_phase_due_s,
-    find_plan,
-    list_next_phases,
+    list_day_phases,
+    list_plans,
+    schedule_key,
 )
 from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
 from gridpact.operations.duty import Context, Request, Step, Wake
 from gridpact.operations.metering import has_all_readings
+from gridpact.operations.view import LedgerView
 
 _DESCRIPTIONS = {
     Phase.OPEN: "open {day}",
@@ -28,25 +35,50 @@ _DESCRIPTIONS = {
 
 
 def move_phases(context: Context) -> Iterator[Step]:
-    """Send every phase that is due."""
-    view, market, now_s = context.view, context.market, context.now_s
-    phases = list_next_phases(view, market, now_s, partial(has_all_readings, view, market.market))
-    yield from (Wake(phase.due_s) for phase in phases if phase.due_s > now_s)
-    # In the order of the slots, so that closing a gate cannot postpone an earlier slot's clearing.
-    due = sorted((phase for phase in phases if phase.due_s <= now_s), key=lambda p: p.starts[0])
-    for phase in due:
-        first_s, slots = phase.starts[0], len(phase.starts)
-        body = MovePhase(market.market, 0, phase.phase, first_s, slots, max(0, phase.due_s))
-        what = _DESCRIPTIONS[phase.phase].format(day=phase.day)
-        yield Request(Kind.PHASE, body, what=what, due_s=_find_first_due_s(context, phase))
+    """Send every phase that is due by the ledger's timetable."""
+    return advance_days(context, list_plans(context.view, context.market))
 
 
-def _find_first_due_s(context: Context, phase: DuePhase) -> int | None:
-    """Return since when the first slot of a range is due, or None if that depends on readings."""
-    plan = find_plan(context.view, context.market, phase.starts[0])
-    if plan is None or phase.phase in {Phase.METERED, Phase.SETTLED}:
+def advance_days(context: Context, plans: Iterable[DayPlan]) -> Iterator[Step]:
+    """Send every phase of the given days that is due."""
+    view, now_s = context.view, context.now_s
+    has_readings = partial(has_all_readings, view, context.market.market)
+    for plan in plans:
+        phases = list_day_phases(view, plan, now_s, has_readings)
+        # In the order of the slots, so that closing a gate cannot postpone an earlier clearing.
+        for phase in sorted(phases, key=lambda phase: phase.starts[0]):
+            if phase.due_s > now_s:
+                yield Wake(phase.due_s)
+                continue
+            yield _request_phase(view, plan, phase)
+            if follower := _find_follower(plan, phase, now_s):
+                yield _request_phase(view, plan, follower)
+
+
+def _find_follower(plan: DayPlan, phase: DuePhase, now_s: int) -> DuePhase | None:
+    """Return the next phase of the same slots if it is due at once, which saves a block."""
+    if phase.phase == Phase.METERED:
+        return replace(phase, phase=Phase.SETTLED)
+    if phase.phase != Phase.CLOSED:
         return None
-    return compute_phase_due_s(context.view, plan, phase.phase, phase.starts[0])
+    steps = load(MARKETS[plan.market.mechanism].ledger).steps(plan.market)
+    # The clearing window counts from this closure.
+    day = msgspec.structs.replace(plan.day, moved_s=[now_s] * len(plan.day.moved_s))
+    due_s = replace(plan, day=day).compute_due_s(Phase.CLEARED, phase.starts[-1])
+    is_due = (Phase.CLOSED, Phase.CLEARED) in steps and due_s <= now_s
+    return replace(phase, phase=Phase.CLEARED, due_s=due_s) if is_due else None
+
+
+def _request_phase(view: LedgerView, plan: DayPlan, phase: DuePhase) -> Request:
+    first_s, slots = phase.starts[0], len(phase.starts)
+    # The blocks of a simulation have no time, so there a phase must not name one.
+    not_before_s = 0 if view.value(schedule_key(phase.market)) is None else max(0, phase.due_s)
+    body = MovePhase(phase.market, 0, phase.phase, first_s, slots, not_before_s)
+    # A range is overdue from its first slot on, unless its time depends on the readings.
+    is_timed = phase.phase not in {Phase.METERED, Phase.SETTLED}
+    due_s = compute_phase_due_s(view, plan, phase.phase, first_s) if is_timed else None
+    what = _DESCRIPTIONS[phase.phase].format(day=phase.day)
+    return Request(Kind.PHASE, body, what=what, due_s=due_s)
 
 
 def apply_deferred(context: Context) -> Iterator[Request]:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from datetime import date, datetime, time, timedelta
+from itertools import groupby
 
+from gridpact.core.model import SlotTariff
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import find_next_tariff
@@ -30,14 +32,24 @@ def set_tariffs(context: Context) -> Iterator[Step]:
     if context.now_s < due_s:
         yield Wake(due_s)
         return
-    pending = (deferred.body for deferred in view.pending(Kind.DAY_TARIFF))
-    if any(isinstance(body, SetDayTariff) and body.first_start_s == start_s for body in pending):
-        return
     day = datetime.fromtimestamp(start_s, parse_zone(terms.time_zone)).date()
-    length_s = compute_day_bounds_s(day, terms.time_zone)[1] - start_s
+    end_s, length_s = compute_day_bounds_s(day, terms.time_zone)[1], market.slot_length_s
     # If the day is no multiple of the slot length, its last slot takes the remainder.
-    slots = max(1, length_s // market.slot_length_s)
-    last_length_s = length_s - (slots - 1) * market.slot_length_s
-    tariff = terms.build_tariff(day.isoformat())
-    body = SetDayTariff(market.market, start_s, slots, last_length_s, tariff, 0)
-    yield Request(Kind.DAY_TARIFF, body, what=f"set the tariff of {day}", due_s=due_s)
+    starts = range(start_s, end_s, length_s)[: max(1, (end_s - start_s) // length_s)]
+    tariffs = dict.fromkeys(starts, terms.build_tariff(day.isoformat()))
+    yield from price_day(context, tariffs, end_s, due_s)
+
+
+def price_day(
+    context: Context, tariffs: Mapping[int, SlotTariff], end_s: int, due_s: int | None
+) -> Iterator[Request]:
+    """Set a day's tariffs, given by slot start, unless they already wait for a barrier."""
+    runs = [list(starts) for _, starts in groupby(tariffs, key=tariffs.__getitem__)]
+    for deferred in context.view.pending(Kind.DAY_TARIFF):
+        if isinstance(deferred.body, SetDayTariff) and deferred.body.first_start_s == runs[-1][0]:
+            return
+    for starts, run_end_s in zip(runs, [*(run[0] for run in runs[1:]), end_s], strict=True):
+        tariff, last_length_s = tariffs[starts[0]], run_end_s - starts[-1]
+        body = SetDayTariff(context.market.market, starts[0], len(starts), last_length_s, tariff, 0)
+        what = f"set the tariff of {tariff.billing_day}"
+        yield Request(Kind.DAY_TARIFF, body, what=what, due_s=due_s)

@@ -204,7 +204,7 @@ def list_next_phases(
     phases = [
         due
         for plan in list_plans(state, market)
-        for due in _list_day_phases(state, plan, now_s, has_readings)
+        for due in list_day_phases(state, plan, now_s, has_readings)
     ]
     return sorted(phases, key=lambda due: (due.due_s, due.starts[0], due.phase))
 
@@ -216,9 +216,10 @@ def find_next_phase(
     return next(iter(list_next_phases(state, market, now_s, has_readings)), None)
 
 
-def _list_day_phases(
+def list_day_phases(
     state: StateReader, plan: DayPlan, now_s: int, has_readings: Callable[[int], bool]
 ) -> Iterator[DuePhase]:
+    """Yield the phases that can come next on one day; see `list_next_phases`."""
     for phase in OPEN_PHASES:
         waiting = plan.list_waiting(phase)
         if not waiting or (phase == Phase.METERED and not has_readings(waiting[0])):

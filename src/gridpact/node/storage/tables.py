@@ -242,13 +242,13 @@ class LedgerTables:
         query = "SELECT subject, verdict FROM events WHERE height = ? ORDER BY seq"
         return self._rows(query, height)
 
-    def documents(self, series: str) -> list[Document]:
-        """Return the personal records of one series, such as a bill's lines, in order."""
+    def documents(self, series: str, first: int = 0) -> list[Document]:
+        """Return the personal records of one series, such as a bill's lines, from an index on."""
         query = (
             "SELECT owner, series, idx, salt, data FROM private_documents "
-            "WHERE series = ? ORDER BY idx"
+            "WHERE series = ? AND idx >= ? ORDER BY idx"
         )
-        return [Document(*row) for row in self._rows(query, series)]
+        return [Document(*row) for row in self._rows(query, series, first)]
 
     def series_of(self, participant: str) -> list[str]:
         """Return the series in which a participant has personal records."""

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from typing import TYPE_CHECKING
 
+from gridpact.core.codec import decode
 from gridpact.core.model import (
     Bill,
+    BillLine,
     CreditNote,
     Phase,
+    Quality,
     SharedEnergy,
     Side,
     SlotContracts,
@@ -18,7 +21,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.units import money_nano
 from gridpact.ledger.rules.keys import bill_key, credit_key, position_key, shared_key, slot_key
-from gridpact.ledger.settlement import NO_BILL, choose_readings, registers_of
+from gridpact.ledger.settlement import NO_BILL, add_lines, choose_readings, registers_of
 from gridpact.simulation.live.results import (
     MemberDay,
     MemberMoney,
@@ -32,7 +35,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.codec import Wire
     from gridpact.core.model import Slot
-    from gridpact.node import EnginePort
+    from gridpact.node import EmbeddedEngine, EnginePort
 
 
 DAYS_KEPT = 7
@@ -65,9 +68,11 @@ class DayBook:
         """Cleared slots, keyed by start time."""
         self._orders: dict[str, dict[int, MemberOrder]] = defaultdict(dict)
         self._settled: dict[str, list[MemberSlot]] = defaultdict(list)
-        self._bills: dict[str, Bill] = {}
-        self._credits_nano: dict[str, int] = {}
-        self._is_final = False
+        self._lines: dict[tuple[str, int], list[BillLine]] = defaultdict(list)
+        """Bill lines that were read but are not shown yet, by member and slot start."""
+        self._lines_read: Counter[str] = Counter()
+        self._totals_nano: dict[str, int] = {}
+        """Each member's bill with its corrections, once the day is final."""
 
     @property
     def slots(self) -> tuple[SlotNow, ...]:
@@ -80,14 +85,9 @@ class DayBook:
         later = self._slots[self._settled_slots :]
         return next((slot for slot in later if slot.start_s not in self._shown), None)
 
-    async def follow(self, engine: EnginePort) -> None:
-        """Update the view with the ledger's changes since the previous call.
-
-        Call it after every step of a day: bills hold only running totals, and each slot's amounts
-        are derived from their differences.
-        """
-        if self._settled_slots and not self._is_final:
-            await self._note_corrections(engine)
+    async def follow(self, engine: EmbeddedEngine) -> None:
+        """Update the view with the ledger's changes since the previous call, or since its start."""
+        await self._note_totals(engine)
         for index in range(self._settled_slots, len(self._slots)):
             slot = self._slots[index]
             keys = [slot_key(self._market, slot.start_s), shared_key(self._market, slot.start_s)]
@@ -95,6 +95,7 @@ class DayBook:
             if not isinstance(state, SlotState) or state.phase < Phase.CLEARED:
                 return
             if state.tariff.billing_day != self.day:
+                await self._note_totals(engine)
                 self.end_day()
                 self._begin(state.tariff.billing_day)
             if slot.start_s not in self._shown:
@@ -103,7 +104,7 @@ class DayBook:
             self._shown[slot.start_s] = _summarize_slot(slot, state, shared_energy)
             if state.phase >= Phase.SETTLED:
                 self.shared_wh += self._shown[slot.start_s].shared_wh or 0
-                await self._note_bills(engine, slot.start_s, state)
+                await self._note_bills(engine, slot.start_s, state, shared_energy)
                 self._settled_slots += 1
 
     def end_day(self) -> None:
@@ -135,49 +136,54 @@ class DayBook:
                 )
         self.traders = {side: tuple(members) for side, members in traders.items()}
 
-    async def _note_bills(self, engine: EnginePort, start_s: int, state: SlotState) -> None:
-        """Record each member's readings and the change of its bill in a slot."""
+    async def _note_bills(
+        self, engine: EmbeddedEngine, start_s: int, state: SlotState, shared: SharedEnergy | None
+    ) -> None:
+        """Record each member's readings and bill lines of a settled slot."""
         readings = await self._of_members(engine, "readings", start_s)
-        bills = await engine.values([bill_key(name, self.day) for name in self._names])
-        for name, slot_readings, bill in zip(self._names, readings, bills, strict=True):
-            if not isinstance(slot_readings, SlotReadings) or not isinstance(bill, Bill):
-                continue
-            chosen = choose_readings(slot_readings.readings)
-            given_wh, taken_wh = registers_of(chosen)
-            before = self._bills.get(name, NO_BILL)
-            self._bills[name] = bill
-            bought_wh, sold_wh = bill.bought_wh - before.bought_wh, bill.sold_wh - before.sold_wh
-            turnover_nano = (bill.sales_nano - before.sales_nano) - (
-                bill.purchases_nano - before.purchases_nano
+        for name, slot_readings in zip(self._names, readings, strict=True):
+            documents = engine.store.documents(bill_key(name, self.day), self._lines_read[name])
+            self._lines_read[name] += len(documents)
+            for document in documents:
+                line = decode(BillLine, document.data)
+                self._lines[name, line.slot_start_s].append(line)
+            bill = add_lines(NO_BILL, self._lines.pop((name, start_s), []), [])
+            chosen = []
+            if isinstance(slot_readings, SlotReadings):
+                chosen = choose_readings(slot_readings.readings)
+            given_wh, taken_wh = (
+                registers_of(chosen) if chosen else _billed_registers(bill, firm=shared is None)
             )
-            exchanged_wh = bought_wh + sold_wh
+            exchanged_wh = bill.bought_wh + bill.sold_wh
+            turnover_nano = bill.sales_nano - bill.purchases_nano
             tariff = state.tariff
             self._settled[name].append(
                 MemberSlot(
                     start_s=start_s,
                     taken_wh=taken_wh,
                     given_wh=given_wh,
-                    bought_wh=bought_wh,
-                    sold_wh=sold_wh,
+                    bought_wh=bill.bought_wh,
+                    sold_wh=bill.sold_wh,
                     price_micro_per_kwh=turnover_nano // exchanged_wh if exchanged_wh else None,
-                    total_nano=bill.total_nano - before.total_nano,
+                    total_nano=bill.total_nano,
                     outside_nano=money_nano(tariff.feed_in_micro_per_kwh, given_wh)
                     - money_nano(tariff.retail_micro_per_kwh, taken_wh),
-                    quality=max(reading.quality for reading in chosen),
+                    quality=max((reading.quality for reading in chosen), default=Quality.MEASURED),
                 )
             )
 
-    async def _note_corrections(self, engine: EnginePort) -> None:
-        """Record the corrections from late readings, once the day is final."""
-        last = slot_key(self._market, self._slots[self._settled_slots - 1].start_s)
-        (state,) = await engine.values([last])
+    async def _note_totals(self, engine: EnginePort) -> None:
+        """Record the bills with the corrections from late readings, once the day is final."""
+        if not self.day:
+            return
+        (state,) = await engine.values([slot_key(self._market, max(self._shown))])
         if not isinstance(state, SlotState) or state.phase < Phase.FINAL:
             return
-        self._is_final = True
-        notes = await engine.values([credit_key(name, self.day) for name in self._names])
-        for name, note in zip(self._names, notes, strict=True):
-            if isinstance(note, CreditNote):
-                self._credits_nano[name] = note.change.total_nano
+        for name in self._names:
+            bill, note = await engine.values([bill_key(name, self.day), credit_key(name, self.day)])
+            billed_nano = bill.total_nano if isinstance(bill, Bill) else 0
+            corrected_nano = note.change.total_nano if isinstance(note, CreditNote) else 0
+            self._totals_nano[name] = billed_nano + corrected_nano
 
     def member(self, name: str) -> MemberDay:
         """Return a member's day so far."""
@@ -192,11 +198,18 @@ class DayBook:
 
     def _money(self, name: str) -> MemberMoney:
         settled = self._settled.get(name, ())
-        corrected_nano = self._credits_nano.get(name, 0)
         return MemberMoney(
-            sum(slot.total_nano for slot in settled) + corrected_nano,
+            self._totals_nano.get(name, sum(slot.total_nano for slot in settled)),
             sum(slot.outside_nano for slot in settled),
         )
+
+
+def _billed_registers(bill: Bill, *, firm: bool) -> tuple[int, int]:
+    """Return a slot's export and import from its bill lines; a final slot has no readings."""
+    export_wh, import_wh = bill.sold_wh + bill.grid_export_wh, bill.bought_wh + bill.grid_import_wh
+    # A firm trade that was not metered is offset by the opposite exchange with the grid.
+    offset_wh = min(export_wh, import_wh) if firm else 0
+    return export_wh - offset_wh, import_wh - offset_wh
 
 
 def _summarize_slot(slot: Slot, state: SlotState, shared: SharedEnergy | None) -> SlotNow:

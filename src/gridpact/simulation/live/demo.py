@@ -8,7 +8,7 @@ from gridpact.core.model import Scenario
 from gridpact.simulation.scenario import builtin_scenario
 
 DAYS_OF_A_LEDGER = 2
-"""Days per ledger. Resuming replays all of them, at 5 to 10 seconds per day."""
+"""Days per ledger, which bounds the size of the folder."""
 
 
 def demo_scenario() -> Scenario:

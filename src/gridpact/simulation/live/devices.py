@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.model import SlotReadings
 from gridpact.core.model.scenario import METER_SUFFIX
 from gridpact.ledger.rules.keys import position_key
-from gridpact.simulation.live.journal import Changes, Journal, Silent
+from gridpact.simulation.live.journal import Changes
 from gridpact.simulation.runner.metering import Device
 
 if TYPE_CHECKING:
@@ -26,17 +26,14 @@ class LiveDevices:
     Args:
         market: ID of the market on the ledger.
         engine: used to check which meters have reported.
-        journal: records missing readings, so that a resumed market replays them.
         patience_s: time after a slot's end for which settlement waits for readings.
     """
 
-    def __init__(self, market: str, engine: EnginePort, journal: Journal, patience_s: int) -> None:
+    def __init__(self, market: str, engine: EnginePort, patience_s: int) -> None:
         self._market, self._engine = market, engine
-        self._journal, self._patience_s = journal, patience_s
+        self._patience_s = patience_s
         self.changes: Changes[bool] = Changes()
         """True while a member's meter is external; False after it was disconnected."""
-        self.silent: dict[int, list[str]] = {}
-        """Members without a reading, by slot start, as restored from the journal."""
         self._missed: Counter[str] = Counter()
         """Number of slots since the last reading, by owner."""
         self._heard: set[str] = set()
@@ -57,14 +54,10 @@ class LiveDevices:
         return self._patience_s if any(self.changes.at(start_s).values()) else 0
 
     async def reported(self, start_s: int) -> Mapping[str, Device]:
-        """Return the status of each member's device in a slot, and journal missing readings."""
+        """Return the status of each member's device in a slot."""
         known = self.changes.at(start_s)
         outside = [name for name, reports in known.items() if reports]
-        silent = self.silent.get(start_s)
-        if silent is None and outside:
-            silent = await self._silent(start_s, outside)
-            self._journal.write(Silent(start_s, silent))
-        silent = silent or []
+        silent = await self._silent(start_s, outside)
         self._missed = Counter({name: self._missed[name] + 1 for name in silent})
         reporting = set(outside).difference(silent)
         self._heard = self._heard.intersection(outside) | reporting

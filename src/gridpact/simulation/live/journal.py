@@ -1,7 +1,4 @@
-"""Journal of the external inputs to a live run, stored beside its ledger.
-
-A resumed market replays the stored slots, and needs these inputs to make the same decisions again.
-"""
+"""Journal of the members' limits and devices in a live run, stored beside its ledger."""
 
 from __future__ import annotations
 
@@ -46,10 +43,7 @@ class Metered(msgspec.Struct, frozen=True, tag="metered"):
 
 
 class Silent(msgspec.Struct, frozen=True, tag="silent"):
-    """Members whose devices had not reported a slot when it was settled."""
-
-    start_s: int
-    participants: list[str]
+    """An entry of earlier releases, which is read and ignored."""
 
 
 Note = Began | Limited | Metered | Silent
@@ -99,8 +93,8 @@ class Journal:
             try:
                 yield _LINE.decode(line)
             except msgspec.DecodeError as error:
-                text = f"{self._path}:{number}: is damaged ({error}); begin the market anew"
-                raise StoreError(text) from error
+                text = f"is damaged ({error}); correct or delete this line"
+                raise StoreError(f"{self._path}:{number}: {text}") from error
 
 
 class Changes(Generic[Value]):

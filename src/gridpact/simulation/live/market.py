@@ -216,12 +216,12 @@ class LiveMarket:
         return self._run.names.index(participant_id)
 
     async def until(self, time_s: int) -> None:
-        """Update the day view and wait for market time; replayed slots do not wait."""
+        """Update the day view and wait for market time; past times do not wait."""
         run = self._run
-        await run.book.follow(run.port)
-        if run.book.slots:
+        await run.book.follow(run.engine)
+        if run.book.slots and time_s >= run.resume_s:
             self._trades.set()
-        if time_s < self._begins_s or await run.port.is_behind():
+        if time_s < self._begins_s or time_s <= run.resume_s:
             await asyncio.sleep(0)
         else:
             if self._clock is None:
@@ -236,12 +236,12 @@ class LiveMarket:
             while True:
                 run = self._run
                 await run.trader.trade()
-                await run.book.follow(run.port)
+                await run.book.follow(run.engine)
                 await self._begin_next()
         except Exception as error:
             self._problem = str(error) or type(error).__name__
             if self._clock is None:  # The failure happened while catching up with the ledger.
-                self._problem += "; the market cannot go on from this ledger: begin it anew"
+                self._problem += "; the market cannot resume; choose a new folder"
             _log.exception("the live market has stopped")
             raise
         finally:

@@ -1,6 +1,6 @@
 """One run of a live market: a ledger from the first day of a scenario to its last.
 
-The folder holds `ledger`, `journal.jsonl` with the inputs from people and devices, and `before`
+The folder holds `ledger`, `journal.jsonl` with the members' limits and devices, and `before`
 with the ledger of the previous run.
 """
 
@@ -14,17 +14,17 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import make_folder
-from gridpact.core.model import Clock, Profiles, Scenario
+from gridpact.core.model import Phase, Profiles, Scenario, SlotState
 from gridpact.ledger.app.genesis_files import genesis_hash
-from gridpact.ledger.rules.keys import CLOCK
+from gridpact.ledger.rules.keys import slot_key
 from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys, Wallet
 from gridpact.operations.agents.quoting import StandingLimits
+from gridpact.operations.view import StateView
 from gridpact.simulation.live.day_view import DayBook
 from gridpact.simulation.live.devices import LiveDevices
-from gridpact.simulation.live.journal import Began, Changes, Journal, Limited, Metered, Note, Silent
+from gridpact.simulation.live.journal import Began, Changes, Journal, Limited, Metered, Note
 from gridpact.simulation.live.limits import price_range
 from gridpact.simulation.live.meter_registers import MeterRegisters, register_at
-from gridpact.simulation.live.recovery import ResumedEngine
 from gridpact.simulation.runner import DayTrader, genesis_of
 from gridpact.simulation.runner.standing_limits import TakesLimits
 from gridpact.simulation.scenario import load_profiles, prices_of
@@ -32,6 +32,7 @@ from gridpact.simulation.scenario import load_profiles, prices_of
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from gridpact.ledger.rules.genesis import Genesis
     from gridpact.simulation.runner.clock import MarketClock
 
 LEDGER, BEFORE, JOURNAL = "ledger", "before", "journal.jsonl"
@@ -51,10 +52,9 @@ class LiveRun:
     ) -> None:
         self.scenario, self.profiles, self.engine = scenario, profiles, engine
         self.journal = journal
-        self.port = ResumedEngine(engine)
         self.keys = SimulatedKeys(scenario.seed)
         wallet = Wallet(self.keys, engine.genesis_hash)
-        self.trader = DayTrader(self.port, scenario, profiles, wallet, clock)
+        self.trader = DayTrader(engine, scenario, profiles, wallet, clock)
         self.names = [member.participant_id for member in scenario.members]
         self.book = DayBook(scenario.market_id, self.names, profiles.slots)
         self.limits: Changes[StandingLimits] = Changes()
@@ -62,13 +62,36 @@ class LiveRun:
         self.takes_limits = isinstance(players, TakesLimits)
         if isinstance(players, TakesLimits):
             players.standing = self.limits
-        self.devices = LiveDevices(scenario.market_id, self.port, journal, patience_s)
+        self.devices = LiveDevices(scenario.market_id, engine, patience_s)
         self.trader.metering.devices = self.devices
         self.prices = price_range(prices_of(scenario, profiles), scenario.fee_payer)
         self.begin_wh: dict[str, tuple[int, int]] = {}
         """Initial (import, export) register values of each meter."""
-        self.closed_s = 0
+        self.trader.resume_index, self.resume_s = self._find_interruption()
+        self.closed_s = self.resume_s
         """Gates are closed up to this time; members' changes apply to later slots."""
+
+    def _find_interruption(self) -> tuple[int | None, int]:
+        """Return the first slot in which households can trade, and the market time reached.
+
+        The slot is None on a new ledger.
+        """
+        view = StateView(self.engine.store.genesis, self.engine.application.state)
+        market, reached_s = self.scenario.market_id, 0
+        for index, slot in enumerate(self.profiles.slots):
+            state = view.get(slot_key(market, slot.start_s), SlotState)
+            if state is None:
+                return index or None, reached_s
+            if state.phase < Phase.DELIVERED:
+                # Some households may have ordered already, and must not order a second time.
+                has_begun = state.phase != Phase.OPEN or any(
+                    key.startswith("claim/") or key.endswith(f"/{market}/{slot.start_s}")
+                    for key in view.keys("")
+                    if key.count("/") > 1 and key.split("/")[1] in self.names
+                )
+                return (index + 1, slot.start_s) if has_begun else (index, reached_s)
+            reached_s = slot.end_s
+        return len(self.profiles.slots), reached_s
 
     def remember(self, note: Note) -> None:
         """Apply a journal entry to the in-memory state."""
@@ -80,8 +103,6 @@ class LiveRun:
                 self.limits.add(note.participant, note.from_s, limits)
             case Metered():
                 self.devices.changes.add(note.participant, note.from_s, note.outside)
-            case Silent():
-                self.devices.silent[note.start_s] = note.participants
 
     def decide(self, note: Note) -> None:
         """Write a new entry to the journal, and apply it once it is durable."""
@@ -132,23 +153,28 @@ async def open_run(
     else:
         profiles = await asyncio.to_thread(load_profiles, scenario)
     genesis = genesis_of(scenario, SimulatedKeys(scenario.seed))
-    if (folder / LEDGER).exists():
-        store = LedgerStore.open(folder / LEDGER)
-        if genesis_hash(store.genesis) != genesis_hash(genesis):
-            store.close()
-            text = "holds the ledger of another market; choose another folder, or begin anew"
-            raise InputError([Problem(str(folder), text)])
-    else:
-        make_folder(folder)
-        store = LedgerStore.create(folder / LEDGER, genesis)
-    engine = await EmbeddedEngine.start(store)
+    engine = await EmbeddedEngine.start(_open_store(folder, genesis))
     run = LiveRun(scenario, profiles, engine, journal, clock, patience_s)
     for note in notes:
         run.remember(note)
-    (market_time,) = await engine.values([CLOCK])
-    if isinstance(market_time, Clock):
-        run.closed_s = max(market_time.closed_s)
     return run
+
+
+def _open_store(folder: Path, genesis: Genesis) -> LedgerStore:
+    """Open the folder's ledger, or create it."""
+    if (folder / LEDGER).exists():
+        store = LedgerStore.open(folder / LEDGER)
+        is_same = genesis_hash(store.genesis) == genesis_hash(genesis)
+        if is_same and store.keys_with_prefix("slot/"):
+            return store
+        store.close()
+        if not is_same:
+            text = "holds the ledger of another market; choose another folder, or delete this one"
+            raise InputError([Problem(str(folder), text)])
+        # Nothing was traded yet, and repeating a partial registration would double its deposits.
+        shutil.rmtree(folder / LEDGER, ignore_errors=True)
+    make_folder(folder)
+    return LedgerStore.create(folder / LEDGER, genesis)
 
 
 def _load_from_day(scenario: Scenario, first_day: date) -> tuple[Scenario, Profiles]:

@@ -8,7 +8,7 @@ Personal carbon accounts skip trading and surrender.
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -86,8 +86,6 @@ class AllowanceRun:
     scenario: Scenario
     policy: AllowancePolicy
     outbox: Outbox
-    _cycles: list[tuple[str, str]] = field(default_factory=list)
-    """First and last day of each cycle opened so far."""
 
     @property
     def scheme(self) -> str:
@@ -103,15 +101,13 @@ class AllowanceRun:
         """Open a cycle if one begins with this day of the run; the next barrier allocates."""
         if number % self.policy.cycle_days:
             return
-        days = min(self.policy.cycle_days, self.scenario.days - number)
-        first, last = self._day(number), self._day(number + days - 1)
-        budget = self.policy.per_member_day * days * len(self.scenario.members)
+        cycle, days = self._find_cycle(number)
+        first, last = self._day(days[0]), self._day(days[-1])
+        budget = self.policy.per_member_day * len(days) * len(self.scenario.members)
         allocation = Allocation(Basis.EQUAL, budget, 0, first, first)
-        if self._cycles:
-            basis = BASES[self.policy.later]
-            allocation = Allocation(basis, budget, self.policy.rate, *self._cycles[-1])
-        self._cycles.append((first, last))
-        cycle = len(self._cycles)
+        if number:
+            previous = self._day(number - self.policy.cycle_days), self._day(number - 1)
+            allocation = Allocation(BASES[self.policy.later], budget, self.policy.rate, *previous)
         body = OpenCycle(self.scheme, cycle, first, last, allocation, 0)
         await self.outbox.send_sound([self._by_authority(Kind.OPEN_CYCLE, body)])
 
@@ -120,9 +116,9 @@ class AllowanceRun:
 
         The day's slots are already final, so moving them to `FINAL` again only triggers a barrier.
         """
-        if self._day(number) != self._cycles[-1][1]:
+        cycle, days = self._find_cycle(number)
+        if number != days[-1]:
             return
-        cycle = len(self._cycles)
         verified = self._by_authority(Kind.VERIFY_CYCLE, VerifyCycle(self.scheme, cycle, 0))
         await self.outbox.send_sound([verified])
         await self.outbox.move(slots, Phase.FINAL)
@@ -136,6 +132,12 @@ class AllowanceRun:
         closed = self._by_authority(Kind.CLOSE_CYCLE, CloseCycle(self.scheme, cycle, 0))
         await self.outbox.send_sound([closed])
         await self.outbox.move(slots, Phase.FINAL)
+
+    def _find_cycle(self, number: int) -> tuple[int, range]:
+        """Return the number and the days of the cycle that includes a day of the run."""
+        length = self.policy.cycle_days
+        first = number - number % length
+        return number // length + 1, range(first, min(first + length, self.scenario.days))
 
     def _day(self, number: int) -> str:
         return (self.scenario.first_day + timedelta(days=number)).isoformat()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import timedelta
-from itertools import groupby
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
@@ -17,7 +16,6 @@ from gridpact.core.model import (
     METERING_OPERATOR,
     OPERATOR,
     PRICE_AUTHORITY,
-    Profiles,
     Role,
     Scenario,
     SlotPrices,
@@ -37,7 +35,7 @@ from gridpact.ledger.rules.genesis import (
 )
 from gridpact.ledger.rules.interfaces import SIMULATION_RULES
 from gridpact.ledger.rules.preferences import StatePreference
-from gridpact.ledger.rules.transactions import Kind, SetDayTariff
+from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN, FIXED
 from gridpact.simulation.runner.outbox import Outbox, Signed
 from gridpact.simulation.runner.registration import Joining, registering
@@ -200,28 +198,15 @@ def billing_day(scenario: Scenario, day: int) -> str:
     return (scenario.first_day + timedelta(days=day)).isoformat()
 
 
-def tariffs(
-    scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox, day: int
-) -> list[Signed]:
-    """Sign one tariff transaction for each run of a day's slots with equal prices."""
-    first, end = profiles.days[day]
-    transactions = []
-    for price, run in groupby(range(first, end), key=prices.__getitem__):
-        indices = list(run)
-        tariff = SlotTariff(
+def list_tariffs(scenario: Scenario, prices: Sequence[SlotPrices], day: int) -> list[SlotTariff]:
+    """Return the tariffs of a day's slots, given their prices."""
+    return [
+        SlotTariff(
             price.retail_micro_per_kwh,
             price.feed_in_micro_per_kwh,
             price.network_fee_micro_per_kwh,
             scenario.tariff.region,
             billing_day(scenario, day),
         )
-        start_s, last_s = profiles.slots[indices[0]].start_s, profiles.slots[indices[-1]].length_s
-        market, slots = scenario.market_id, len(indices)
-        transactions.append(
-            outbox.by(
-                PRICE_AUTHORITY,
-                Kind.DAY_TARIFF,
-                SetDayTariff(market, start_s, slots, last_s, tariff, 0),
-            )
-        )
-    return transactions
+        for price in prices
+    ]

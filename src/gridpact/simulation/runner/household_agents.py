@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.simulation.runner.market_agents import MemberMeter, Outcome
-from gridpact.simulation.runner.population import Population
+from gridpact.simulation.runner.market_agents import Delivered, MemberMeter, Outcome
+from gridpact.simulation.runner.population import NO_POSITION, Population
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,6 +46,12 @@ class HomePlayers:
         """Forecast the day and let every home plan it."""
         self._today = range(first, end)
         self._population.begin_day(first, end)
+
+    def deliver_offline(self, index: int) -> Delivered:
+        """Let every home follow its plan in a slot in which it does not trade."""
+        population = self._population
+        positions = [NO_POSITION] * len(self._members)
+        return population.deliver(index, population.orders_wh(index), positions)
 
     def _cut_wh(self, cuts: Sequence[TradeCut]) -> list[int]:
         """Return each member's total curtailed energy, as seller or buyer."""

@@ -90,7 +90,12 @@ class Outcome(NamedTuple):
 
 
 class Players(Protocol):
-    """The simulated members of a run under one market mechanism."""
+    """The simulated members of a run under one market mechanism.
+
+    Two further members are optional. `day_ahead = True` gives all slots of a day one gate.
+    `deliver_offline(index)` simulates a slot in which nobody trades; a live market calls it after a
+    restart for the slots that are past, and falls back to `deliver`.
+    """
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
@@ -123,7 +128,7 @@ class Players(Protocol):
         """Forecast and plan the day that consists of the slots in `range(first, end)`."""
 
     async def trade(self, index: int) -> Agreed:
-        """Submit a slot's transactions and phase changes, from the open gate to `cleared`."""
+        """Submit a slot's transactions, and wait with `Outbox.advance` until it is cleared."""
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
         """Simulate the physical delivery of a slot, after curtailment."""

@@ -1,18 +1,31 @@
-"""Submission of meter readings: on time, in daily batches, or late after a substitute.
+"""Submission of meter readings: on time, in daily batches, or late after an estimate.
 
 The simulated members supply the measured values; this module decides who reports them and when.
+The metering operator's duty estimates the readings that are still missing after that.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from bisect import bisect_left
+from collections.abc import Mapping
 from enum import IntEnum
 from functools import cache
-from types import MappingProxyType
+from itertools import chain
 from typing import TYPE_CHECKING, Protocol
 
 from gridpact.core.codec import tagged_hash
-from gridpact.core.model import METERING_OPERATOR, Member, Profiles, Quality, Reporting, Scenario
+from gridpact.core.model import (
+    METERING_OPERATOR,
+    Member,
+    Phase,
+    Profiles,
+    Quality,
+    Reporting,
+    Scenario,
+    SlotReadings,
+    SlotState,
+)
+from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.transactions import (
     BatchPayload,
     Kind,
@@ -44,9 +57,6 @@ class Device(IntEnum):
     """The meter has left or never connected, so the metering operator reads the simulated meter."""
 
 
-NO_DEVICES: Mapping[str, Device] = MappingProxyType({})
-
-
 class Devices(Protocol):
     """External meters, which sign and submit their own readings."""
 
@@ -58,13 +68,14 @@ class Devices(Protocol):
 
 
 class Metering:
-    """Signs the reading transactions of all meters."""
+    """Builds the reading transactions of all meters."""
 
     def __init__(
         self, scenario: Scenario, profiles: Profiles, players: Players, outbox: Outbox
     ) -> None:
         self._scenario, self._profiles = scenario, profiles
         self._players, self._outbox = players, outbox
+        self._numbers = {meter.meter_id: number for number, meter in enumerate(players.meters)}
         self.by_day = scenario.metering.reporting is Reporting.METERING_OPERATOR
         """Whether readings are submitted after the day, in one batch per meter."""
         self._late: dict[int, set[int]] = {}
@@ -74,46 +85,53 @@ class Metering:
         self._real: set[int] = set()
         """Rows of the members with an external meter; only that device may sign with its key."""
 
-    def waits_s(self, index: int) -> int:
+    def waits_s(self, start_s: int) -> int:
         """Return how many seconds after a slot's end settlement waits for external readings."""
-        return self.devices.waits_s(self._start_s(index)) if self.devices is not None else 0
+        return self.devices.waits_s(start_s) if self.devices is not None else 0
 
-    async def reported(self, index: int) -> Mapping[str, Device]:
-        """Return the status of the external meters for a slot, by owner."""
-        if self.devices is None:
-            return NO_DEVICES
-        return await self.devices.reported(self._start_s(index))
-
-    def of_slot(self, index: int, devices: Mapping[str, Device]) -> Iterator[Signed]:
-        """Sign the readings due right after a slot, with substitutes for late ones.
-
-        A missing reading is never treated as zero: the metering operator substitutes a value from
-        the member's profile.
+    async def of_slot(self, index: int, *, after_restart: bool) -> list[Signed]:
+        """Return the readings that arrive in time for a slot's settlement.
 
         Args:
-            index: index of the slot.
-            devices: the result of `reported`, which excludes simulated meters.
+            after_restart: skip the meters that have already reported.
         """
-        substituted = Quality.SUBSTITUTED
-        for number, simulated in enumerate(self._in_time(index)):
-            reading = simulated
+        reported = await self._read_reported(index) if after_restart else set()
+        devices = await self.devices.reported(self._start_s(index)) if self.devices else {}
+        transactions = []
+        for number, reading in enumerate(self._true(index)):
             row, meter_id = self._players.meters[number]
-            sender = METERING_OPERATOR if reading.quality is substituted else meter_id
-            if devices:
-                status = devices.get(self._scenario.members[row].participant_id)
-                if status is not None:
-                    self._real.add(row)
-                    # Random lateness applies only to simulated meters.
-                    self._late[index].discard(row)
-                if status is Device.REPORTED:
-                    continue
-                if status is Device.SILENT:
-                    reading = self._substitute(number, index)
-                sender = METERING_OPERATOR if status is not None else sender
-            yield self._reading(sender, number, index, reading)
+            is_late = self._is_late(row, index)
+            status = devices.get(self._scenario.members[row].participant_id)
+            if status is not None:
+                self._real.add(row)
+                # Random lateness applies only to simulated meters.
+                self._late[index].discard(row)
+            if meter_id in reported:
+                continue
+            if status is Device.LEFT or (status is None and not is_late):
+                is_own = status is None and reading.quality is not Quality.SUBSTITUTED
+                sender = meter_id if is_own else METERING_OPERATOR
+                transactions.append(self._reading(sender, number, index, reading))
+        return transactions
+
+    async def _read_reported(self, index: int) -> set[str]:
+        """Return the meters that need not report for a slot any more."""
+        market, start_s = self._outbox.market, self._start_s(index)
+        names = (member.participant_id for member in self._scenario.members)
+        keys = [position_key("readings", name, market, start_s) for name in names]
+        state, *stored = await self._outbox.engine.values([slot_key(market, start_s), *keys])
+        if isinstance(state, SlotState) and state.phase > Phase.DELIVERED:
+            return set(self._numbers)
+        readings = (entry.readings for entry in stored if isinstance(entry, SlotReadings))
+        return {reading.meter for reading in chain.from_iterable(readings)}
+
+    def estimate(self, meter_id: str, start_s: int) -> SlotReading:
+        """Return the substitute for a missing reading, which comes from the member's profile."""
+        index = bisect_left(self._profiles.slots, start_s, key=lambda slot: slot.start_s)
+        return self._substitute(self._numbers[meter_id], index)
 
     def of_day(self, first: int, end: int) -> list[Signed]:
-        """Sign the metering operator's batches for a day, one per meter."""
+        """Return the metering operator's batches for a day, one per meter."""
         by_meter = zip(*map(self._in_time, range(first, end)), strict=True)
         return [
             self._batch(number, first, list(readings), 1)
@@ -121,7 +139,7 @@ class Metering:
         ]
 
     def late_of_day(self, first: int, end: int) -> list[Signed]:
-        """Sign the readings that missed settlement; they still count, as no slot is final yet."""
+        """Return the readings that missed settlement; they still count, as no slot is final yet."""
         transactions, measured = [], cache(self._true)
         for number, meter in enumerate(self._players.meters):
             late = [index for index in range(first, end) if self._is_late(meter.row, index)]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from functools import cache, partial
 from itertools import groupby
 from typing import cast
@@ -31,6 +31,10 @@ class Outbox(Submitter):
         self.clearing_s = 0.0
         """Total time from gate closure to the receipt of `cleared`, in seconds."""
         self.author = cache(self._author)
+        self.on_change: Callable[[], None] = lambda: None
+        """Called after each submission."""
+        self.advance: Callable[[Slot, Phase], Awaitable[None]]
+        """Waits until the operator's duty has moved a slot to a phase; set by `DayTrader`."""
 
     def _author(self, party: str) -> Author:
         return Author(party, partial(self.wallet.sign, party), partial(self.wallet.salt, party))
@@ -57,7 +61,7 @@ class Outbox(Submitter):
         return self.by_operator(Kind.PHASE, body)
 
     async def move(self, slots: Sequence[Slot], *phases: Phase) -> None:
-        """Advance consecutive slots through phases that need no transactions between them."""
+        """Send phases outside the timetable, for example to reopen a gate."""
         started = time.perf_counter()
         await self.send_sound([self.phase(phase, slots[0].start_s, len(slots)) for phase in phases])
         if Phase.CLEARED in phases:
@@ -71,12 +75,12 @@ class Outbox(Submitter):
         for transaction, (verdict, nonce) in zip(written, outcomes, strict=True):
             if uses_nonce(verdict):  # Callers may also sign with the wallet itself.
                 self.wallet.resume(transaction.author.party, nonce)
+        self._record([outcome.verdict for outcome in outcomes])
         return outcomes
 
-    async def transmit(self, signed: Iterable[tuple[bytes, bytes]]) -> list[Verdict]:
-        """Submit signed transactions and count their result codes."""
-        verdicts = await super().transmit(signed)
+    def _record(self, verdicts: list[Verdict]) -> list[Verdict]:
         self.verdicts.update(verdict.name for verdict in verdicts)
+        self.on_change()
         return verdicts
 
     async def send(self, transactions: Iterable[Signed]) -> list[Verdict]:
@@ -87,7 +91,8 @@ class Outbox(Submitter):
                 outcomes = await self.submit(cast("list[Written]", list(batch)))
                 verdicts += [outcome.verdict for outcome in outcomes]
             else:
-                verdicts += await self.transmit(cast("Iterable[tuple[bytes, bytes]]", batch))
+                signed = cast("Iterable[tuple[bytes, bytes]]", batch)
+                verdicts += self._record(await self.transmit(signed))
         return verdicts
 
     async def send_sound(self, transactions: Iterable[Signed]) -> None:

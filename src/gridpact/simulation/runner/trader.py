@@ -1,20 +1,22 @@
-"""The sequence of a trading day in any market. Start reading the runner here.
+"""The simulated world of a trading day in any market. Start reading the runner here.
 
-Each slot goes through orders or bids, clearing, curtailment, delivery, readings and settlement.
-Late readings follow after the day, and then its slots become final. All market rules run on the
-ledger behind the engine port. This module only acts for the meters, price authority, metering
-operator and market operator, in chronological order. The members act according to the scenario's
-market; see `market_agents.py`.
+Households order, deliver and report their readings, slot by slot. In between, the clock jumps and
+the duties of `gridpact.operations` set tariffs, move phases and estimate missing readings, as they
+do in a real market; see `duties.py`. The households act according to the scenario's market; see
+`market_agents.py`.
 """
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from datetime import timedelta
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
+import structlog
 
 from gridpact.core.errors import InvariantError, invariant
 from gridpact.core.model import (
@@ -39,12 +41,13 @@ from gridpact.simulation.runner.allowances import AllowanceRun
 from gridpact.simulation.runner.carbon import CarbonRun
 from gridpact.simulation.runner.certificates import CertificateRun
 from gridpact.simulation.runner.clock import BATCH, MarketClock
+from gridpact.simulation.runner.duties import SimulatedDuties
 from gridpact.simulation.runner.genesis import (
     billing_day,
+    list_tariffs,
     market_of,
     preferences,
     registrations,
-    tariffs,
 )
 from gridpact.simulation.runner.grid_operator import Carried, Lines
 from gridpact.simulation.runner.market_agents import Agreed, Delivered, Players
@@ -62,6 +65,8 @@ Progress = Callable[[int, int, SlotResult], None]
 
 CUTS_PER_TRANSACTION = 400
 """Number of curtailed trades that fit in one payload, even with the longest branch names."""
+
+_log = structlog.get_logger(__name__)
 
 
 class _ClearedSlot(NamedTuple):
@@ -95,6 +100,11 @@ class DayTrader:
         members: type[Players] = load(MARKETS[scenario.mechanism].playing)
         self.players = members(scenario, profiles, self.prices, self.outbox)
         self.metering = Metering(scenario, profiles, self.players, self.outbox)
+        day_ahead = getattr(self.players, "day_ahead", False)
+        self.duties = SimulatedDuties(scenario, self.outbox, self.metering, day_ahead=day_ahead)
+        self.outbox.advance = self.duties.advance
+        self.resume_index: int | None = None
+        """On a ledger that has traded before, the first slot in which the households trade."""
         network = scenario.network
         self.lines = Lines(network, scenario.members) if network is not None else None
         self._routes = self.lines.routes() if self.lines is not None else None
@@ -134,6 +144,21 @@ class DayTrader:
         Returns:
             The result of each slot, in time order.
         """
+        if self.resume_index is None:
+            await self._register()
+        results: list[SlotResult] = []
+        for day in range(len(self.profiles.days)):
+            results.extend(await self._day(day, progress))
+        return results
+
+    async def open_day(self, number: int) -> None:
+        """Have a day of the run priced and opened; the first day is 0."""
+        first, end = self.profiles.days[number]
+        tariffs = list_tariffs(self.scenario, self.prices[first:end], number)
+        await self.duties.open_day(self.profiles.slots[first:end], tariffs)
+
+    async def _register(self) -> None:
+        """Register the members, and whatever the scenario needs before its first day."""
         await self.outbox.send_sound(registrations(self.scenario, self.players.meters, self.outbox))
         await self.outbox.send_sound(preferences(self.scenario, self.outbox))
         if self._routes is not None:
@@ -144,114 +169,163 @@ class DayTrader:
             await self.outbox.send_sound(self.certificates.opening())
         if self.allowances is not None:
             await self.outbox.send_sound(self.allowances.founding())
-        results: list[SlotResult] = []
-        for day in range(len(self.profiles.days)):
-            results.extend(await self._day(day, progress))
-        return results
 
     async def _day(self, number: int, progress: Progress | None) -> list[SlotResult]:
-        """Run one day, from publishing its tariffs to finalizing its slots."""
+        """Simulate one day, from its opening until its slots are final."""
         first, end = self.profiles.days[number]
         slots = self.profiles.slots[first:end]
-        day_tariffs = tariffs(self.scenario, self.profiles, self.prices, self.outbox, number)
-        await self.outbox.send_sound(day_tariffs)
         self.players.begin_day(first, end)
-        await self.outbox.move(slots, Phase.OPEN)
-        # The certificate zone is open from this point on.
-        if self.certificates is not None and number == 0:
-            premiums = self.certificates.premiums(billing_day(self.scenario, number))
-            await self.outbox.send_sound(premiums)
-        if self.allowances is not None:
-            await self.allowances.begin_day(number)
+        if await self._is_over(number):
+            self._observe(slots, [self._deliver_offline(index) for index in range(first, end)])
+            return []
+        await self.open_day(number)
+        if not self._is_past(first):
+            with self._allow_repeats(first):
+                await self._begin_day(number)
         cleared: list[_ClearedSlot] = []
         day: list[SlotResult] = []
         for index in range(first, end):
-            cleared.append(await self._agree(index))
+            cleared.append(await self._trade_slot(index))
             if len(day) < index - first:  # The previous slot was waiting for external meters.
                 day.append(await self._settle(cleared[-2], progress))
-            await self._deliver(cleared[-1])
-            if not self.metering.waits_s(index):
+            await self._end_slot(cleared[-1])
+            if not self.metering.waits_s(self.profiles.slots[index].start_s):
                 day.append(await self._settle(cleared[-1], progress))
         if len(day) < len(cleared):
             day.append(await self._settle(cleared[-1], progress))
         # This call also lets a clock that observes the day see its last slot.
         await self.clock.until(slots[-1].end_s)
         grids = self._observe(slots, cleared)
-        if self.metering.by_day:
-            await self.outbox.send_sound(self.metering.of_day(first, end))
-            await self.outbox.move(slots, Phase.METERED, Phase.SETTLED)
-        await self.outbox.send_sound(self.metering.late_of_day(first, end))
-        if self.carbon is not None:
-            await self.outbox.send_sound(self.carbon.of_day(first, end))
-        if self.certificates is not None:
-            await self.outbox.send_sound(self.certificates.readings(first))
-        await self.outbox.move(slots, Phase.FINAL)
-        if self.scenario.participation_permille and isinstance(self.outbox.engine, RemoteEngine):
-            await report_participation(self.outbox.engine, self.outbox)
-        if self.carbon is not None:
-            await self.carbon.confirm()
-        if self.certificates is not None:
-            await self.certificates.of_day(slots, billing_day(self.scenario, number))
-        if self.allowances is not None:
-            await self.allowances.end_day(number, slots)
+        await self._end_day(number)
         if self._scoring is not None:
             gamma_permille = self._scoring.participation_permille
             self.scores.append(await self._scores(number, gamma_permille))
         final = await self._states(first, end)
+        invariant(final[-1][0].phase == Phase.FINAL, f"day {number + 1} has not become final")
         return [
             dataclasses.replace(slot, state=state, shared=shared, grid=grid)
             for slot, (state, shared), grid in zip(day, final, grids, strict=True)
         ]
 
-    async def _agree(self, index: int) -> _ClearedSlot:
-        """Close a slot's gate, clear it, and simulate the homes during the slot."""
-        await self.clock.until(self.profiles.slots[index].start_s)
+    async def _begin_day(self, number: int) -> None:
+        """Submit the transactions that need an open day."""
+        if self.certificates is not None and number == 0:
+            premiums = self.certificates.premiums(billing_day(self.scenario, number))
+            await self.outbox.send_sound(premiums)
+        if self.allowances is not None:
+            await self.allowances.begin_day(number)
+
+    async def _end_day(self, number: int) -> None:
+        """Submit a day's remaining readings and its carbon, and follow up once it is final."""
+        first, end = self.profiles.days[number]
+        slots = self.profiles.slots[first:end]
+        if self.metering.by_day:
+            await self.outbox.send_sound(self.metering.of_day(first, end))
+            await self.duties.advance(slots[-1], Phase.SETTLED)
+        with self._allow_repeats(first):
+            await self.outbox.send_sound(self.metering.late_of_day(first, end))
+        if self.carbon is not None:
+            with self._allow_repeats(first):
+                await self.outbox.send_sound(self.carbon.of_day(first, end))
+        if self.certificates is not None:
+            with self._allow_repeats(first):
+                await self.outbox.send_sound(self.certificates.readings(first))
+        await self.duties.advance(slots[-1], Phase.FINAL)
+        if self.scenario.participation_permille and isinstance(self.outbox.engine, RemoteEngine):
+            await report_participation(self.outbox.engine, self.outbox)
+        if self.carbon is not None:
+            with self._allow_repeats(first):
+                await self.carbon.confirm()
+        if self.certificates is not None:
+            with self._allow_repeats(first):
+                await self.certificates.of_day(slots, billing_day(self.scenario, number))
+        if self.allowances is not None:
+            with self._allow_repeats(first):
+                await self.allowances.end_day(number, slots)
+
+    def _is_past(self, index: int) -> bool:
+        """Return whether the households' turn in a slot came before a restart."""
+        return index < (self.resume_index or 0)
+
+    async def _is_over(self, number: int) -> bool:
+        """Return whether the following day was opened before a restart."""
+        _, end = self.profiles.days[number]
+        if not self._is_past(end - 1) or end == len(self.profiles.slots):
+            return False
+        key = slot_key(self.scenario.market_id, self.profiles.slots[end].start_s)
+        return await self.outbox.engine.values([key]) != [None]
+
+    @contextmanager
+    def _allow_repeats(self, first: int) -> Iterator[None]:
+        """Tolerate rejections on a day whose work may have been done before a restart."""
+        try:
+            yield
+        except InvariantError as error:
+            if self.resume_index is None or first > self.resume_index:
+                raise
+            _log.warning("skipped a step of the interrupted day", reason=str(error))
+
+    async def _trade_slot(self, index: int) -> _ClearedSlot:
+        """Let the households trade a slot, and simulate their homes during it."""
+        slot = self.profiles.slots[index]
+        await self.clock.until(slot.start_s)
+        if self._is_past(index):
+            await self.duties.advance(slot, Phase.CLEARED)
+            return self._deliver_offline(index)
         agreed = await self.players.trade(index)
         cuts, paths = await self._carry(index, agreed)
-        delivered = self.players.deliver(index, cuts)
-        self.net_wh[:, index], self.delivered = delivered.net_wh, index + 1
-        return _ClearedSlot(index, delivered, cuts, paths)
+        return self._record(_ClearedSlot(index, self.players.deliver(index, cuts), cuts, paths))
 
-    async def _deliver(self, came: _ClearedSlot) -> None:
-        """Wait for the end of a slot and record its delivery on the ledger."""
-        index, paths = came.place, came.paths
+    def _deliver_offline(self, index: int) -> _ClearedSlot:
+        """Simulate the homes in a past slot, which restores their batteries and meters."""
+        deliver = getattr(self.players, "deliver_offline", partial(self.players.deliver, cuts=()))
+        return self._record(_ClearedSlot(index, deliver(index), (), None))
+
+    def _record(self, cleared: _ClearedSlot) -> _ClearedSlot:
+        self.net_wh[:, cleared.place], self.delivered = cleared.delivered.net_wh, cleared.place + 1
+        return cleared
+
+    async def _end_slot(self, cleared: _ClearedSlot) -> None:
+        """Wait until a slot is delivered, and record the paths of its trades."""
+        index, paths = cleared.place, cleared.paths
         slot = self.profiles.slots[index]
         await self.clock.until(slot.end_s)
-        await self._move(index, Phase.DELIVERED)
+        await self.duties.advance(slot, Phase.DELIVERED)
         if self._routes is not None and paths is not None:
             body = Curtail(self.scenario.market_id, slot.start_s, 0)
             payload = PathsPayload(bytes.fromhex(paths.queue_hash))
             await self.outbox.send_sound([self.outbox.by_operator(Kind.PATHS, body, payload)])
         if self.certificates is not None:
-            self.certificates.observe(index, came.delivered)
+            self.certificates.observe(index, cleared.delivered)
 
-    async def _settle(self, came: _ClearedSlot, progress: Progress | None) -> SlotResult:
-        """Submit a slot's readings and settle it, unless readings are submitted daily."""
-        index = came.place
+    async def _settle(self, cleared: _ClearedSlot, progress: Progress | None) -> SlotResult:
+        """Submit a slot's readings and wait for its settlement, unless readings come daily."""
+        index = cleared.place
+        slot = self.profiles.slots[index]
         if not self.metering.by_day:
-            await self.clock.until(self.profiles.slots[index].end_s + self.metering.waits_s(index))
-            devices = await self.metering.reported(index)
-            await self.outbox.send_sound(self.metering.of_slot(index, devices))
-            await self._move(index, Phase.METERED, Phase.SETTLED)
+            await self.clock.until(slot.end_s + self.metering.waits_s(slot.start_s))
+            readings = await self.metering.of_slot(index, after_restart=self._is_past(index))
+            await self.outbox.send_sound(readings)
+            await self.duties.advance(slot, Phase.SETTLED)
         ((state, shared),) = await self._states(index, index + 1)
-        result = self._result(came, state, shared)
+        result = self._result(cleared, state, shared)
         if progress is not None:
             progress(index + 1, len(self.profiles.slots), result)
         return result
 
     def _observe(
-        self, slots: Sequence[Slot], came: Sequence[_ClearedSlot]
+        self, slots: Sequence[Slot], day: Sequence[_ClearedSlot]
     ) -> Sequence[SlotGrid | None]:
         """Solve the power flows of a day that was delivered, and trace its carbon."""
         if self.lines is None:
             return [None] * len(slots)
         delivered, cuts = (
-            [cleared.delivered for cleared in came],
-            [cleared.cuts for cleared in came],
+            [cleared.delivered for cleared in day],
+            [cleared.cuts for cleared in day],
         )
-        flow, grids = self.lines.observe(came[0].place, slots, delivered, cuts)
+        flow, grids = self.lines.observe(day[0].place, slots, delivered, cuts)
         if self.carbon is not None:
-            for row, cleared in enumerate(came):
+            for row, cleared in enumerate(day):
                 self.carbon.trace(cleared.place, flow.snapshot(row), cleared.delivered)
         return grids
 
@@ -272,10 +346,6 @@ class DayTrader:
             for start in range(0, len(trades), CUTS_PER_TRANSACTION)
         )
         return carried
-
-    async def _move(self, index: int, *phases: Phase) -> None:
-        """Advance one slot through the given phases."""
-        await self.outbox.move(self.profiles.slots[index : index + 1], *phases)
 
     async def _states(self, first: int, end: int) -> list[tuple[SlotState, SharedEnergy | None]]:
         """Read the state and the metered shared energy of each slot in a range."""
@@ -308,13 +378,14 @@ class DayTrader:
         )
 
     def _result(
-        self, came: _ClearedSlot, state: SlotState, shared: SharedEnergy | None
+        self, cleared: _ClearedSlot, state: SlotState, shared: SharedEnergy | None
     ) -> SlotResult:
-        delivered = came.delivered
-        cut_wh = sum(cut.curtailed_wh for cut in came.cuts)
-        invariant(state.curtailed_wh == cut_wh, f"{state.curtailed_wh} of {cut_wh} Wh curtailed")
+        delivered = cleared.delivered
+        cut_wh = sum(cut.curtailed_wh for cut in cleared.cuts)
+        is_curtailed = state.curtailed_wh == cut_wh or self._is_past(cleared.place)
+        invariant(is_curtailed, f"{state.curtailed_wh} of {cut_wh} Wh curtailed")
         return SlotResult(
-            slot=self.profiles.slots[came.place],
+            slot=self.profiles.slots[cleared.place],
             state=state,
             load_wh=sum(delivered.load_wh),
             pv_wh=delivered.pv_wh,
@@ -323,5 +394,5 @@ class DayTrader:
             spilled_wh=delivered.spilled_wh,
             grid=None,
             shared=shared,
-            paths=came.paths,
+            paths=cleared.paths,
         )

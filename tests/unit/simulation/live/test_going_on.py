@@ -1,8 +1,7 @@
-"""A market that was stopped or killed resumes as if it had never been interrupted.
+"""A market that was stopped or killed continues from its ledger.
 
-The market root after the last day must equal that of the batch run. Quotes depend on earlier
-trades, so a trader that loses state ends with a different root. A mutant that reads the current
-state in place of the historical state confirms this.
+Under metered settlement, the homes' physics do not depend on their trades, so the market root after
+the last day must equal that of the batch run.
 """
 
 from __future__ import annotations
@@ -16,16 +15,17 @@ from datetime import date
 from pathlib import Path
 
 import pytest
+from structlog.testing import capture_logs
 from tests.support.waiting import HANG_S
 from tests.unit.simulation.live.stepped_clock import Clocks, live
-from tests.unit.simulation.runner.small_day import run, scenario_in
+from tests.unit.simulation.runner.small_day import STORING, run, scenario_in
 
 from gridpact.core.errors import InputError, StoreError
-from gridpact.core.model import AgentPolicy, Quoting, Scenario
-from gridpact.node import audit_ledger
+from gridpact.core.model import MeteringPolicy, Phase, Scenario, Settlement, SlotState
+from gridpact.node import LedgerStore, audit_ledger
+from gridpact.operations.view import read_ledger
 from gridpact.simulation.live import LiveMarket, StandingLimits, put_aside
 from gridpact.simulation.live.journal import Journal, Limited
-from gridpact.simulation.live.recovery import ResumedEngine
 
 HOUR_S = 3600
 STOPPED_AFTER_S = 36 * HOUR_S
@@ -33,12 +33,10 @@ STOPPED_AFTER_S = 36 * HOUR_S
 
 
 def two_days(folder: Path) -> Scenario:
-    """Return a two-day scenario whose members quote adaptively."""
+    """Return a two-day scenario with a battery, whose content is not on the ledger."""
     scenario = scenario_in(folder, first_day=date(2024, 3, 8), days=2)
-    agent = AgentPolicy(season_days=2, quoting=Quoting.ADAPTIVE, shade_max_percent=60)
-    return replace(
-        scenario, members=tuple(replace(member, agent=agent) for member in scenario.members)
-    )
+    first, second, *others = scenario.members
+    return replace(scenario, members=(first, replace(second, home=STORING), *others))
 
 
 async def until_stopped(market: LiveMarket, clocks: Clocks) -> None:
@@ -68,30 +66,76 @@ def test_stopped_market_ends_with_the_root_of_the_batch_run(tmp_path: Path) -> N
     assert root_after(tmp_path / "live") == expected
 
 
-def test_mutant_that_reads_the_current_state_ends_with_another_root(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    scenario = two_days(tmp_path)
-    expected = run(scenario, tmp_path / "batch").result.ledger.market_state_root
-    live(tmp_path / "live", scenario, until_stopped)
+def test_members_see_the_same_day_after_a_restart(tmp_path: Path) -> None:
+    seen = []
 
-    async def values(self: ResumedEngine, keys: list[str]) -> object:
-        return await self._engine.values(keys)
+    def look(market: LiveMarket) -> None:
+        members = [(market.member(name), market.registers(name)) for name in market.members]
+        seen.append((market.now(), members))
 
-    monkeypatch.setattr(ResumedEngine, "values", values)
+    async def stop(market: LiveMarket, clocks: Clocks) -> None:
+        await until_stopped(market, clocks)
+        look(market)
 
-    async def until_it_ends(market: LiveMarket, clocks: Clocks) -> None:
-        stopped = asyncio.ensure_future(market.until_stopped())
-        for _ in range(2):  # clocks of what is left of this run, and of the next one
-            clock = asyncio.ensure_future(clocks.get())
-            await asyncio.wait([clock, stopped], return_when=asyncio.FIRST_COMPLETED)
-            if stopped.done():
-                return
+    async def resume(market: LiveMarket, clocks: Clocks) -> None:
+        await clocks.get()
+        look(market)
+
+    for watch in (stop, resume):
+        live(tmp_path / "live", two_days(tmp_path), watch)
+    assert seen[0] == seen[1]
+    assert seen[0][1][0][0].earlier
+
+
+async def run_to_the_end(market: LiveMarket, clocks: Clocks) -> None:
+    """Trade until the market fails or has begun its next ledger."""
+    engine = market.engine
+    stopped = asyncio.ensure_future(market.until_stopped())
+    while market.engine is engine:
+        clock = asyncio.ensure_future(clocks.get())
+        await asyncio.wait([clock, stopped], return_when=asyncio.FIRST_COMPLETED)
+        if stopped.done():
+            return
+        if market.engine is engine:
             await clock.result().end()
 
-    live(tmp_path / "live", scenario, until_it_ends)
-    ended = tmp_path / "live" / "before"
-    assert not ended.exists() or root_after(tmp_path / "live") != expected
+
+def fail_and_resume(folder: Path, scenario: Scenario, height: int) -> None:
+    """Let the disk fail instead of storing a block, restart, and check the finished ledger."""
+    save_block = LedgerStore.save_block
+
+    def fail(store: LedgerStore, *arguments: object) -> None:
+        if store.height + 1 == height:
+            raise StoreError("disk full")
+        save_block(store, *arguments)
+
+    with pytest.MonkeyPatch.context() as patch, capture_logs():
+        patch.setattr(LedgerStore, "save_block", fail)
+        live(folder, scenario, run_to_the_end)
+    assert not (folder / "before").exists()
+    live(folder, scenario, run_to_the_end)
+    assert audit_ledger(folder / "before").ok
+    with read_ledger(folder / "before") as view:
+        slots = view.scan("slot/", SlotState).values()
+    assert len(slots) == scenario.days * 86_400 // scenario.slot_length_s
+    assert {slot.phase for slot in slots} == {Phase.FINAL}
+    assert max(slot.orders for slot in slots) <= len(scenario.members)
+
+
+@pytest.mark.parametrize(
+    ("changes", "heights"),
+    [
+        ({}, (2, 3, 5, 7, 8)),
+        ({"sealed_deposit_micro": 1000, "settlement": Settlement.FIRM}, (6, 7)),
+        ({"metering": MeteringPolicy(late_permille=1000)}, (7, 8)),
+        ({"mechanism": "bilateral"}, (5,)),
+    ],
+    ids=["open", "sealed", "estimated", "day-ahead"],
+)
+def test_failure_between_two_blocks_loses_no_slot(tmp_path: Path, changes, heights) -> None:
+    scenario = scenario_in(tmp_path, slot_length_s=4 * HOUR_S, **changes)
+    for height in heights:
+        fail_and_resume(tmp_path / str(height), scenario, height)
 
 
 KILLED = """\
@@ -152,7 +196,7 @@ def test_limits_outlast_a_crash_between_two_runs(
     def begin(self: Journal, notes: object) -> None:
         raise StoreError("no room")
 
-    with monkeypatch.context() as patch:
+    with monkeypatch.context() as patch, capture_logs():
         patch.setattr(Journal, "begin", begin)
         live(tmp_path / "live", two_days(tmp_path), crash)
     assert not (tmp_path / "live" / "ledger").exists()

@@ -21,7 +21,7 @@ from gridpact.node import SimulatedKeys, Wallet
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.launcher import hosted
 from gridpact.node.runtime.loops import starts_a_loop
-from gridpact.simulation.runner.genesis import genesis_of, registrations, tariffs
+from gridpact.simulation.runner.genesis import genesis_of, registrations
 from gridpact.simulation.runner.trader import DayTrader
 from gridpact.simulation.scenario import load_profiles
 
@@ -77,8 +77,7 @@ async def _clear_hour(folder: Path, market: Market, clearings: Sequence[Submissi
         trader = DayTrader(engine, scenario, profiles, wallet)
         outbox, first = trader.outbox, profiles.slots[0]
         await outbox.send_sound(registrations(scenario, trader.players.meters, outbox))
-        await outbox.send_sound(tariffs(scenario, profiles, trader.prices, outbox, 0))
-        await outbox.move(profiles.slots, Phase.OPEN)
+        await trader.open_day(0)
         place = PlaceBid(outbox.market, first.start_s)
         await outbox.send_sound(
             outbox.by(name, Kind.BID, place, BidPayload(bid)) for name, bid in market.bids.items()

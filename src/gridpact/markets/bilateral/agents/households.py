@@ -52,6 +52,8 @@ class _Run(NamedTuple):
 class BilateralPlayers(HomePlayers):
     """Agents that forecast, schedule their households and negotiate contracts."""
 
+    day_ahead = True
+
     def __init__(
         self, scenario: Scenario, profiles: Profiles, prices: Sequence[SlotPrices], outbox: Outbox
     ) -> None:
@@ -77,8 +79,7 @@ class BilateralPlayers(HomePlayers):
         """Return a slot's trades; the first slot of a day signs and clears the whole day."""
         if index == self._today.start:
             await self._sign()
-            slots = self._slots[self._today.start : self._today.stop]
-            await self._outbox.move(slots, Phase.CLOSED, Phase.CLEARED)
+            await self._outbox.advance(self._slots[index], Phase.CLEARED)
             await self._record_signed()
         self._expected_wh = self._population.orders_wh(index)
         market, start_s = self._scenario.market_id, self._slots[index].start_s

@@ -90,7 +90,7 @@ class BlockPlayers(HomePlayers):
         slots = self._slots[today]
         loads = self._list_block_loads()
         placed = await self._place(loads)
-        await self._outbox.move(slots, Phase.CLOSED)
+        await self._outbox.advance(slots[0], Phase.CLOSED)
         members = list(self._rows)
         first_slots = {(name, 0) for name in members} | {
             (members[entry.row], entry.first) for entry in loads
@@ -100,7 +100,7 @@ class BlockPlayers(HomePlayers):
         if choice.accepted:
             body = ProposalBody(self._scenario.market_id, slots[0].start_s, choice.accepted)
             await self._outbox.send_sound([self._outbox.by_operator(Kind.BLOCK_PROPOSAL, body)])
-        await self._outbox.move(slots, Phase.CLEARED)
+        await self._outbox.advance(slots[0], Phase.CLEARED)
         self._days.append(_result(slots, book, choice))
         for entry in choice.accepted:
             load = placed[book.senders[entry.block]]

@@ -133,9 +133,9 @@ class MicrogridPlayers:
         forecast_wh = [wh for bid in bids for wh in (bid.renewable_wh[0], -bid.load_wh[0])]
         self.substitute_wh[:, index] = forecast_wh
         bidders = await self._bid(slot, bids)
-        await self._outbox.move([slot], Phase.CLOSED)
+        await self._outbox.advance(slot, Phase.CLOSED)
         self._proposal, self._refused = await self._clear(index, [bids[row] for row in bidders])
-        await self._outbox.move([slot], Phase.CLEARED)
+        await self._outbox.advance(slot, Phase.CLEARED)
         keys = [
             position_key("agreements", name, self._outbox.market, slot.start_s)
             for name in self._names
@@ -165,7 +165,7 @@ class MicrogridPlayers:
         from gridpact.markets.microgrid.solver import proposal
 
         if not bids:
-            return None, "no bid was taken"
+            return None, "no bid was accepted"
         try:
             solved = proposal.propose(self._day.terms(index), bids, [1] * len(bids))
         except GridpactError as error:
@@ -177,6 +177,11 @@ class MicrogridPlayers:
         if verdict != Verdict.ACCEPTED:
             return None, verdict.name
         return solved, ""
+
+    def deliver_offline(self, index: int) -> Delivered:
+        """Operate every microgrid without an agreement."""
+        self._proposal, self._agreements = None, [NO_AGREEMENT] * len(self._names)
+        return self.deliver(index, ())
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
         """Dispatch storages and turbines as agreed, limited by the available green energy."""

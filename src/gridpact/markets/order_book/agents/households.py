@@ -73,10 +73,9 @@ class OrderBookPlayers(HomePlayers):
             unfilled_wh = _add(self._expected_wh, self._traded_wh, -1)
             placed = await self._orders.place(index, unfilled_wh, self._prices[index], gate)
             if self._orders.sealed:
-                await self._outbox.move([slot], Phase.CLOSED)
+                await self._outbox.advance(slot, Phase.CLOSED)
                 await self._orders.reveal(index)
-            last = Phase.REVEALED if self._orders.sealed else Phase.CLOSED
-            await self._outbox.move([slot], last, Phase.CLEARED)
+            await self._outbox.advance(slot, Phase.CLEARED)
             sellers = {order.participant_id for order in placed if order.side == Side.OFFER}
             contracted = await contracted_trades(
                 self._outbox.engine, self._outbox.market, slot.start_s, self._rows, sorted(sellers)

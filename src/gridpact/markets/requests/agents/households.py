@@ -72,21 +72,21 @@ class RequestPlayers(HomePlayers):
 
     async def trade(self, index: int) -> Agreed:
         """Run each gate of a slot: requests, call for offers, offers and clearing."""
-        slot, start_s = self._slots[index : index + 1], self._slots[index].start_s
+        slot, start_s = self._slots[index], self._slots[index].start_s
         self._expected_wh = self._population.orders_wh(index)
         trades: list[Trade] = []
         for gate in range(self._gates_per_slot):
             if gate:
-                await self._outbox.move(slot, Phase.OPEN)
+                await self._outbox.move([slot], Phase.OPEN)
             requested = await self._request(index, gate)
-            await self._outbox.move(slot, Phase.CLOSED)
+            await self._outbox.advance(slot, Phase.CLOSED)
             (call,) = await self._outbox.engine.values(
                 [call_key(self._scenario.market_id, start_s)]
             )
             offered = {}
             if isinstance(call, SupplyCall):
                 offered = await self._offer(index, gate, call, requested, trades)
-            await self._outbox.move(slot, Phase.CLEARED)
+            await self._outbox.advance(slot, Phase.CLEARED)
             before_wh = sum(trade.energy_wh for trade in trades)
             if offered:
                 trades = await self._trades(index)

@@ -48,7 +48,7 @@ class SharingPlayers(HomePlayers):
 
     async def trade(self, index: int) -> Agreed:
         """Close the gate; there are no orders to clear."""
-        await self._outbox.move(self._profiles.slots[index : index + 1], Phase.CLOSED)
+        await self._outbox.advance(self._slots[index], Phase.CLOSED)
         return Agreed([0] * len(self.meters), ())
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
@@ -61,6 +61,10 @@ class SharingPlayers(HomePlayers):
         if index + 1 < len(self._profiles.slots):
             self.substitute_wh[:, index + 1] = self.metered_wh[:, index]
         return delivered
+
+    def deliver_offline(self, index: int) -> Delivered:
+        """Execute the schedules, which never depend on trading."""
+        return self.deliver(index, ())
 
     def outcome(self) -> Outcome:
         """Return the shared energy by pair of members, and the households' results."""

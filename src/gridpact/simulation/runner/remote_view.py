@@ -1,0 +1,62 @@
+"""A ledger view for an engine in another process, which can only be read key by key."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from gridpact.core.codec import Wire
+from gridpact.core.model import PRICE_AUTHORITY, Party
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.keys import claim_key, party_key
+from gridpact.node import EnginePort
+from gridpact.operations.view import LedgerView
+
+
+class UnfetchedError(Exception):
+    """A duty needs state entries that must first be fetched; duties can simply be called again."""
+
+    def __init__(self, keys: Sequence[str]) -> None:
+        super().__init__(f"not fetched: {keys[0]}")
+        self.keys = keys
+
+
+class RemoteView(LedgerView):
+    """The entries fetched since the last `clear`, of a ledger that only the simulation writes.
+
+    Args:
+        members: IDs of all members.
+    """
+
+    def __init__(self, genesis: Genesis, members: Sequence[str]) -> None:
+        super().__init__(genesis)
+        self._members = sorted(members)
+        self._values: dict[str, Wire | None] = {}
+
+    def clear(self) -> None:
+        """Forget all entries, because the ledger has changed."""
+        self._values.clear()
+
+    async def fetch(self, engine: EnginePort, keys: Iterable[str]) -> None:
+        """Read the entries that are not yet known, in one request."""
+        missing = sorted(set(keys) - self._values.keys())
+        self._values.update(zip(missing, await engine.values(missing), strict=True))
+
+    def value(self, key: str) -> Wire | None:
+        """Return the value under a key, or None; raise UnfetchedError if it is unknown."""
+        if key in self._values:
+            return self._values[key]
+        namespace, _, rest = key.partition("/")
+        owner, slash, suffix = rest.partition("/")
+        # A duty that reads one member's entry goes on to read those of all members.
+        owners = self._members if owner in self._members else ()
+        raise UnfetchedError([key, *(f"{namespace}/{name}{slash}{suffix}" for name in owners)])
+
+    def keys(self, prefix: str) -> list[str]:
+        """Return the members' entries in a namespace, or the price authority's latest claim."""
+        candidates = [prefix + name for name in self._members]
+        if prefix == "claim/":
+            party = self.get(party_key(PRICE_AUTHORITY), Party)
+            candidates = [claim_key(PRICE_AUTHORITY, party.nonce if party else 0)]
+        if not self._values.keys() >= set(candidates):
+            raise UnfetchedError(candidates)
+        return [key for key in candidates if self._values[key] is not None]
