@@ -9,7 +9,7 @@ from gridpact.core.model import SlotState, SlotTariff
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.records import read_by_member
-from gridpact.ledger.days.trading import NO_ENERGY, SlotEnergy, TradedDay, TradedSlot
+from gridpact.ledger.days.trading import NO_ENERGY, BillableEnergy, TradedDay, TradedSlot
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
@@ -35,7 +35,7 @@ class SlotShare(NamedTuple):
     """A member's result in a slot."""
 
     tariff: SlotTariff
-    energy: SlotEnergy
+    energy: BillableEnergy
     bought: Exchange
     sold: Exchange
 
@@ -75,7 +75,7 @@ def divide_day(draft: Draft, market: Market, day: DayReadings) -> DividedDay:
 
 def divide_slot(
     records: Mapping[str, TradedSlot],
-    energies: Mapping[str, SlotEnergy],
+    energies: Mapping[str, BillableEnergy],
     price_micro_per_kwh: int | None,
     tariff: SlotTariff,
 ) -> dict[str, SlotShare]:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from gridpact.core.units import SECONDS_PER_HOUR, ceil_divide, floor_divide
 from gridpact.ledger.days.records import read_by_member
-from gridpact.ledger.days.trading import DayPrices, SlotEnergy
+from gridpact.ledger.days.trading import BillableEnergy, DayPrices
 from gridpact.ledger.days.types import (
     WHOLE_PERCENT,
     DayEnergy,
@@ -103,7 +103,7 @@ class DayReadings:
         """Return whether a member shares energy on this day; without a membership it does."""
         return self.percents.get(owner) != {}
 
-    def limit(self, owner: str, slot: range, metered: SlotEnergy) -> SlotEnergy:
+    def limit(self, owner: str, slot: range, metered: BillableEnergy) -> BillableEnergy:
         """Return a member's energy with the parts that may be exchanged with other members."""
         import_wh, export_wh = metered.import_wh, metered.export_wh
         percents, points = self.percents.get(owner, {}), self.points.get(owner, [])
@@ -125,7 +125,7 @@ class DayReadings:
             need_wh=min(need_wh, import_wh), surplus_wh=min(surplus_wh, export_wh)
         )
 
-    def correct(self, owner: str, slot: range, settled: SlotEnergy) -> SlotEnergy:
+    def correct(self, owner: str, slot: range, settled: BillableEnergy) -> BillableEnergy:
         """Return a member's energy according to the latest readings of the billed source."""
         points, latest = self.points.get(owner), settled
         if points is not None:

@@ -29,8 +29,8 @@ from gridpact.core.model import (
 from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.trading import (
     NO_ENERGY,
+    BillableEnergy,
     DayPrices,
-    SlotEnergy,
     SlotPrice,
     TradedDay,
     TradedSlot,
@@ -185,7 +185,7 @@ class RealSettlement:
             export_wh, import_wh = registers_of(own)
             estimated = int(any(reading.quality != Quality.MEASURED for reading in own))
             by_device = int(all(reading.sender == reading.meter for reading in own))
-            metered = SlotEnergy(import_wh, export_wh, 0, 0, estimated, by_device)
+            metered = BillableEnergy(import_wh, export_wh, 0, 0, estimated, by_device)
             energies[owner] = day.limit(owner, seconds, metered)
         return day, self._divide(draft, market, start_s, slot, prices, readings, energies)
 
@@ -197,7 +197,7 @@ class RealSettlement:
         slot: SlotState,
         prices: DayPrices,
         readings: Readings,
-        energies: Mapping[str, SlotEnergy],
+        energies: Mapping[str, BillableEnergy],
     ) -> _Settlement:
         """Confirm the trades, share the remainder, and leave the rest to the grid."""
         limited = {
@@ -296,5 +296,5 @@ _Record = TypeVar("_Record", SlotPrice, TradedSlot)
 
 
 def _insert(records: list[_Record], new: _Record) -> list[_Record]:
-    by_start = {record.start_s: record for record in (*records, new)}
+    by_start = {record.start_s: record for record in records} | {new.start_s: new}
     return [by_start[start_s] for start_s in sorted(by_start)]

@@ -9,7 +9,7 @@ from gridpact.core.model import FeePayer
 from gridpact.core.model.certificates import Flag
 
 
-class SlotEnergy(NamedTuple):
+class BillableEnergy(NamedTuple):
     """A member's energy in one slot."""
 
     import_wh: int
@@ -24,12 +24,12 @@ class SlotEnergy(NamedTuple):
     """1 if the member's own meters signed the readings, and 0 if a metering operator sent any."""
 
 
-NO_ENERGY = SlotEnergy(0, 0, 0, 0, estimated=1, by_device=0)
+NO_ENERGY = BillableEnergy(0, 0, 0, 0, estimated=1, by_device=0)
 """The energy of a member without readings, which any file replaces."""
 
 
 class TradedSlot(Wire, frozen=True):
-    """A member's energy in a settled slot, as in `SlotEnergy`, and its confirmed trades."""
+    """A member's energy in a settled slot, as in `BillableEnergy`, and its confirmed trades."""
 
     start_s: Natural
     import_wh: Natural
@@ -45,10 +45,10 @@ class TradedSlot(Wire, frozen=True):
     sold_nano: Int64
 
     @property
-    def energy(self) -> SlotEnergy:
+    def energy(self) -> BillableEnergy:
         """The energy with which the slot was settled."""
         amounts_wh = self.import_wh, self.export_wh, self.need_wh, self.surplus_wh
-        return SlotEnergy(*amounts_wh, self.estimated, self.by_device)
+        return BillableEnergy(*amounts_wh, self.estimated, self.by_device)
 
 
 class TradedDay(Wire, frozen=True):
