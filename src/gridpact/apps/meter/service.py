@@ -35,6 +35,8 @@ FIRST_MESSAGE_S = 55.0
 """A source that has sent nothing this long after the start is reported."""
 SILENCE_S = 600.0
 """Later silence is reported after this time; Tasmota publishes every five minutes by default."""
+OVERVIEW_S = 900
+"""The published costs and forecasts are recomputed at most once in this period."""
 _NO_REGISTER = NoReading(
     "A message contains no known register. If no first reading follows, "
     "name the registers with `import` and `export` in [source].",
@@ -150,12 +152,16 @@ class _Service:
         slots = self._store.take(timestamp.now_ms, readings)
         for slot in slots:
             self._log(self._format_slot(slot))
-        if slots:
+        if slots and self._uploader is not None:
+            self._uploader.slot_ended.set()
+        if slots and self._is_overview_old(timestamp.now_ms // MS_PER_S):
             self._overview = None
-            if self._uploader is not None:
-                self._uploader.slot_ended.set()
         self._surplus.record(timestamp.now_ms, self._store.totals())
         self._publisher.changed.set()
+
+    def _is_overview_old(self, now_s: int) -> bool:
+        # With one-minute slots an overview takes a second, in which no reading is processed.
+        return self._overview is None or self._overview.now_s // OVERVIEW_S != now_s // OVERVIEW_S
 
     def _get_state(self) -> dict[str, Any]:
         """Return the state to publish over MQTT."""

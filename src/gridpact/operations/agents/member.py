@@ -66,6 +66,8 @@ class _Task:
             yield self._rejection
 
     def _record(self, context: Context, request: Request, verdict: Verdict) -> None:
+        if request.on_verdict is not None:
+            request.on_verdict(verdict)
         if verdict == Verdict.ACCEPTED:
             self._unconfirmed -= 1
             if not self._unconfirmed:
