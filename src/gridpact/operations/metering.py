@@ -7,6 +7,7 @@ from itertools import groupby
 from typing import NamedTuple, cast
 
 from gridpact.core.model import Phase, Quality, Reading, SlotCarbon, SlotReadings, SlotState
+from gridpact.ledger.days.types import energy_key
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_carbon_key, slot_key
 from gridpact.ledger.rules.meters import active_meters
@@ -74,7 +75,7 @@ class MeterDay(NamedTuple):
 def has_all_readings(view: LedgerView, market: str, start_s: int) -> bool:
     """Return whether every meter that owes a reading for a slot has a billed one."""
     slot = cast("SlotState", view.value(slot_key(market, start_s)))
-    for owner in map(owner_of, view.keys("metering/")):
+    for owner in _list_owners(view):
         stored = view.get(position_key(_BILLED, owner, market, start_s), SlotReadings)
         if len(stored.readings if stored else ()) < len(active_meters(view, owner, slot)):
             return False
@@ -91,7 +92,8 @@ def report_readings(context: Context) -> Iterator[Step]:
             continue
         yield Wake(plan.readings_deadline_s)
         is_late = context.now_s >= plan.readings_deadline_s
-        for meter in list_meters(view, plan):
+        owners = [owner for owner in _list_owners(view) if is_late or _has_file(view, plan, owner)]
+        for meter in list_meters(view, plan, owners):
             has_files = meter.terms.readings == ReadingSource.METERING_OPERATOR
             file = meter.read_file() if has_files else None
             if file is not None and file.is_complete:
@@ -116,12 +118,22 @@ def list_missing_readings(context: Context) -> Iterator[Overdue]:
                 yield Overdue(f"send the readings of {plan.day.day}", since_s, meter.meter)
 
 
-def list_meters(view: LedgerView, plan: DayPlan) -> Iterator[MeterDay]:
-    """Yield the meters that owe readings for an opened day."""
+def _list_owners(view: LedgerView) -> list[str]:
+    return [owner_of(key) for key in view.keys("metering/")]
+
+
+def _has_file(view: LedgerView, plan: DayPlan, owner: str) -> bool:
+    return view.value(energy_key(owner, plan.market.market, plan.day.day)) is not None
+
+
+def list_meters(
+    view: LedgerView, plan: DayPlan, owners: list[str] | None = None
+) -> Iterator[MeterDay]:
+    """Yield the meters that owe readings for an opened day, of some members or of all."""
     market, start_s = plan.market.market, plan.day.start_s
     # All slots of a day open together, so they need the same meters.
     slot = cast("SlotState", view.value(slot_key(market, start_s)))
-    for owner in map(owner_of, view.keys("metering/")):
+    for owner in _list_owners(view) if owners is None else owners:
         for index, meter in enumerate(active_meters(view, owner, slot)):
             yield MeterDay(view, plan, owner, meter.meter, index == 0)
 

@@ -134,9 +134,9 @@ def report_fork(slave: Path, master: Path, reporter: Anchorer) -> int:
     """
     state = _read_state(master)
     with closing(LedgerStore.open(slave, writable=False)) as store:
-        height, *evidence = fork_shown(store, state)
+        height, body, payload = fork_shown(store, state)
     transactions = [
-        Written(author(state, reporter.party, reporter.key), Kind.CHAIN_FORK, *evidence)
+        Written(author(state, reporter.party, reporter.key), Kind.CHAIN_FORK, body, payload)
     ]
     if isinstance(reporter.key, int) and not runs_by_itself(master):
         transactions.append(barrier(state, author(state, OPERATOR, reporter.key)))

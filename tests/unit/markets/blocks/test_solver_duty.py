@@ -56,7 +56,7 @@ def test_the_operator_proposes_the_best_blocks(folder):
 
 def test_a_failing_solver_is_reported_and_the_day_clears_without_blocks(folder, monkeypatch):
     monkeypatch.setattr(branch_and_bound, "choose_blocks", lambda _: 1 / 0)
-    failures = advance(folder, at(1) - Office.open(folder).terms.timetable.gate_s)
+    failures = advance(folder, at(1) - Office.open(folder).terms.at(0).timetable.gate_s)
     assert [failure.what for failure in failures] == [
         "select the blocks of 2026-11-01: ZeroDivisionError: division by zero"
     ]
