@@ -143,12 +143,19 @@ class Loop:
                     await self._sleep(result)
         finally:
             self._planner.close()
-            for flight in self._flights.values():
-                flight.task.cancel()
+            self._cancel_flights()
 
     async def run_due(self) -> int | None:
         """Do everything that is due now; return the next moment at which a duty has work."""
-        return min((await self._run_until_settled()).wakes, default=None)
+        try:
+            return min((await self._run_until_settled()).wakes, default=None)
+        except asyncio.CancelledError:
+            self._cancel_flights()
+            raise
+
+    def _cancel_flights(self) -> None:
+        for flight in self._flights.values():
+            flight.task.cancel()
 
     async def _run_until_settled(self) -> _Round:
         while not (result := self._run_round()).is_settled:

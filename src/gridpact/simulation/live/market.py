@@ -212,7 +212,7 @@ class LiveMarket:
     def _row(self, participant_id: str) -> int:
         """Return the row of a member."""
         if participant_id not in self._run.names:
-            raise InputError([Problem(participant_id, "is no member of this market")])
+            raise InputError([Problem(participant_id, "is not a member of this market")])
         return self._run.names.index(participant_id)
 
     async def until(self, time_s: int) -> None:

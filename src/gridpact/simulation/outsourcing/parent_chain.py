@@ -213,5 +213,5 @@ def send_sound(ledger: Path, written: Sequence[Written]) -> None:
     """
     rejections = [verdict.name for verdict in send(ledger, written) if verdict != Verdict.ACCEPTED]
     if rejections:
-        text = f"the ledger refused {len(rejections)} of {len(written)} transactions: "
+        text = f"the ledger rejected {len(rejections)} of {len(written)} transactions: "
         raise InputError([Problem(str(ledger), text + rejections[0])])

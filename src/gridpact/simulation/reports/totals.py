@@ -238,10 +238,8 @@ def refusals_text(result: RunResult) -> str:
     reasons = ", ".join(
         f"{verdict_text(name)} {count_text(count)}" for name, count in sorted(rejected.items())
     )
-    accepted = result.receipts.get(Verdict.ACCEPTED.name, 0)
-    return (
-        f"{count_text(accepted)} accepted, {count_text(sum(rejected.values()))} refused ({reasons})"
-    )
+    accepted = count_text(result.receipts.get(Verdict.ACCEPTED.name, 0))
+    return f"{accepted} accepted, {count_text(sum(rejected.values()))} rejected ({reasons})"
 
 
 def verdict_text(name: str) -> str:

@@ -28,9 +28,10 @@ if TYPE_CHECKING:
     from gridpact.core.model import CarbonPolicy, NetworkPolicy, Profiles, Scenario
     from gridpact.core.model.carbon import FloatArray, Trace
     from gridpact.core.model.grid import Network, PowerFlow
+    from gridpact.node.client.submitter import Written
     from gridpact.operations.carbon_tracing import Connections, TracedSlot
     from gridpact.simulation.runner.market_agents import Delivered
-    from gridpact.simulation.runner.outbox import Outbox, Signed
+    from gridpact.simulation.runner.outbox import Outbox
 
 MG_PER_KWH_MAX = 3_000_000
 """Cap on the carbon intensity of storage discharge. Self-discharge removes energy but no carbon, so
@@ -99,7 +100,7 @@ class CarbonRun:
         for row, part in enumerate(traced.members):
             self.held_ug[row] += part.charged_ug - part.discharged_ug
 
-    def of_day(self, first: int, end: int) -> list[Signed]:
+    def of_day(self, first: int, end: int) -> list[Written]:
         """Sign the carbon allotments of a day whose readings are complete."""
         transactions = []
         for indices in _group_consecutive([i for i in range(first, end) if i in self._traced]):
@@ -118,9 +119,9 @@ class CarbonRun:
     async def confirm(self) -> None:
         """Check that the ledger holds every allotment submitted since the previous call."""
         keys = [slot_carbon_key(self.scenario.market_id, start_s) for start_s in self._sent]
-        for key, value in zip(keys, await self.outbox.engine.values(keys), strict=True):
-            invariant(value is not None, f"{key} was refused")
         self._sent.clear()
+        for key, value in zip(keys, await self.outbox.engine.values(keys), strict=True):
+            invariant(value is not None, f"{key} was rejected")
 
     def _without(self, index: int, why: str) -> None:
         start_s = self.profiles.slots[index].start_s

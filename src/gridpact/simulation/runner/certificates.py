@@ -64,9 +64,10 @@ if TYPE_CHECKING:
     from gridpact.core.codec import Wire, WireType
     from gridpact.core.model import CertificatePolicy, Profiles, Scenario, Slot
     from gridpact.core.quantize import IntArray
+    from gridpact.node.client.submitter import Written
     from gridpact.operations.duty import Request
     from gridpact.simulation.runner.market_agents import Delivered, MemberMeter
-    from gridpact.simulation.runner.outbox import Outbox, Signed
+    from gridpact.simulation.runner.outbox import Outbox
 
 
 @dataclass(slots=True)
@@ -182,7 +183,7 @@ class CertificateRun:
         )
         return _MemberDevice(f"{what}.{row}", member.participant_id, row, number, terms)
 
-    def opening(self) -> list[Signed]:
+    def opening(self) -> list[Written]:
         """Sign the zone opening and device registrations, effective from the first slots."""
         market = self._scenario.market_id
         zone = OpenZone(market, market, ISSUER, self._policy.scheme, 0)
@@ -199,7 +200,7 @@ class CertificateRun:
             ),
         ]
 
-    def premiums(self, day: str) -> list[Signed]:
+    def premiums(self, day: str) -> list[Written]:
         """Sign the premiums that members pay for certified energy from this day on."""
         policy, stated = self._policy, {}
         for row, member in enumerate(self._scenario.members):
@@ -213,6 +214,11 @@ class CertificateRun:
             for name, micro in stated.items()
             if micro
         ]
+
+    def begin_day(self) -> None:
+        """Forget the devices' readings of the previous day."""
+        for device in self._devices:
+            device.seen.clear()
 
     def observe(self, index: int, delivered: Delivered) -> None:
         """Record the import and export of every device in a slot."""
@@ -235,7 +241,7 @@ class CertificateRun:
                 )
                 device.seen.append(registers_wh(member, self._profiles, row, index, net_wh))
 
-    def readings(self, first: int) -> list[Signed]:
+    def readings(self, first: int) -> list[Written]:
         """Sign the day's reports of submetered devices, due before their slots are final."""
         start_s = self._profiles.slots[first].start_s
         return [
@@ -270,8 +276,6 @@ class CertificateRun:
             for technology in sorted({device.terms.technology for device in plants}):
                 if await self._order(slots, day, technology):
                     await self._retire(day)
-        for device in self._devices:
-            device.seen.clear()
 
     async def _issue(self, slots: Sequence[Slot], day: str, devices: list[_MemberDevice]) -> None:
         """Issue certificates for these devices and apply the issuance at a barrier."""
@@ -405,5 +409,5 @@ class CertificateRun:
             )
         )
 
-    def _by(self, sender: str, request: Request) -> Signed:
+    def _by(self, sender: str, request: Request) -> Written:
         return self._outbox.by(sender, request.kind, request.body, request.payload)

@@ -37,7 +37,8 @@ from gridpact.ledger.rules.interfaces import SIMULATION_RULES
 from gridpact.ledger.rules.preferences import StatePreference
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN, FIXED
-from gridpact.simulation.runner.outbox import Outbox, Signed
+from gridpact.node.client.submitter import Written
+from gridpact.simulation.runner.outbox import Outbox
 from gridpact.simulation.runner.registration import Joining, registering
 
 if TYPE_CHECKING:
@@ -165,10 +166,10 @@ def simulated_genesis(
 
 def registrations(
     scenario: Scenario, meters: Sequence[MemberMeter], outbox: Outbox
-) -> list[Signed]:
+) -> list[Written]:
     """Return the registrations of members and meters; deposits apply at the first barrier."""
     keys = outbox.wallet.keys
-    transactions: list[Signed] = []
+    transactions: list[Written] = []
     for row, member in enumerate(scenario.members):
         account = member.account
         joining = Joining(
@@ -182,7 +183,7 @@ def registrations(
     return transactions
 
 
-def preferences(scenario: Scenario, outbox: Outbox) -> list[Signed]:
+def preferences(scenario: Scenario, outbox: Outbox) -> list[Written]:
     """Return the transactions that state the members' areas and seller preferences."""
     return [
         outbox.by_operator(

@@ -34,7 +34,8 @@ from gridpact.ledger.rules.transactions import (
     ReportReading,
     SlotReading,
 )
-from gridpact.simulation.runner.outbox import Outbox, Signed
+from gridpact.node.client.submitter import Written
+from gridpact.simulation.runner.outbox import Outbox
 
 if TYPE_CHECKING:
     from gridpact.simulation.runner.market_agents import Players
@@ -89,7 +90,7 @@ class Metering:
         """Return how many seconds after a slot's end settlement waits for external readings."""
         return self.devices.waits_s(start_s) if self.devices is not None else 0
 
-    async def of_slot(self, index: int, *, after_restart: bool) -> list[Signed]:
+    async def of_slot(self, index: int, *, after_restart: bool) -> list[Written]:
         """Return the readings that arrive in time for a slot's settlement.
 
         Args:
@@ -130,7 +131,7 @@ class Metering:
         index = bisect_left(self._profiles.slots, start_s, key=lambda slot: slot.start_s)
         return self._substitute(self._numbers[meter_id], index)
 
-    def of_day(self, first: int, end: int) -> list[Signed]:
+    def of_day(self, first: int, end: int) -> list[Written]:
         """Return the metering operator's batches for a day, one per meter."""
         by_meter = zip(*map(self._in_time, range(first, end)), strict=True)
         return [
@@ -138,7 +139,7 @@ class Metering:
             for number, readings in enumerate(by_meter)
         ]
 
-    def late_of_day(self, first: int, end: int) -> list[Signed]:
+    def late_of_day(self, first: int, end: int) -> list[Written]:
         """Return the readings that missed settlement; they still count, as no slot is final yet."""
         transactions, measured = [], cache(self._true)
         for number, meter in enumerate(self._players.meters):
@@ -159,14 +160,14 @@ class Metering:
 
     def _reading(
         self, sender: str, number: int, index: int, seen: SlotReading, version: int = 1
-    ) -> Signed:
+    ) -> Written:
         start_s = self._start_s(index)
         owner, meter_id = self._names(number)
         body = ReportReading(self._outbox.market, start_s, owner, meter_id)
         payload = ReadingPayload(version, seen.quality, seen.import_wh, seen.export_wh)
         return self._outbox.by(sender, Kind.READING, body, payload, expiry_s=start_s + EXPIRY_S)
 
-    def _batch(self, number: int, first: int, seen: list[SlotReading], version: int) -> Signed:
+    def _batch(self, number: int, first: int, seen: list[SlotReading], version: int) -> Written:
         start_s = self._profiles.slots[first].start_s
         owner, meter_id = self._names(number)
         body = ReportBatch(self._outbox.market, start_s, owner, meter_id)

@@ -179,6 +179,8 @@ class DayTrader:
             self._observe(slots, [self._deliver_offline(index) for index in range(first, end)])
             return []
         await self.open_day(number)
+        if self.certificates is not None:
+            self.certificates.begin_day()
         if not self._is_past(first):
             with self._allow_repeats(first):
                 await self._begin_day(number)

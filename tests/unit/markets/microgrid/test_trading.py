@@ -137,7 +137,7 @@ def test_a_microgrid_without_funds_does_not_bid_and_the_others_clear(tmp_path: P
     result, outcome = run(replace(day, members=members), tmp_path / "ledger")
     assert result.receipts["INSUFFICIENT_FUNDS"] == 2
     (remark,) = result.remarks
-    assert remark.startswith(f"{poor.participant_id}: 2 bids were refused because its ")
+    assert remark.startswith(f"{poor.participant_id}: 2 bids were rejected because its ")
     assert [slot.refused for slot in outcome.slots] == ["", ""]
     for slot in outcome.slots:
         assert (slot.sent_wh[1], slot.received_wh[1]) == (0, 0)

@@ -59,7 +59,7 @@ def test_rejected_limits_name_the_allowed_range_and_change_nothing(tmp_path: Pat
             "sell_above: 0.07 EUR/kWh is not allowed; allowed: 0.08 to 0.28 EUR/kWh",
             "buy_below: 0.3 EUR/kWh is not allowed; allowed: 0.08 to 0.28 EUR/kWh",
         ]
-        with pytest.raises(InputError, match="home-9: is no member"):
+        with pytest.raises(InputError, match="home-9: is not a member"):
             market.set_limits("home-9", None)
         assert market.member("home-1").limits is None
 

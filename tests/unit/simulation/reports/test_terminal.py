@@ -137,7 +137,7 @@ def test_reports_the_gains_from_the_market(trading_run: RunResult) -> None:
     assert "\N{MINUS SIGN}25.0 %" in text
     assert "0.5 kWh in 1 trade, 25.0 % of consumption" in text
     assert "0.1900 EUR/kWh; feed-in 0.10, retail 0.30" in text
-    assert "12 blocks, 1,234 transactions; 1,232 accepted, 2 refused (expired 2)" in text
+    assert "12 blocks, 1,234 transactions; 1,232 accepted, 2 rejected (expired 2)" in text
     assert "energy 0 Wh, money 0 nano-EUR" in text
     assert "6.0 s, of which clearing 250 ms" in text
 

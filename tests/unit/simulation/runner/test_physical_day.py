@@ -263,7 +263,8 @@ def test_unfunded_prepaid_orders_are_rejected_and_the_run_continues(
     result = sound(run(replace(plain.scenario, members=members), tmp_path))
     assert result.receipts["INSUFFICIENT_FUNDS"] == len(result.slots)
     assert result.remarks[0] == (
-        f"home-0: {len(result.slots)} orders were refused because its prepaid account ran dry; "
+        f"home-0: {len(result.slots)} orders were rejected because its prepaid balance was "
+        "too low; "
         'raise deposit in [accounts], or in its [[participant]], or set mode = "postpaid" there'
     )
     poorest = next(bill for bill in result.bills if bill.participant_id == "home-0")

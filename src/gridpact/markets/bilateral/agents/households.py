@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Profiles, Scenario, Slot, SlotPrices, TradeCut
     from gridpact.core.quantize import IntArray
+    from gridpact.node.client.submitter import Written
     from gridpact.simulation.runner.outbox import Outbox
 
 
@@ -174,7 +175,7 @@ class BilateralPlayers(HomePlayers):
                 if limit_wh is not None:
                     member_wh[index] = min(max(member_wh[index], -limit_wh), limit_wh)
 
-    def _contract(self, agreement: negotiation.Agreement, run: _Run) -> tuple[bytes, bytes]:
+    def _contract(self, agreement: negotiation.Agreement, run: _Run) -> Written:
         """Build the seller's transaction for a contract that the buyer has countersigned."""
         first_start_s = run.first.start_s + agreement.first * self._scenario.slot_length_s
         seller, buyer = (
@@ -233,9 +234,9 @@ class BilateralPlayers(HomePlayers):
         """Return the contracts, the households' results and the forecast accuracy."""
         warnings = []
         if self._rejected_count:
-            refused = number_of(self._rejected_count, "contract was", "contracts were")
+            rejected = number_of(self._rejected_count, "contract was", "contracts were")
             warnings.append(
-                f"{refused} refused because an account could not hold the worst case; "
+                f"{rejected} rejected because an account could not cover the worst case; "
                 'raise deposit in [accounts], or set mode = "postpaid"'
             )
         return self._outcome(BilateralOutcome(tuple(self._signed), tuple(self._offers)), warnings)

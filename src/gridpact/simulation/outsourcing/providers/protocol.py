@@ -175,7 +175,7 @@ def read_result(data: bytes, task: Task) -> tuple[FloatArray, FloatArray, FloatA
         received = f"version {result.version}, task {result.number}"
         raise ProtocolError(f"{received}; asked was version {VERSION}, task {task.number}")
     if isinstance(result, Refused):
-        raise DeclinedError(f"the provider refuses: {result.reason[:REASON_CHARACTERS_MAX]!r}")
+        raise DeclinedError(f"the provider declined: {result.reason[:REASON_CHARACTERS_MAX]!r}")
     return (
         _read_float64("solution", result.solution, (task.nodes, task.sources)),
         _read_float64("coal", result.coal, (task.units,)),
