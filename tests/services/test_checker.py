@@ -5,9 +5,11 @@ from __future__ import annotations
 import re
 from base64 import b64encode
 from collections.abc import Iterator
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from multiprocessing import get_context
 from pathlib import Path
 from random import Random
 from threading import Thread
@@ -16,6 +18,7 @@ import pytest
 from msgspec.structs import replace
 from playwright.sync_api import Browser, Page
 from pypdf import PdfReader
+from tests.support import trading_invoices as trading
 from tests.support.community_folder import ADA, SUNS, TODAY, join, month, new_office
 from tests.support.document_forgeries import FORGERIES, Sent, page_with
 from tests.support.tariff_settings import close_period, edit_settings, new_swiss_office, time_table
@@ -125,6 +128,19 @@ def test_an_invoice_in_francs_with_prices_by_time_of_day_is_proved(
     reason, text = check_file(page, path.read_bytes(), invoice.check_code)
     assert (reason, "CHF/kWh" in text, "€" in text) == ("", True, False)
     assert "28.11" in text  # 120 kWh at 0.12 and at 0.08, a fee of 2, and 8.1 % VAT
+
+
+def test_the_items_of_a_market_are_proved_and_cannot_be_changed(page: Page, tmp_path: Path) -> None:
+    # The browser occupies this process's event loop.
+    with ProcessPoolExecutor(1, get_context("spawn")) as pool:
+        folder = pool.submit(trading.invoice_november, tmp_path).result()
+    for member in ("m2", "m3"):
+        (document,) = trading.list_documents(folder, member)
+        code = document.check_code
+        reason, text = check_file(page, trading.find_pdf(folder, document).read_bytes(), code)
+        assert (reason, "Everything that the market billed" in text) == ("", True)
+        changed = trading.raise_line(folder, document, document.lines[-1])
+        assert check_file(page, changed, code)[0] == "other-charges"
 
 
 MUTATIONS = {

@@ -469,7 +469,7 @@ def a_genesis_that_cannot_be_read(sent: Sent, chance: Random) -> None:
 
 @forgery
 def a_genesis_of_a_later_version(sent: Sent, chance: Random) -> None:
-    sent.put_genesis(GENESIS[:1] + b"\x05" + GENESIS[2:])
+    sent.put_genesis(GENESIS[:1] + b"\x7f" + GENESIS[2:])
 
 
 # The invoice

@@ -111,7 +111,7 @@ def update_of(office: Office, path: Path) -> Update:
         ]
     settlement = settling(office, people, days, {})
     tasks += settlement.tasks
-    tasks += plan_day_billing(office, tasks, recheck=bool(tasks))
+    tasks += plan_day_billing(office, tasks)
     before = {person.id: person.member for person in known}
     waiting = {day: names for day, names in settlement.waiting.items() if day in open_days}
     return Update(

@@ -19,7 +19,7 @@ from gridpact.core.text.translation import Message
 from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.days.billing import apply_bill_day, is_due
 from gridpact.ledger.days.trading import day_prices_key
-from gridpact.ledger.days.types import BillDay, ReportDay
+from gridpact.ledger.days.types import BillDay
 from gridpact.ledger.rules.interfaces import Claimed
 from gridpact.ledger.rules.timetable import compute_phase_due_s, list_plans
 from gridpact.ledger.rules.transactions import Kind
@@ -42,21 +42,15 @@ def list_unbilled_days(office: Office) -> list[date]:
     return [day for day in days if settled_day(office, day) is None]
 
 
-def plan_day_billing(
-    office: Office, pending: Sequence[Task] = (), *, recheck: bool = True
-) -> list[Task]:
+def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]:
     """Plan `BILL_DAY` for the final days that are new or have changed; none for sharing.
 
     Args:
         pending: transactions that are written just before.
-        recheck: whether to divide all correctable days again, which takes long in a large
-            community, or only those with pending readings.
     """
     if not office.is_trading:
         return []
-    reported = {task.body.day for task in pending if isinstance(task.body, ReportDay)}
-    days = [day for day in office.open_days() if recheck or day.isoformat() in reported]
-    if not (days := sorted([*days, *list_unbilled_days(office)])):
+    if not (days := sorted([*office.open_days(), *list_unbilled_days(office)])):
         return []
     # The database also knows a period whose close was interrupted before it reached the ledger.
     with read_database(office.folder) as db:

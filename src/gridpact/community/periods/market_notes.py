@@ -87,6 +87,8 @@ def _note_origin(office: Office, member: str, days: Sequence[Day]) -> Iterator[M
                 traced=len(traced),
                 total=len(days),
             )
+    if any(uses) or traced:
+        yield Message("These figures use the readings that were known when each day became final.")
 
 
 def _to_kg(mass_ug: int) -> Decimal:

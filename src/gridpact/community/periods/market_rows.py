@@ -72,6 +72,8 @@ def sum_market_rows(
             after = Message("Correction of {period}: {item}, now", period=span_name, item=text)
             corrections += _price(reversals, before, purpose, item, vat, translator)
             corrections += _price(replacements, after, purpose, item, vat, translator)
+    if len({row.vat for row in rows}) == 1:  # only a change of the VAT rate needs dates
+        rows = [row._replace(first_day=None, last_day=None) for row in rows]
     return rows + corrections
 
 
@@ -84,8 +86,8 @@ def _split_shared(
     traded = [line for line in lines if not line.reference.endswith(".shared")]
     shared = [line for line in lines if line.reference.endswith(".shared")]
     return [
-        (Message("{item} by contract", item=text), traded),
-        (Message("{item} without a contract", item=text), shared),
+        (Message("{item}, from your orders", item=text), traded),
+        (Message("{item}, shared after metering", item=text), shared),
     ]
 
 

@@ -183,7 +183,7 @@ def import_of(
     # An interrupted import may have left readings that no settlement has followed.
     settlements = settling(office, people, {*changed, *silent, *unsettled}, energies)
     tasks = [*plan_reports(energies), *settlements.tasks]
-    tasks += plan_day_billing(office, tasks, recheck=False)
+    tasks += plan_day_billing(office, tasks)
     taken_wh, fed_in_wh = _sums_wh(
         office, {key: energy for key, energy in energies.items() if key not in aligned.stored}
     )

@@ -53,7 +53,7 @@ def test_a_correction_names_its_period_and_omits_versions_that_were_never_invoic
         line("2026-10-30", 7000, -950_000_000, 2),
     )
     assert [row[:3] for row in rows] == [
-        ("Energy bought by contract", 3000, 133_333),
+        ("Energy bought, from your orders", 3000, 133_333),
         ("Correction of October 2026: Energy bought, before", -7000, 128_571),
         ("Correction of October 2026: Energy bought, now", 7000, 135_714),
     ]

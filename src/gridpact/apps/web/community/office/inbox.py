@@ -87,7 +87,7 @@ class InboxWatcher:
         if self._jobs.running is None and list_unbilled_days((await self._source.copy()).office):
             await sync_to_thread(
                 self._jobs.run_now,
-                lambda office, key: office.write(plan_day_billing(office, recheck=False), key),
+                lambda office, key: office.write(plan_day_billing(office), key),
             )
 
     async def poll(self, now_s: float) -> None:

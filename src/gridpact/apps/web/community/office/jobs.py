@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from threading import Event, Thread
+from threading import Event, Lock, Thread
 from typing import TYPE_CHECKING, TypeVar
 
 from gridpact.community.office import Office, alone
@@ -72,6 +72,7 @@ class Jobs:
         """
         self._folder, self._key = folder, key
         self.latest: Job | None = None
+        self._turn = Lock()  # a job waits for background work, such as billing, instead of failing
 
     @property
     def can_write(self) -> bool:
@@ -105,11 +106,11 @@ class Jobs:
 
         Raises:
             NoKeyError: the server is read-only.
-            InputError: a job or a command holds the lock.
+            InputError: a command holds the lock.
         """
         if self._key is None:
             raise NoKeyError(self._folder.name)
-        with alone(self._folder):
+        with self._turn, alone(self._folder):
             office = Office.open(self._folder)
             check_key(office)
             if self._key.public != office.public_key:

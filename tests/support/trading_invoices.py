@@ -1,0 +1,101 @@
+"""A trading community whose members take part from 29 November to 1 December, with bank details."""
+
+from datetime import date
+
+from tests.support.community_folder import ADA, BEN, SUN, SUNNY
+from tests.support.document_forgeries import Sent
+from tests.support.node_runs import advance, at
+from tests.support.sepa_office import ADA_IBAN, SUN_IBAN, configure
+from tests.support.trading_community import day, day_file, found, run
+
+from gridpact.community.agents import office_agents
+from gridpact.community.office import KEY, LEDGER, Office
+from gridpact.community.periods.close import close
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.core.model import Verdict
+from gridpact.ledger.certificates.transactions import PremiumPayload, StatePremium
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Written
+from gridpact.node.signer.keyfile import unlock
+from gridpact.operations.view import read_ledger
+
+MILL = SUN[:-1] + "4"
+"""The point of a producer without a certified plant, for whose energy premiums are paid."""
+TABLE = (
+    "Name;Zählpunkt;Richtung;bis;Anlage (kWp);IBAN;Mandatsreferenz;Mandatsdatum;E-Mail\n"
+    f"Ada Moser;{ADA};Verbrauch;01.12.2026;;{ADA_IBAN};M-1;10.01.2026;ada@example.org\n"
+    f"Sun GmbH;{SUN};Erzeugung;01.12.2026;5;{SUN_IBAN};;;\n"
+    f"Ben Kern;{BEN};Verbrauch;01.12.2026;;;;;\n"
+    f"Old Mill;{MILL};Erzeugung;01.12.2026;;;;;\n"
+)
+JANUARY = date(2027, 1, 3)
+
+
+def start(parent, market="auction", *options):
+    """Found the community, which charges VAT and writes English, and return its folder."""
+    office = found(parent, market, "--start", day(29), "--term", "wait=1d", *options, table=TABLE)
+    configure(office, language='"en"', vat='"standard"', creditor_id='"AT61ZZZ01234567890"')
+    return office.folder
+
+
+def trade(folder, number, hour=0):
+    """Run duties and agents until an hour of a day; 1 December is day 31."""
+    advance(folder, at(number, hour), office_agents(folder, unlock(folder / KEY)))
+
+
+def write_day(parent, number, sun=1.5):
+    """Write a day's file, in which the mill feeds in half a kWh whenever the sun shines."""
+    path = day_file(parent, day(number), sun=sun)
+    header, *rows = path.read_text("utf-8").splitlines()
+    rows = [f"{row};{'0,500' if hour in SUNNY else '0,000'}" for hour, row in enumerate(rows)]
+    path.write_text("\n".join([f"{header};{MILL}", *rows]), "utf-8")
+    return path
+
+
+def report(folder, number, sun=1.5):
+    return run("community", "import", folder, write_day(folder.parent, number, sun))
+
+
+def offer_premium(folder, member, micro_per_kwh):
+    with read_ledger(folder / LEDGER) as view:
+        agents = office_agents(folder, unlock(folder / KEY))(view)
+    author = next(agent.author for agent in agents if agent.name.endswith(member))
+    body = StatePremium(day(29).isoformat())
+    written = Written(author, Kind.CERTIFICATE_PREMIUM, body, PremiumPayload(micro_per_kwh))
+    assert send(folder / LEDGER, [written]) == [Verdict.ACCEPTED]
+
+
+def find_pdf(folder, document):
+    (path,) = folder.glob(f"documents/*/{document.number}.pdf")
+    return path
+
+
+def raise_line(folder, document, line):
+    """Return a document's file with ten cents more in one line and in the total."""
+    sent = Sent.document(find_pdf(folder, document).read_bytes(), document.check_code)
+    amounts = line.net_cents, document.total_cents
+    sent.put_amounts({f"{cents / 100:.2f}": cents + 10 for cents in amounts})
+    return sent.file()
+
+
+def invoice_november(parent):
+    """Return the folder of a community whose November invoices include premiums."""
+    folder = start(parent, "auction", "--certificates", "granular")
+    offer_premium(folder, "m3", 20_000)
+    trade(folder, 30, 12)
+    report(folder, 29)
+    trade(folder, 32, 1)
+    run("community", "close", folder, "2026-11")
+    return folder
+
+
+def close_december(folder):
+    """Close December without running the market through the days on which nobody takes part."""
+    return close(Office.open(folder), "2026-12", unlock(folder / KEY), JANUARY)
+
+
+def list_documents(folder, member):
+    return [
+        item.document for item in issued_documents(Office.open(folder)) if item.member == member
+    ]

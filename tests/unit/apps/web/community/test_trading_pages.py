@@ -1,0 +1,76 @@
+"""The pages of the office and of members on a trading ledger."""
+
+import asyncio
+import shutil
+
+import pytest
+from tests.support.community_folder import KEY, unlock
+from tests.support.trading_community import day
+from tests.support.trading_invoices import list_documents, report, start, trade, write_day
+from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
+
+from gridpact.apps.web.accounts import FILE, Accounts, Role
+from gridpact.apps.web.audit_page import PATH as AUDIT
+from gridpact.apps.web.community.office.context import Workplace
+from gridpact.apps.web.community.office.inbox import InboxWatcher
+from gridpact.apps.web.community.office.jobs import Jobs
+from gridpact.apps.web.community.source import Source
+from gridpact.community.office import Office
+
+PAGES = ("", "/closing", "/gains", "/members", "/payments", "/settings", "/readings")
+
+
+@pytest.fixture(scope="module")
+def traded(tmp_path_factory):
+    folder = start(tmp_path_factory.mktemp("traded"))
+    trade(folder, 30)
+    report(folder, 29)
+    trade(folder, 31)
+    return folder
+
+
+@pytest.fixture
+def own(traded, tmp_path):
+    return shutil.copytree(traded, tmp_path / "c")
+
+
+def test_the_office_imports_waits_previews_and_closes(own):
+    with clicking(own) as client:
+        text = words_of(client.get("/office/closing"))
+        assert "November 2026 waits for the market. Not final: 30 November 2026." in text
+        upload = send_files(client, "/office/readings", write_day(own.parent, 30))
+        press(client, upload, "Apply")
+    trade(own, 32, 1)
+    with clicking(own) as client:
+        preview = client.get("/office/closing/2026-11/preview")
+        assert client.get("/office/closing/2026-11/preview/0").content.startswith(b"%PDF")
+        assert "Done: 4 documents." in words_of(press(client, preview, "Close"))
+        (invoice,) = list_documents(own, "m1")
+        assert f"Ada Moser €{invoice.total_cents / 100:.2f}" in words_of(preview)
+        assert invoice.issued == day(32)
+        for path in (*PAGES, "/closing/2026-11", f"/documents/{invoice.number}/cancel"):
+            response = client.get(f"/office{path}")
+            assert (path, response.status_code) == (path, 200)
+            assert words_of(response).startswith("This is a rehearsal.")
+        assert [client.get(path).status_code for path in ("/", AUDIT)] == [200, 200]
+        settings = client.get("/office/settings")
+        assert 'name="retail"' not in settings.text
+        press(client, settings, "Save", fee_per_month="2", since="2026-12-01")
+    assert Office.open(own).settings.prices.fee_per_month == {day(31): 2}
+
+
+def test_a_member_sees_a_day_that_the_server_has_billed(own):
+    watcher = InboxWatcher(Workplace(Source(own), Jobs(own, unlock(own / KEY))))
+    asyncio.run(watcher.bill_final_days())
+    with clicking(own) as client:
+        accounts = Accounts(own / FILE)
+        ada = accounts.invited(accounts.invite("ada", Role.MEMBER, "m1", 0), 0)
+        client.cookies["session"] = accounts.begin_session(ada, 2**32)
+        accounts.close()
+        text = words_of(client.get("/me"))
+        assert "29 November 2026" in text
+        assert "8 kWh" in text
+        assert "33" in text
+        rows = client.get("/me/energy/2026-11.csv").text.splitlines()
+        assert (len(rows), rows[13]) == (25, "2026-11-29 12:00,1.000,1.000,0.000,0.000,")
+        assert client.get("/me/device").status_code == 200

@@ -1,0 +1,173 @@
+"""Closing, correcting and paying the periods of a trading community."""
+
+import shutil
+from datetime import date
+from random import Random
+
+import pytest
+from facturx import get_xml_from_pdf
+from pypdf import PdfReader
+from tests.support.document_rules import broken_rules
+from tests.support.sepa_office import book_entries
+from tests.support.trading_community import run
+from tests.support.trading_invoices import (
+    close_december,
+    find_pdf,
+    list_documents,
+    offer_premium,
+    raise_line,
+    report,
+    start,
+    trade,
+)
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.community import clock
+from gridpact.community.books.records import read_records
+from gridpact.community.books.result import compute_result
+from gridpact.community.invoicing.types import NANO_PER_CENT
+from gridpact.community.ledger_days import member_day
+from gridpact.community.office import LEDGER, Office
+from gridpact.community.payments.balances import account_items
+from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.periods.close import preview
+from gridpact.community.periods.mail import _message, letters_of
+from gridpact.core.model import Bill, LineKind
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.node import audit_ledger
+
+MEMBERS = ("m1", "m2", "m3", "m4")
+SIGNS = {"invoice": -1, "self_billed": 1}
+
+
+@pytest.fixture(autouse=True)
+def _in_december():
+    """Keep the rehearsal clock, which the fixture of this name would replace."""
+
+
+@pytest.fixture(scope="module")
+def traded(tmp_path_factory):
+    """Ben pays a premium for certificates. 30 November is final, but not billed yet."""
+    parent = tmp_path_factory.mktemp("traded")
+    folder = start(parent, "auction", "--carbon", 200, "--certificates", "granular")
+    offer_premium(folder, "m3", 20_000)
+    trade(folder, 30, 12)
+    report(folder, 29)
+    trade(folder, 31)
+    shutil.copytree(folder, parent / "unfinished")
+    report(folder, 30)
+    trade(folder, 33, 1)
+    return folder
+
+
+@pytest.fixture
+def folder(traded, tmp_path):
+    return shutil.copytree(traded, tmp_path / "c")
+
+
+def read_text(folder, document):
+    return " ".join(PdfReader(find_pdf(folder, document)).pages[0].extract_text().split())
+
+
+def test_close_names_the_days_that_are_not_final_and_who_has_to_act(traded):
+    folder = traded.parent / "unfinished"
+    result = call("community", "close", folder, "2026-11")
+    assert result.code == 2
+    assert "Not final: 30\xa0November 2026. The metering operator has not reported" in result.err
+    assert "Trading begins on 29\xa0November" in call("community", "close", folder, "2026-10").err
+    assert not (folder / "documents").exists()
+
+
+def test_the_invoices_are_as_previewed_and_verify_offline(folder):
+    drafts = preview(Office.open(folder), "2026-11", date(2026, 12, 3))
+    run("community", "close", folder, "2026-11")
+    documents = [document for member in MEMBERS for document in list_documents(folder, member)]
+    assert [item.lines for item in documents] == [d.lines for b in drafts for d in b.documents]
+    _, _, credit_note, invoice, _ = documents
+    assert (invoice.issued, invoice.energy_wh) == (date(2026, 12, 3), 16_000)
+    premiums = [(item.lines[-1].item, item.lines[-1].net_cents) for item in (invoice, credit_note)]
+    assert premiums == [("certificates", 16), ("certificates", 8)]
+    assert {line.vat.category for line in invoice.lines} == {"S"}
+    assert {line.vat.category for line in credit_note.lines} == {"O"}
+    text = read_text(folder, invoice)
+    assert "Not charged here, for comparison only: 32 kWh from the grid, about €10.24." in text
+    uses = (Office.open(folder).entries[f"use/m3/2026-11-{number}"].value for number in (29, 30))
+    retired_kwh = sum(sum(use.retired_wh) for use in uses) / 1000
+    assert f"Green certificates retired for you: {retired_kwh:g} kWh of 48 kWh consumed." in text
+    assert "CO2 of your consumption" in text
+    for document in (invoice, credit_note):
+        path = find_pdf(folder, document)
+        assert broken_rules(get_xml_from_pdf(path.read_bytes())[1]) == []
+        assert "proof ok" in run("verify", path, "--root", document.check_code)
+    for line, part in ((invoice.lines[0], "the energy"), (invoice.lines[-1], "market charges")):
+        (path := folder / "changed.pdf").write_bytes(raise_line(folder, invoice, line))
+        assert f"{part} on 2026-0004 is" in call("verify", path, "--root", invoice.check_code).err
+
+
+def test_nothing_from_a_rehearsal_asks_for_money_but_its_books_balance(folder):
+    run("community", "close", folder, "2026-11")
+    office, invoice = Office.open(folder), list_documents(folder, "m1")[0]
+    text, xml = read_text(folder, invoice), get_xml_from_pdf(find_pdf(folder, invoice).read_bytes())
+    assert ("Rehearsal: Invoice 2026-0001" in text, "Direct debit" in text) == (True, False)
+    assert (b"This is a rehearsal" in xml[1], b"PaymentMeans" in xml[1]) == (True, False)
+    mail = _message(office, folder / "documents/2026-11", letters_of(office, "2026-11")[0])
+    assert (
+        mail["Subject"]
+        == "Rehearsal: Sonnfeld: Invoice 2026-0001, Credit note (self-billing) 2026-0002"
+    )
+    assert mail.get_body().get_content().startswith("This is a rehearsal.")
+    refusal = call("community", "pay", folder).err
+    assert f"would now collect €{invoice.total_cents / 100:.2f}" in refusal
+    assert not list(folder.rglob("*.xml"))
+
+    batches = files_for_bank(office, clock.now(office)).batches
+    items = [item for batch in batches for item in batch.items]
+    book_entries(office, "2026-12-01", [(i.cents, i.reference, i.iban) for i in items])
+    assert [item.member.name for item in account_items(office) if item.open_cents] == [
+        "Ben Kern",
+        "Old Mill",
+    ]
+    result = compute_result(read_records(office), 2026)
+    assert sum(row.closing_cents for row in result.balances) == 0
+    assert abs(result.result_cents) <= 3  # the community only passes money on
+    run("community", "books", folder, 2026, "--out", folder.parent / "books")
+    report_text = PdfReader(folder.parent / "books/result.pdf").pages[0].extract_text()
+    assert "Rehearsal: Annual accounts" in report_text
+
+
+@pytest.mark.parametrize("seed", [1, *(pytest.param(n, marks=pytest.mark.slow) for n in (2, 3))])
+def test_the_invoices_of_a_member_add_up_to_its_ledger_bills(folder, seed):
+    rng = Random(seed)
+
+    def correct():
+        for number in rng.sample([29, 30, 31], 2):
+            report(folder, number, sun=rng.randrange(3000) / 1000)
+
+    correct()
+    run("community", "close", folder, "2026-11")
+    correct()
+    run("community", "cancel", folder, list_documents(folder, rng.choice(MEMBERS))[0].number)
+    run("community", "close", folder, "2026-11")
+    correct()
+    close_december(folder)
+
+    office = Office.open(folder)
+    for member in MEMBERS:
+        documents = list_documents(folder, member)
+        void = {document.cancels for document in documents}
+        valid = [item for item in documents if not item.cancels and item.number not in void]
+        days = filter(None, (member_day(office, member, day) for day in office.open_days()))
+        lines = [line for day in days for line in day.lines]
+        energy = (line for line in lines if line.kind in {LineKind.PURCHASE, LineKind.SALE})
+        assert sum(item.energy_wh for item in valid) == sum(line.energy_wh for line in energy)
+        error_nano = sum(SIGNS[item.kind] * item.net_cents for item in valid) * NANO_PER_CENT
+        error_nano -= sum(line.amount_nano for line in lines)
+        assert abs(error_nano) < sum(len(item.lines) for item in valid) * NANO_PER_CENT
+        total_nano = sum(SIGNS[item.kind] * item.total_cents for item in valid) * NANO_PER_CENT
+        bills = (key for key in office.entries if key.startswith(f"issued/{member}/"))
+        totals = filter(None, (office.value(key.replace("issued", "bill"), Bill) for key in bills))
+        assert sum(bill.total_nano for bill in totals) == total_nano
+        assert office.value(account_key(member), Account).available_nano == total_nano
+        run("verify", find_pdf(folder, valid[-1]), "--root", valid[-1].check_code)
+    assert "Correction of November 2026" in read_text(folder, list_documents(folder, "m2")[-1])
+    assert audit_ledger(folder / LEDGER).ok
