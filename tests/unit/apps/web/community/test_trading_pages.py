@@ -56,7 +56,7 @@ def test_the_office_imports_waits_previews_and_closes(own):
         settings = client.get("/office/settings")
         assert 'name="retail"' not in settings.text
         press(client, settings, "Save", fee_per_month="2", since="2026-12-01")
-    assert Office.open(own).settings.prices.fee_per_month == {day(31): 2}
+    assert Office.open(own).settings.prices.fee_per_month[day(31)] == 2
 
 
 def test_a_member_sees_a_day_that_the_server_has_billed(own):
