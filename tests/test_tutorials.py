@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -40,3 +41,18 @@ def test_the_demo_day_prints_the_documented_figures(tmp_path):
 def test_the_commands_of_the_readme(tmp_path):
     with shell(tmp_path) as run:
         follow("../README.md", tmp_path, run)
+
+
+@pytest.mark.usefixtures("quick_keys")
+def test_first_steps_of_a_trading_community(tmp_path):
+    run = runner(tmp_path)
+
+    def run_with_check_code(command):
+        if "CODE" in command:
+            issued = (tmp_path / "sonnfeld/documents/2024-06/issued.json").read_text("utf-8")
+            command = command.replace("CODE", re.findall(r'"check_code": "(.+)"', issued)[-1])
+        return run(command)
+
+    follow("tutorials/first-trades.md", tmp_path, run_with_check_code)
+    issued = (tmp_path / "sonnfeld/documents/2024-06/issued.json").read_text("utf-8")
+    assert "Energy bought by contract" in issued

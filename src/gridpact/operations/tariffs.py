@@ -29,6 +29,10 @@ def set_tariffs(context: Context) -> Iterator[Step]:
     if not upcoming or not terms:
         return
     start_s, due_s = upcoming
+    # On validators, members can be admitted only once the nodes run, and a day counts only for
+    # those who were admitted before it opened.
+    if start_s == terms.start_s and not any(view.keys("metering/")):
+        due_s = start_s
     if context.now_s < due_s:
         yield Wake(due_s)
         return

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -80,7 +81,9 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
 
 def _check(office: Office, person: Person) -> Iterator[Message]:
     """Yield the reasons why a member cannot be erased yet."""
-    prefixes = f"energy/{person.id}/{MARKET}/", f"member-day/{person.id}/{MARKET}/"
+    prefixes = tuple(
+        f"{what}/{person.id}/{MARKET}/" for what in ("energy", "member-day", "traded-day")
+    )
     if days := [key.split("/")[3] for key in office.entries if key.startswith(prefixes)]:
         last_day = date.fromisoformat(max(days))
         yield Message(
@@ -91,6 +94,8 @@ def _check(office: Office, person: Person) -> Iterator[Message]:
         )
     account = office.value(account_key(person.id), Account)
     bills = {key.split("/")[2] for key in office.entries if key.startswith(f"bill/{person.id}/")}
+    if office.is_trading:  # slots post to daily bills, which are copied onto those of periods
+        bills = {name for name in bills if not re.fullmatch(r"\d{4}-\d\d-\d\d", name)}
     if periods := sorted(
         name for name in bills if issued_key(person.id, name) not in office.entries
     ):

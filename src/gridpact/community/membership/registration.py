@@ -96,7 +96,7 @@ def update_of(office: Office, path: Path) -> Update:
     if not tasks:
         days -= open_days - find_stale_days(office, people).keys()
     remarks = _warn_about_table(office, table, people)
-    buses = {}
+    buses: dict[str, str] = {}
     if office.is_trading:
         connecting, buses, warnings = plan_connections(office, people, table.entries)
         tasks += connecting

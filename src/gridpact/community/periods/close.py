@@ -33,6 +33,7 @@ from gridpact.community.periods.market_days import (
 from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.periods.replacements import draft_replacements
 from gridpact.community.readings.gaps import silent_days, waiting_days
+from gridpact.community.readings.importer import unsettled_days
 from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.community.readings.staleness import find_stale_days, require_current
 from gridpact.community.restore import require_confirmed_restore
@@ -278,11 +279,12 @@ def _draft_bills(
 def end_days(office: Office, key: SigningKey, today: date) -> None:
     """End the days that can no longer be corrected; their readings leave the state."""
     last = today - timedelta(days=office.settings.correction_days)
-    days = [day for day in office.open_days() if day < last]
-    issued = office.issued_periods()
+    issued, first_day = office.issued_periods(), get_first_day(office)
+    billed = [day for day in office.open_days() if office.settings.period(day) in issued]
+    history = sorted(day for day in unsettled_days(office) if day < first_day)
     tasks = [
         Task(Kind.END_DAY, EndDay(MARKET, day.isoformat(), 0), None, f"end of {day}")
-        for day in days
-        if office.settings.period(day) in issued
+        for day in (*history, *billed)
+        if day < last
     ]
     office.write(tasks, key)

@@ -51,6 +51,8 @@ def waiting_days(office: Office, people: Sequence[Person], days: Sequence[date])
     """Describe each span of these days that cannot be settled for lack of readings."""
     read = {day for _, day in _points_read(office)}
     waiting = settling(office, people, days, {}).waiting
+    if office.is_trading:  # days without members, or with readings from devices, need no file
+        days = [day for day in days if day in waiting]
     yield from in_spans(
         {day: waiting.get(day, []) if day in read else ["all members"] for day in days}
     )

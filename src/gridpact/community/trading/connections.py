@@ -6,17 +6,20 @@ erased. It counts the energy of all the member's metering points.
 
 from __future__ import annotations
 
+from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 from nacl.utils import random
 
 from gridpact.community.office import MARKET, Task
+from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import Device, DeviceTerms, Support, Zone
 from gridpact.core.units import PERMILLE
+from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.certificates.keys import device_key, zone_key
 from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
 from gridpact.ledger.rules.keys import party_key
@@ -84,6 +87,10 @@ def plan_connections(
             key = SigningKey(random(SEED_BYTES)).public
             body = RegisterMeter(meter, key, person.id, operator, 0)
             tasks.append(Task(Kind.REGISTER_METER, body, None, f"meter of {person.member.name}"))
+        if _misses_opened_days(office, person):
+            first_day = find_first_unopened_day(office)
+            name = person.member.name
+            warnings.append(f"{name} trades from {first_day}; the days before have already opened")
         if zone is not None:
             results = list(_plan_plant(office, zone, person, entry.site))
             tasks += [result for result in results if isinstance(result, Task)]
@@ -92,6 +99,21 @@ def plan_connections(
         if person.member.holdings or party_key(name_meter(person.id)) in office.entries:
             tasks += _plan_service(office, person)
     return Connections(tasks, _find_buses(office, active), warnings)
+
+
+def _misses_opened_days(office: Office, person: Person) -> bool:
+    """Return whether the table adds days to a member that the market has already opened."""
+    known = service_days(
+        EntriesView(office.genesis, office.entries), person.id, name_meter(person.id)
+    )
+    first_day = date.fromisoformat(office.terms.terms[0].first_day)
+    opened = days_between(first_day, find_first_unopened_day(office))[:-1]
+    return any(
+        holding.first_day <= day <= holding.last_day
+        for day in opened
+        if known is None or not known.includes(day.isoformat())
+        for holding in person.member.holdings
+    )
 
 
 def _plan_service(office: Office, person: Person) -> Iterator[Task]:

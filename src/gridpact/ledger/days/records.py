@@ -11,6 +11,7 @@ from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import CommunityDay, EndDay, MemberDay, day_key
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.terms import get_terms_on
 
 
 def read_by_member(
@@ -45,15 +46,21 @@ def end_day(call: Call, body: EndDay, _: None) -> Verdict:
 def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
     """Make a day final, and remove its members' readings and results from the state.
 
-    Rejections: DAY_ENDED, which is also returned for a day that was never settled.
+    A day before a real market's first day is never billed. Its readings only serve forecasts, and
+    are removed too.
+
+    Rejections: DAY_ENDED, which is also returned for any other day that was never settled.
     """
     draft, key = claimed.draft, day_key(body.market, body.day)
     day = draft.get(key, CommunityDay)
-    if day is None or day.ended:
+    terms = get_terms_on(draft, body.market, body.day)
+    is_history = terms is not None and body.day < terms.first_day
+    if not is_history and (day is None or day.ended):
         return Verdict.DAY_ENDED
     for what in ("energy", "marks", "member-day", "traded-day"):
         for state_key in draft.group(f"{what}/{body.market}/{body.day}"):
             draft.delete(state_key)
     draft.put_or_delete(day_prices_key(body.market, body.day), None)
-    draft.put(key, msgspec.structs.replace(day, ended=1))
+    if day is not None:
+        draft.put(key, msgspec.structs.replace(day, ended=1))
     return Verdict.ACCEPTED

@@ -57,6 +57,15 @@ def test_members_join_and_leave_a_running_market(folder):
     assert list_metered_days(folder, "m4") == ["2026-11-03"]
 
 
+def test_the_first_day_waits_for_members_and_a_late_member_is_told_its_first_day(tmp_path):
+    folder = init(tmp_path)
+    run("node", folder, "--until", "2026-10-31T20:00")
+    assert "!" not in admit(folder, TABLE.rpartition("Ben")[0])
+    run("node", folder, "--until", "2026-10-31T21:00")
+    assert "! Ben Kern trades from 2026-11-02" in admit(folder)
+    assert [list_metered_days(folder, member) for member in ("m1", "m3")] == [["2026-11-01"], []]
+
+
 def test_plants_and_buses_come_from_the_table(tmp_path):
     grid = f"simbench:{BUILT_IN}"
     folder = init(tmp_path, "auction", "--certificates", "granular", "--carbon", 1, "--grid", grid)

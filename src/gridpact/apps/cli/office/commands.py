@@ -303,7 +303,7 @@ def status(folder: Folder) -> None:
         typer.echo(f"last settled day: {days[-1]}; documents of {periods}")
     waiting = waiting_days(office, people, days_with_readings(office))
     provisional = find_marks(office, people, days).describe_provisional()
-    warnings = [*waiting, *provisional, *not_yet_active(members)]
+    warnings = map(str, (*waiting, *provisional, *not_yet_active(members)))
     for line in warnings:
         typer.echo(f"! {line}")
     for line in describe_held(folder, list_held(folder)):

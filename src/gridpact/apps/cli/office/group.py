@@ -23,8 +23,8 @@ from gridpact.apps.cli.office.commands import (
     status,
 )
 from gridpact.apps.cli.office.entry import entry
-from gridpact.apps.cli.office.founding import candidate, init
 from gridpact.apps.cli.office.inbox import formats, inbox
+from gridpact.apps.cli.office.init import candidate, init
 from gridpact.apps.cli.office.instruct import instruct
 from gridpact.apps.cli.office.invite import invite
 from gridpact.apps.cli.office.keys import key

@@ -109,6 +109,7 @@ def test_a_clock_behind_the_last_block_is_reported(tmp_path, monkeypatch):
 @pytest.mark.slow
 def test_serve_runs_the_duties_and_reports_its_health(tmp_path):
     folder, [port] = init(tmp_path, "auction", "--rehearsal", 60), free_ports("127.0.0.1", 1)
+    admit(folder)
 
     def is_healthy():
         with suppress(OSError), urlopen(f"http://127.0.0.1:{port}/health") as response:

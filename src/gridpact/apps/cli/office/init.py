@@ -17,7 +17,7 @@ from gridpact.core.registry import MARKETS
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from gridpact.community.trading.founding import Founding
+    from gridpact.community.trading.creation import Founding
     from gridpact.ledger.rules.genesis import Genesis
 
 _TRADING, _VALIDATORS = "Trading", "Validators"
@@ -167,7 +167,7 @@ def init(
         problems.append(Problem("--certificates", text))
     founding = None
     if market != SHARING:
-        from gridpact.community.trading.founding import Founding, create_trading_community
+        from gridpact.community.trading.creation import Founding
         from gridpact.community.trading.validators import Consortium, read_candidate
 
         candidates = [read_candidate(path) for path in validator or ()]
@@ -206,6 +206,8 @@ def init(
     if founding is None:
         create(folder, settings, KEYS[key], passphrase, finish, tax_profile)
     else:
+        from gridpact.community.trading.creation import create_trading_community
+
         arguments = folder, settings, founding, passphrase, finish, tax_profile
         for line in _describe(folder, founding, create_trading_community(*arguments)):
             typer.echo(line)
