@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -114,9 +115,10 @@ def describe_connections(
         known = {"plant_kw": plants_w[person.id] / W_PER_KW} if plants_w.get(person.id) else {}
         if not any(holding.takes for holding in person.member.holdings):
             known["annual_kwh"] = 0
-        given = read_instructions(office, person)
-        if known.keys() - given.keys():
-            updates.append(_write_instructions(office, person, known | given, key))
+        with suppress(InputError):  # The agent reports invalid instructions; they block no import.
+            given = read_instructions(office, person)
+            if known.keys() - given.keys():
+                updates.append(_write_instructions(office, person, known | given, key))
     _send_instructions(office, [written for written in updates if written is not None])
 
 
@@ -126,7 +128,9 @@ def _write_instructions(
     stored = encode_instructions(load_agent(office.market.mechanism).instructions, table)
     party = office.value(party_key(person.id), Party)
     author = _open_author(person, party.public_key if party else None, key)
-    return author and Written(author, Kind.STANDING_INSTRUCTIONS, SetInstructions(), stored)
+    if author is None:
+        return None
+    return Written(author, Kind.STANDING_INSTRUCTIONS, SetInstructions(), stored)
 
 
 def _send_instructions(office: Office, pending: Sequence[Written]) -> None:

@@ -140,12 +140,13 @@ async def _send(
     server: Server, signer: Signer, kind: Kind, body: Wire, payload: Wire | None
 ) -> int:
     """Send one transaction and return its nonce; raise InputError if it is rejected."""
+    verdict = Verdict.NONCE_USED
     for _ in range(_SEND_ATTEMPTS):
         nonce = await signer.last_nonce(server) + 1
         (verdict,) = await server.submit([signer.sign(nonce, kind, body, payload)])
+        if verdict == Verdict.ACCEPTED:
+            return nonce
         if verdict != Verdict.NONCE_USED:  # The member's running agent signs with the same key.
             break
-    if verdict != Verdict.ACCEPTED:
-        text = f"the market rejected it: {verdict.name.lower().replace('_', ' ')}"
-        raise InputError([Problem(kind.name.lower().replace("_", " "), text)])
-    return nonce
+    text = f"the market rejected it: {verdict.name.lower().replace('_', ' ')}"
+    raise InputError([Problem(kind.name.lower().replace("_", " "), text)])

@@ -29,7 +29,7 @@ from gridpact.operations.view import LedgerView
 POLL_S, FAST_POLL_S = 300, 15
 """Market time between two rounds: by default, and for an agent that reacts to other members."""
 MIN_PAUSE_S = 1.0
-"""Shortest real time between two rounds, which limits the load of a fast rehearsal."""
+"""Shortest real time between two rounds, which limits the load on the server."""
 RETRY_S = 10.0
 _RACES = {Verdict.NONCE_USED, Verdict.NONCE_AHEAD}
 
@@ -95,7 +95,7 @@ class Trader:
         requests = [step for step in steps if isinstance(step, Request)]
         if requests and party is not None:
             await self._send(server, requests, party.nonce)
-            return 0
+            return MIN_PAUSE_S
         if problems := [step.what for step in steps if isinstance(step, Overdue)]:
             self._health.report("orders", f"The agent could not {problems[0]}.")
         else:
@@ -124,5 +124,3 @@ class Trader:
                 request.on_verdict(verdict)
         counts = Counter(verdict.name.lower().replace("_", " ") for verdict in verdicts)
         self._log(f"orders: {', '.join(f'{count} {name}' for name, count in counts.items())}")
-        if not self._is_confirmed:
-            await asyncio.sleep(MIN_PAUSE_S)

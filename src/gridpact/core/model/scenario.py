@@ -149,6 +149,8 @@ class Forecasting(IntEnum):
     """Use boosted trees trained on the history."""
     CERTAIN = 3
     """Use perfect foresight, for members that announce nothing; needs no history."""
+    BACKTESTED = 4
+    """Use the forecast of real members' agents, which picks the most accurate of three rules."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -80,7 +80,8 @@ class MarketAgent(Generic[InstructionsType]):
 
     instructions: type[InstructionsType]
     plan: Callable[[AgentContext[InstructionsType]], Iterable[Step]]
-    """Yields a `Request` for each transaction that is due and not yet on the ledger."""
+    """Yields a `Request` for each transaction that is due and not yet on the ledger. An agent
+    that polls may also yield a `Wake`; a `Job` is not run on a meter computer."""
     polls: bool = False
     """Whether to call `plan` in every round of the loop, because it depends on the time or on
     other members. Otherwise it is called when slots open or the instructions change."""

@@ -28,7 +28,7 @@ from gridpact.operations.agents.instructions import (
 )
 from gridpact.operations.agents.ledger_history import LedgerHistory
 from gridpact.operations.agents.standard_profile import ANNUAL_KWH, W_PER_KW, StandardProfile
-from gridpact.operations.duty import Context, Overdue, Request, Step
+from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
 
 RETRY_S = 300
 """Market time after which an agent plans again when one of its transactions was rejected."""
@@ -64,6 +64,7 @@ class _Task:
                     yield step
         if self._rejection is not None:
             yield self._rejection
+            yield Wake(self._retry_s)
 
     def _record(self, context: Context, request: Request, verdict: Verdict) -> None:
         if request.on_verdict is not None:

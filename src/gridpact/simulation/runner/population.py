@@ -21,6 +21,7 @@ from gridpact.simulation.agents import (
     forecast_errors,
     seasonal_path,
 )
+from gridpact.simulation.agents.backtested_forecast import backtested_path
 from gridpact.simulation.runner.market_agents import Delivered
 from gridpact.simulation.scenario import homes_of, parse_zone
 
@@ -105,6 +106,9 @@ class Population:
             for share, quantile_wh in band.quantiles().items():
                 band_wh = self._bands.setdefault(share, np.zeros_like(self.expected_wh))
                 band_wh[:, today] = quantile_wh[:, : end - first]
+        elif self._scenario.forecasting is Forecasting.BACKTESTED:
+            zone = parse_zone(self._scenario.time_zone)
+            path_wh = backtested_path(self._profiles, zone, first, slots)
         self.expected_wh[:, today] = path_wh[:, : end - first]
         self._ahead_wh = path_wh
         self.plan_homes(first, end)

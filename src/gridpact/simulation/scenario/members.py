@@ -77,6 +77,7 @@ TECHNOLOGIES = {name: name for name in (*RENEWABLE, OTHER)}
 FORECASTS = {
     "seasonal_naive": Forecasting.SEASONAL_NAIVE,
     "learned": Forecasting.LEARNED,
+    "backtested": Forecasting.BACKTESTED,
 }
 
 

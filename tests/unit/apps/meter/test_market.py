@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import pytest
+from msgspec.structs import replace
 from tests.support.ledger_harness import MARKET, SLOT, TARIFF
 from tests.support.market_server import DEVICE, OWNER, serving
 
@@ -169,3 +170,25 @@ def test_transactions_are_split_into_requests_that_the_server_accepts():
 
     with serving() as server:
         assert len(with_server(server, OWNER, send)) == len(server.told) == 501
+
+
+@pytest.mark.parametrize(("start_s", "pending"), [(None, 0), (SLOT, 2), (SLOT + 2700, 1)])
+def test_readings_wait_for_slots_that_a_real_market_has_not_opened(store, start_s, pending):
+    def send(client, signer):
+        signer.market = replace(signer.market, start_s=start_s)
+        return submit_readings(store, client, signer, OWNER)
+
+    with serving(slots=2, delivered=2) as server:
+        with_server(server, DEVICE, send)
+        assert store.count_waiting() == pending
+
+
+def test_readings_from_before_a_meters_service_do_not_block_later_ones(store):
+    with serving(delivered=4) as server:
+        server.bench.join("bob")
+        server.bench.open(first_s=SLOT + 8 * 900)  # the barrier that registers the meter
+        bobs = lambda client, signer: submit_readings(store, client, signer, "bob")  # noqa: E731
+        assert with_server(server, DEVICE, bobs).rejection == Verdict.METER_FOREIGN
+        assert store.count_waiting() == 4  # A wrong owner in the device file loses nothing.
+        with_server(server, "bob.meter", bobs)
+        assert [slot.outcome for slot in store.since(0)] == ["not traded"] * 4

@@ -161,8 +161,8 @@ def test_the_meter_trades_once_by_the_instructions_that_its_command_gave(market,
                 signer = Signer("m3", unlock(market.parent / "m3.key"), await server.market())
                 health = Health(store, log.append)
                 trader = Trader(signer, StandingLimits("m3.key"), store, health, log.append)
-                while not await trader.trade(server):
-                    pass
+                for _ in range(3):
+                    await trader.trade(server)
 
     for _ in range(2):
         asyncio.run(start_and_trade())

@@ -16,6 +16,7 @@ from gridpact.core.errors import InputError, InvariantError
 from gridpact.core.model import Profiles, Slot
 from gridpact.energy.tables.calendar import slots_of_days, wall_clock
 from gridpact.simulation.agents import forecast_errors, seasonal_path
+from gridpact.simulation.agents.backtested_forecast import backtested_path
 
 BERLIN = ZoneInfo("Europe/Berlin")
 
@@ -136,3 +137,17 @@ def test_shapes_that_differ_are_named_with_expected_and_found() -> None:
     ]
     with pytest.raises(InputError, match="empty"):
         forecast_errors(*(np.zeros(0, np.int64),) * 3)
+
+
+def test_simulations_can_use_the_forecast_of_real_members():
+    """With a single day of history, every rule repeats that day, as the seasonal forecast does."""
+    rng = np.random.default_rng(3)
+    start_s = 1_780_264_800  # midnight of 1 June 2026 in Berlin
+    slots = tuple(Slot(start_s + hour * 3600, 3600) for hour in range(24))
+    load_wh, pv_wh = rng.integers(0, 900, (2, 3, 48))
+    profiles = Profiles(slots, ((0, 24),), 24, load_wh, pv_wh, ())
+    expected_wh = seasonal_path(profiles, 24, [1] * 3, 0, 36)
+    assert (backtested_path(profiles, BERLIN, 0, 36) == expected_wh).all()
+    long_slots = replace(profiles, slots=(Slot(start_s, 7200),))
+    with pytest.raises(InputError, match="divide an hour"):
+        backtested_path(long_slots, BERLIN, 0, 1)

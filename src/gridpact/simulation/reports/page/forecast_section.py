@@ -12,6 +12,7 @@ from gridpact.simulation.reports.physics import forecast_sentence
 KIND_TEXTS = {
     Forecasting.SEASONAL_NAIVE: "seasonal naive: the same slot of an earlier day",
     Forecasting.LEARNED: "learned: boosted trees on the history",
+    Forecasting.BACKTESTED: "backtested: the most accurate of three rules, as for real members",
 }
 
 
