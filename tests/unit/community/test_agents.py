@@ -13,8 +13,11 @@ from tests.unit.apps.cli.small_run import call
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.core.model import Side, SlotContracts, SlotOrders, Verdict
+from gridpact.core.model.certificates import DatedPremium, Premiums
+from gridpact.core.model.preferences import Preference
 from gridpact.core.registry import order_books
-from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.certificates.keys import premium_key
+from gridpact.ledger.rules.keys import position_key, preference_key
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import send
@@ -96,6 +99,18 @@ def test_orders_follow_the_instructions(folder, member, change, prices):
     instruct(folder, member, change)
     trade(folder, at(1, -11))
     assert [price for *_, price in list_orders(folder, member, at(1, 12))] == prices
+
+
+def test_the_agent_states_and_withdraws_a_preference_and_a_premium(tmp_path):
+    folder = found(tmp_path, "auction", "--certificates", "granular").folder
+    instruct(folder, ADA, "prefer_green=true", "certificate_premium=2")
+    assert trade(folder, at(1, 1)) == []
+    assert read_value(folder, preference_key(ADA), Preference).green
+    instruct(folder, ADA, "prefer_green=", "certificate_premium=")
+    assert trade(folder, at(1, 2)) == []
+    assert read_value(folder, preference_key(ADA), Preference) is None
+    premiums = read_value(folder, premium_key(ADA), Premiums).dated
+    assert premiums == [DatedPremium("2026-11-01", 20_000), DatedPremium("2026-11-02", 0)]
 
 
 def test_instructions_are_changed_removed_and_replaced(folder, tmp_path):

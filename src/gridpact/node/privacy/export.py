@@ -28,6 +28,7 @@ from gridpact.ledger.rules.keys import (
     party_key,
     preference_key,
 )
+from gridpact.ledger.rules.standing_instructions import INSTRUCTIONS_LEAF
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.privacy.personal_data import (
     OwnTransaction,
@@ -91,6 +92,7 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
                 "secret": _personal_value(entries, f"secret/{participant}"),
                 "ballot": _personal_value(entries, ballot_key(participant)),
                 "preference": _personal_value(entries, preference_key(participant)),
+                "standing_instructions": open_namespaces(INSTRUCTIONS_LEAF.name),
                 "bills": list(_with_lines(store, entries, own, "bill")),
                 "credit_notes": list(_with_lines(store, entries, own, "credit")),
                 "carbon_statements": list(_with_lines(store, entries, own, "carbon")),

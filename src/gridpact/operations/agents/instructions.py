@@ -25,9 +25,13 @@ class Instructions(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
     """The instructions that apply in every market."""
 
     trade: bool = True
-    """Whether the agent places orders. Switch it off to place them yourself."""
+    """Whether the agent sends orders and preferences. Switch it off to send them yourself."""
     retire_certificates: bool = True
     """Whether the agent retires certificates against the member's consumption."""
+    prefer_green: bool = False
+    """Whether to buy from plants with certificates first; the volume stays the same."""
+    certificate_premium: Cents = 0
+    """Cents per kWh that the member pays to take over certificates for uncertified energy."""
     annual_kwh: Annotated[float, Meta(ge=0, le=10**8)] | None = None
     """Annual consumption in kWh, for forecasts until there are readings."""
     plant_kw: Annotated[float, Meta(ge=0, le=10**5)] | None = None

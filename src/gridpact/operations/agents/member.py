@@ -27,6 +27,7 @@ from gridpact.operations.agents.instructions import (
     parse_instructions,
 )
 from gridpact.operations.agents.ledger_history import LedgerHistory
+from gridpact.operations.agents.preferences import plan_preferences
 from gridpact.operations.agents.standard_profile import ANNUAL_KWH, W_PER_KW, StandardProfile
 from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
 
@@ -130,9 +131,10 @@ class MemberAgent:
         view, market, member, now_s = context
         terms = get_terms(view, market.market, now_s)
         if terms is None or not instructions.trade:
-            return ()
+            return
         zone = ZoneInfo(terms.time_zone)
-        return load_agent(market.mechanism).plan(
+        yield from plan_preferences(context, instructions)
+        yield from load_agent(market.mechanism).plan(
             AgentContext(
                 member=member,
                 market=market,
