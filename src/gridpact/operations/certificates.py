@@ -41,6 +41,8 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.operations.duty import Context, Request
 from gridpact.operations.view import LedgerView
 
+RETIREMENT_DAYS = 62
+"""Number of production days that an agent looks at, and so how long it may be away."""
 Devices = Mapping[str, tuple[str, Device]]
 """The owner and record of each device, by device id."""
 
@@ -54,8 +56,7 @@ def issue_certificates(context: Context) -> Iterator[Request]:
         return
     if view.pending(Kind.ISSUE_CERTIFICATES):
         return
-    # A day waits until all earlier ones are final, so the walk back may stop at a certified day.
-    last_day = _add_days(schedule.days[0].day, -1) if schedule.days else schedule.last_day
+    last_day = find_last_final_day(schedule)
     for zone in sorted({device.terms.zone for device in devices.values()}):
         of_zone = {
             key.split("/")[2]: (key.split("/")[1], device)
@@ -77,6 +78,11 @@ def issue_certificates(context: Context) -> Iterator[Request]:
                 yield request._replace(due_s=due_s)
 
 
+def find_last_final_day(schedule: Schedule) -> str:
+    """Return the day up to which all days are final; later ones wait for their certificates."""
+    return _add_days(schedule.days[0].day, -1) if schedule.days else schedule.last_day
+
+
 def plan_issuance(
     state: StateReader, market: Market, zone: str, day: str, devices: Devices
 ) -> list[Request]:
@@ -88,6 +94,12 @@ def plan_issuance(
     payload = IssuePayload([output.name for output in outputs], energy_wh)
     what = f"issue the certificates of {day}"
     return [Request(Kind.ISSUE_CERTIFICATES, IssueCertificates(zone, day, 0), payload, what)]
+
+
+def plan_retirements(view: LedgerView, member: str, last_day: str) -> Iterator[Request]:
+    """Yield the retirements of a member's certificates from the weeks up to a day, oldest first."""
+    for back in reversed(range(RETIREMENT_DAYS)):
+        yield from plan_retirement(view, member, _add_days(last_day, -back))
 
 
 def plan_retirement(view: LedgerView, member: str, day: str) -> list[Request]:

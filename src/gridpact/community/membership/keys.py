@@ -6,7 +6,7 @@ the ledger names is lost. Whatever the ledger lacks after an interruption is wri
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from gridpact.community.membership.directory import (
     person_named,
@@ -15,19 +15,21 @@ from gridpact.community.membership.directory import (
     with_own_key,
     write_people,
 )
-from gridpact.community.office import MARKET, Task, command_line
+from gridpact.community.office import MARKET, OFFICE, Task, command_line
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Party
+from gridpact.core.model import Metering, Party
+from gridpact.ledger.days.member_keys import RequestKey, key_requests, may_replace_key
 from gridpact.ledger.days.types import (
     MemberKey,
     SetMemberKey,
     member_key_key,
 )
-from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.keys import metering_key, party_key
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
@@ -64,7 +66,8 @@ def replace_member_key(
     people = [new if other is person else other for other in people]
     write_people(office.folder, people)
     office.finish(key)
-    office.write([plan_key_change(new)], key)
+    office.upgrade_rules(key)
+    office.write(list(_plan_replacement(office, new, renew=True)), key)
     return new
 
 
@@ -80,8 +83,37 @@ def key_changes(office: Office, people: Sequence[Person]) -> list[Task]:
             continue
         stored = office.value(member_key_key(person.id, MARKET), MemberKey)
         if _get_target_key(person) != (stored or MemberKey(party.public_key, 0)):
-            tasks.append(plan_key_change(person))
+            tasks += _plan_replacement(office, person, renew=False)
     return tasks
+
+
+def is_key_pending(office: Office, person: Person) -> bool:
+    """Check whether the key in the database still waits for an approval or the end of its delay."""
+    return office.value(member_key_key(person.id, MARKET), MemberKey) != _get_target_key(person)
+
+
+def _plan_replacement(office: Office, person: Person, *, renew: bool) -> Iterator[Task]:
+    """Yield the key change, or its announcement if the member trades with a key of its own.
+
+    Args:
+        renew: whether to announce the key again after the member has objected.
+    """
+    view, change = EntriesView(office.genesis, office.entries), plan_key_change(person)
+    body = cast("SetMemberKey", change.body)
+    metering = view.get(metering_key(person.id), Metering)
+    if not (metering and metering.meters) or may_replace_key(office.genesis, view, OFFICE, body):
+        yield change
+        return
+    current = cast("Party", view.party(person.id)).public_key
+    # A request from before the first gate has no time, so its delay has not begun.
+    if not any(
+        request.public_key == body.public_key
+        and request.closed_s
+        and (request.old_key == current or not renew)
+        for request in key_requests(view, person.id, MARKET)
+    ):
+        announcement = RequestKey(MARKET, person.id, body.public_key, 0)
+        yield Task(Kind.REQUEST_KEY, announcement, None, change.what)
 
 
 def _get_target_key(person: Person) -> MemberKey:

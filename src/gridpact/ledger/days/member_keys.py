@@ -21,7 +21,8 @@ from gridpact.ledger.rules.terms import StateReader, get_terms
 
 ANY_MARKET_SINCE = 6
 """First version of the rules that replaces keys in every market, and those of trading members."""
-KEY_DELAY_S = 7 * SECONDS_PER_DAY
+KEY_DELAY_DAYS = 7
+KEY_DELAY_S = KEY_DELAY_DAYS * SECONDS_PER_DAY
 """Market time after which a request to replace a member's own key needs no second approval."""
 
 

@@ -11,6 +11,7 @@ from zoneinfo import ZoneInfo
 from gridpact.core.model import Phase, SlotState, Verdict
 from gridpact.core.model.certificates import PowerLimits
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.certificates.keys import holding_key
 from gridpact.ledger.kernel.envelope import countersign_digest
 from gridpact.ledger.rules.keys import power_key, slot_key
 from gridpact.ledger.rules.meters import active_meters
@@ -29,6 +30,7 @@ from gridpact.operations.agents.instructions import (
 from gridpact.operations.agents.ledger_history import LedgerHistory
 from gridpact.operations.agents.preferences import plan_preferences
 from gridpact.operations.agents.standard_profile import ANNUAL_KWH, W_PER_KW, StandardProfile
+from gridpact.operations.certificates import find_last_final_day, plan_retirements
 from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
 
 RETRY_S = 300
@@ -101,7 +103,7 @@ class MemberAgent:
         self._overrides, self._local_readings = overrides or {}, local_readings
         self._ledger_history = LedgerHistory()
         self._history: History | None = None
-        self._trading = _Task()
+        self._trading, self._retiring = _Task(), _Task()
 
     def __call__(self, context: Context) -> Iterator[Step]:
         """Yield the member's due transactions.
@@ -121,6 +123,18 @@ class MemberAgent:
             partial(self._plan_trades, context, stored),
             load_agent(market.mechanism).polls,
         )
+        if schedule.last_day:
+            day = find_last_final_day(schedule)
+            inputs = (stored, day, view.value(holding_key(context.party, day)))
+            retire = partial(self._plan_retirements, context, stored, day)
+            yield from self._retiring.run(context, inputs, retire, polls=False)
+
+    def _plan_retirements(
+        self, context: Context, stored: StoredInstructions | None, last_day: str
+    ) -> Iterable[Step]:
+        if not self._read_instructions(context, stored).retire_certificates:
+            return ()
+        return plan_retirements(context.view, context.party, last_day)
 
     def _read_instructions(self, context: Context, stored: StoredInstructions | None) -> Any:
         schema = load_agent(context.market.mechanism).instructions

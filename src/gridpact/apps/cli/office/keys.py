@@ -47,9 +47,10 @@ def key(
 
     Example: `gridpact community key sonnfeld`
     """
-    from gridpact.community.membership.keys import replace_member_key
-    from gridpact.community.office import KEY
+    from gridpact.community.membership.keys import is_key_pending, replace_member_key
+    from gridpact.community.office import KEY, command_line
     from gridpact.community.office_key import recovered, replace_key
+    from gridpact.ledger.days.member_keys import KEY_DELAY_DAYS
     from gridpact.node.signer.keyfile import unlock_with
 
     if public_key is not None and member is None:
@@ -61,6 +62,14 @@ def key(
     office = open_office(folder, command)
     if member is not None:
         person = replace_member_key(office, member, member_key, open_key(office, passphrase_file))
+        if is_key_pending(office, person):
+            typer.echo(
+                f"{person.member.name} trades with a key of their own, which stays valid for now.\n"
+                f"The ledger has announced the new key, {person.public_key}.\n"
+                f"After {KEY_DELAY_DAYS} trading days, put it in force with: "
+                f"{command_line('members', folder, 'FILE')}"
+            )
+            return
         holder = "the office" if member_key is None else "the member alone"
         typer.echo(f"the ledger has the new key of {person.member.name}, {person.public_key}")
         typer.echo(f"{holder} holds the private key")
