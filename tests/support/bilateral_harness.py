@@ -122,7 +122,7 @@ def register_device(bench: Bench, owner: str, market: str = MARKET, **terms: obj
 
 def barrier(bench: Bench) -> None:
     """Apply deferred transactions by opening a slot of the other market."""
-    start_s = SLOT + OTHER_LENGTH_S * (50 + bench.application.phase)
+    start_s = 2 * SLOT + OTHER_LENGTH_S * (50 + bench.application.phase)
     bench.accept(bench.tariff(first_s=start_s, market=OTHER_MARKET))
     bench.accept(bench.phase(Phase.OPEN, first_s=start_s, market=OTHER_MARKET))
 

@@ -37,7 +37,7 @@ def block_world() -> Bench:
     keys = SimulatedKeys(7)
     genesis = genesis_with(keys, parties=[(GUEST, Role.MEMBER)])
     markets = [*genesis.markets, block_market(BLOCKS, LENGTH_S, orders_per_slot=4)]
-    bench = Bench(msgspec.structs.replace(genesis, markets=markets), keys)
+    bench = Bench(msgspec.structs.replace(genesis, markets=markets), keys, rules=5)
     bench.join("dan", "fay", mode=AccountMode.POSTPAID)
     bench.accept(bench.register("eve"))
     bench.open()

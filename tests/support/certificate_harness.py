@@ -128,7 +128,7 @@ class CertificateBench(Bench):
 
     def barrier(self) -> None:
         """Apply deferred transactions by opening a slot of the other market."""
-        start_s = SLOT + 1_800 * self.application.phase
+        start_s = 2 * SLOT + 1_800 * self.application.phase
         self.accept(self.tariff(first_s=start_s, market="lv2"))
         self.accept(self.phase(Phase.OPEN, first_s=start_s, market="lv2"))
 

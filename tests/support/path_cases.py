@@ -41,7 +41,7 @@ def world() -> Bench:
 
     The other market has no routes.
     """
-    bench = Bench()
+    bench = Bench(rules=5)  # two markets have slots at the same time
     bench.join("ann", "dan", mode=AccountMode.POSTPAID)
     bench.accept(bench.write(OPERATOR, Kind.ROUTES, *PATH_BODIES[Kind.ROUTES]))
     bench.open(slots=3)

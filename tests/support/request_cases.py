@@ -40,7 +40,7 @@ def request_world() -> Bench:
     keys = SimulatedKeys(7)
     genesis = genesis_with(keys, parties=[(GUEST, Role.MEMBER)])
     markets = [*genesis.markets, request_market(REQUESTS, LENGTH_S)]
-    bench = Bench(msgspec.structs.replace(genesis, markets=markets), keys)
+    bench = Bench(msgspec.structs.replace(genesis, markets=markets), keys, rules=5)
     bench.join("dan", "fay", mode=AccountMode.POSTPAID)
     bench.accept(bench.register("eve"))
     bench.open()

@@ -88,6 +88,7 @@ from gridpact.ledger.rules.transactions import (
     OrderPayload,
     ParticipantPayload,
     PlaceOrder,
+    RaiseRules,
     RegisterMeter,
     RegisterParticipant,
     RevealOrder,
@@ -141,6 +142,7 @@ def world(make: Callable[[Genesis, SimulatedKeys], Bench] = Bench) -> Bench:
         ],
         validators=[Validator(name, 1) for name in DECIDING],
         voting="elected",
+        app_version=5,  # Only rules 5 open slots of several markets for the same time.
     )
     bench = make(with_carbon(genesis, HEAVY), keys)
     bench.join("ann", deposit_nano=UNIT)
@@ -183,6 +185,7 @@ def world(make: Callable[[Genesis, SimulatedKeys], Bench] = Bench) -> Bench:
     bargain_cases.open_bargains(bench)
     allowance_cases.open_schemes(bench, pass_barrier)
     bilateral_cases.open_deals(bench, ("ann", "dan", "fay", "gus", "max", "ned", "sun"))
+    bench.accept(bench.write(OPERATOR, Kind.RAISE_RULES, RaiseRules(6, 0)))
     trace_cases.open_traces(bench, pass_barrier)
     return bench
 

@@ -192,7 +192,7 @@ class Verdict(IntEnum):
     SHARES_WRONG = 109
     """There is not exactly one share per substation."""
     SLOTS_OVERLAP = 110
-    """A slot of the range would overlap another one of its market."""
+    """A slot would overlap another of its market, or from rules 6 a time that is billed."""
     RULES_VERSION_WRONG = 111
     """The rules version can be raised by only one at a time."""
 

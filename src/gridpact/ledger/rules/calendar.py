@@ -82,6 +82,15 @@ def _end_s(run: Run, length_s: int) -> int:
     return _last_start_s(run, length_s) + run.last_length_s
 
 
+def has_slots(state: StateReader, market: Market, start_s: int, end_s: int) -> bool:
+    """Return whether any slot of a market that ever had a tariff overlaps a half-open interval."""
+    calendar = state.get(calendar_key(market.market), Calendar)
+    return calendar is not None and any(
+        run.first_start_s < end_s and start_s < _end_s(run, market.slot_length_s)
+        for run in calendar.runs
+    )
+
+
 def compute_calendar_end_s(calendar: Calendar, market: Market) -> int:
     """Return the end of the latest slot that has a tariff, in Unix seconds."""
     return _end_s(calendar.runs[-1], market.slot_length_s)

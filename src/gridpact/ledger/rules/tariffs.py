@@ -5,6 +5,7 @@ from __future__ import annotations
 from gridpact.core.model import AccountMode, SlotState, SlotTariff, Verdict
 from gridpact.ledger.kernel import Account, system_key
 from gridpact.ledger.rules.calendar import Run, calendar_key, with_run
+from gridpact.ledger.rules.exclusive_billing import are_slots_taken
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, slots_of_range
 from gridpact.ledger.rules.keys import slot_key, tariff_key
@@ -81,7 +82,9 @@ def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) 
     if not rules.aligned:  # starts that are multiples of one length cannot overlap
         run = Run(body.first_start_s, body.slots, _last_length_s(market, body))
         calendar = with_run(draft, market, run)
-        if calendar is None:
+        period = range(starts[0], starts[-1] + run.last_length_s)
+        day = body.tariff.billing_day
+        if calendar is None or are_slots_taken(rules, draft, body.market, period, day):
             return Verdict.SLOTS_OVERLAP
     end_s = starts[-1] + _last_length_s(market, body)
     if not schedule_tariff(draft, body.market, body.tariff.billing_day, starts, end_s):

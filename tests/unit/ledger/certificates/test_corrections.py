@@ -6,7 +6,10 @@ Members that bought or retired certificates in good faith keep them.
 from __future__ import annotations
 
 from tests.support.certificate_harness import CertificateBench, next_slot
-from tests.support.ledger_harness import TARIFF
+from tests.support.ledger_harness import METERING, OPERATOR, TARIFF
+
+from gridpact.core.model import Verdict
+from gridpact.ledger.rules.transactions import Kind, RegisterMeter
 
 
 def test_correction_withdraws_held_certificates_and_offsets_the_rest() -> None:
@@ -37,3 +40,13 @@ def test_correction_withdraws_held_certificates_and_offsets_the_rest() -> None:
     bench.barrier()
     assert bench.held("sun", "2023-11-15") == [300]
     assert bench.device_of("sun", "roof").deficit_wh == 0
+
+
+def test_device_cannot_correct_a_final_reading_of_its_metering_operator():
+    bench = CertificateBench()
+    body = RegisterMeter("sun.meter", bench.party("sun.meter").public_key, "sun", METERING, 0)
+    bench.accept(bench.write(OPERATOR, Kind.REPLACE_METER, body))
+    bench.trade_day(sun=[500], ann=[-500], bob=[0])
+    bench.end_day()
+    bench.refuse(bench.correct("sun", 0, 900), Verdict.METER_FOREIGN)
+    bench.accept(bench.correct("sun", 0, 400, sender=METERING))

@@ -397,7 +397,7 @@ def test_no_carbon_without_rules() -> None:
 
 
 def test_the_rules_of_one_market_are_not_those_of_another(bench: Bench) -> None:
-    first_s = SLOT // OTHER_LENGTH_S * OTHER_LENGTH_S
+    first_s = SLOT + 100 * OTHER_LENGTH_S
     bench.accept(bench.tariff(first_s=first_s, market=OTHER_MARKET))
     bench.accept(bench.phase(Phase.OPEN, first_s=first_s, market=OTHER_MARKET))
     sent = bench.member_carbon("ann", ANN[0], first_s=first_s, market=OTHER_MARKET)

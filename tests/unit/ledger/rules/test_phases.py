@@ -172,7 +172,8 @@ def test_numbers_have_no_gaps(bench: Bench, number: int) -> None:
     bench.accept(bench.phase(Phase.CLOSED, number=2))
 
 
-def test_phase_numbers_are_shared_by_all_markets(bench: Bench) -> None:
+def test_phase_numbers_are_shared_by_all_markets() -> None:
+    bench = Bench(rules=5)
     bench.open()
     prices = bench.tariff(market=OTHER_MARKET)
     bench.accept(prices)
@@ -190,7 +191,8 @@ def test_a_barrier_of_one_market_is_one_for_all(bench: Bench) -> None:
     assert bench.account("ann") == (UNIT, 0)
 
 
-def test_slots_of_two_markets_do_not_mix(bench: Bench) -> None:
+def test_slots_of_two_markets_do_not_mix() -> None:
+    bench = Bench(rules=5)
     bench.open(slots=2)
     bench.accept(bench.tariff(market=OTHER_MARKET))
     bench.accept(bench.phase(Phase.OPEN, market=OTHER_MARKET))

@@ -172,5 +172,6 @@ def test_an_overflowing_slot_trades_nothing() -> None:
 @pytest.mark.parametrize("order", [quotes, block])
 def test_other_markets_take_no_blocks(order: Callable[..., Signed]) -> None:
     bench = BlockBench("ann")
-    bench.accept(bench.tariff(market="lv2"), bench.phase(Phase.OPEN, market="lv2"))
-    bench.refuse(order(bench, "ann", 100, market="lv2"), Verdict.MECHANISM_WRONG)
+    later = {"first_s": at(200), "market": "lv2"}
+    bench.accept(bench.tariff(**later), bench.phase(Phase.OPEN, **later))
+    bench.refuse(order(bench, "ann", 100, slot=200, market="lv2"), Verdict.MECHANISM_WRONG)

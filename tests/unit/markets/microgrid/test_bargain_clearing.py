@@ -171,13 +171,15 @@ def test_pass_through_energy_is_not_a_trade() -> None:
 def test_clearings_are_for_closed_slots_of_markets_that_bargain(
     bench: Bench, sound: Certificate
 ) -> None:
-    bench.accept(bench.tariff(market=OTHER_MARKET), bench.tariff(first_s=NEXT))
+    bench.accept(bench.tariff(first_s=2 * SLOT, market=OTHER_MARKET), bench.tariff(first_s=NEXT))
     bench.move(Phase.CLEARED)
-    bench.accept(bench.phase(Phase.OPEN, market=OTHER_MARKET))
+    bench.accept(bench.phase(Phase.OPEN, first_s=2 * SLOT, market=OTHER_MARKET))
     bench.move(Phase.OPEN, first_s=NEXT)
     bench.refuse(bench.clearing(sound, market="lv9"), Verdict.UNKNOWN_MARKET)
     bench.refuse(bench.clearing(sound, slot_s=NEXT + LENGTH_S), Verdict.UNKNOWN_SLOT)
-    bench.refuse(bench.clearing(sound, market=OTHER_MARKET), Verdict.MECHANISM_WRONG)
+    bench.refuse(
+        bench.clearing(sound, slot_s=2 * SLOT, market=OTHER_MARKET), Verdict.MECHANISM_WRONG
+    )
     bench.refuse(bench.clearing(sound), Verdict.NOT_CLEARING)  # cleared
     bench.accept(bench.microgrid("ann", bids_of()["ann"], slot_s=NEXT))
     bench.refuse(bench.clearing(sound, slot_s=NEXT), Verdict.NOT_CLEARING)  # open

@@ -108,7 +108,7 @@ REFUSED: dict[str, tuple[Verdict, Callable[[Bench], Signed]]] = {
     "no meter": (Verdict.METER_MISSING, lambda b: b.microgrid("eve", ANN)),
     "a market of orders": (
         Verdict.MECHANISM_WRONG,
-        lambda b: b.microgrid("ann", ANN, market=OTHER_MARKET),
+        lambda b: b.microgrid("ann", ANN, slot_s=2 * SLOT, market=OTHER_MARKET),
     ),
     **{
         name: (Verdict.WINDOW_WRONG, lambda b, bid=bid: b.microgrid("ann", bid))
@@ -127,8 +127,8 @@ def test_invalid_bids_are_rejected_without_changing_the_state(name: str) -> None
     bench = bargain_bench("ann", parties=[("guest", Role.MEMBER)])
     bench.join("eve", deposit_nano=DEPOSIT)
     bench.accept(
-        bench.tariff(market=OTHER_MARKET),
-        bench.phase(Phase.OPEN, market=OTHER_MARKET),
+        bench.tariff(first_s=2 * SLOT, market=OTHER_MARKET),
+        bench.phase(Phase.OPEN, first_s=2 * SLOT, market=OTHER_MARKET),
     )
     verdict, write = REFUSED[name]
     bench.refuse(write(bench), verdict)

@@ -233,8 +233,12 @@ def test_members_join_with_the_next_slot_and_leave_after_the_last() -> None:
 @pytest.mark.parametrize("kind", [Kind.REQUEST, Kind.SUPPLY_OFFER])
 def test_other_markets_take_no_requests(kind: Kind) -> None:
     bench = RequestBench("ann")
-    bench.accept(bench.tariff(market="lv2"), bench.phase(Phase.OPEN, market="lv2"))
-    bench.refuse(request(bench, "ann", 100, kind=kind, market="lv2"), Verdict.MECHANISM_WRONG)
+    later = {"first_s": 2 * SLOT, "market": "lv2"}
+    bench.accept(bench.tariff(**later), bench.phase(Phase.OPEN, **later))
+    bench.refuse(
+        request(bench, "ann", 100, kind=kind, slot_s=2 * SLOT, market="lv2"),
+        Verdict.MECHANISM_WRONG,
+    )
 
 
 def test_meters_determine_the_settled_volume() -> None:

@@ -29,6 +29,7 @@ from gridpact.ledger.days.types import (
     timed_prices_key,
 )
 from gridpact.ledger.kernel import Draft, owner_of
+from gridpact.ledger.rules.exclusive_billing import is_day_taken
 from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.markets.sharing.allocation import Community
@@ -96,13 +97,15 @@ def settle_timed_day(call: Call, body: SettleTimedDay, _: None) -> Verdict:
 def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     """Post a day to the period's bills, or only the corrections if it was settled before.
 
-    Rejections: DAY_ENDED, READINGS_MISSING, RANGE_WRONG if metering points report different numbers
-    of intervals, DAY_UNBALANCED, BILL_ISSUED, OVERFLOW.
+    Rejections: DAY_ENDED, SLOTS_OVERLAP, READINGS_MISSING, RANGE_WRONG if metering points report
+    different numbers of intervals, DAY_UNBALANCED, BILL_ISSUED, OVERFLOW.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
     previous = draft.get(day_key(body.market, body.day), CommunityDay)
     if previous is not None and previous.ended:
         return Verdict.DAY_ENDED
+    if previous is None and is_day_taken(claimed.rules, draft, body.market, body.day):
+        return Verdict.SLOTS_OVERLAP
     energies = read_by_member(draft, "energy", body.market, body.day, DayEnergy)
     readings = {
         point_energy.point: point_energy

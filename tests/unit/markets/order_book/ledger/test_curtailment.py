@@ -360,9 +360,9 @@ def test_claims_of_different_senders_commute(bench: Bench) -> None:
     assert len(roots) == 1
 
 
-def test_the_same_numbers_in_another_market_are_another_slot(bench: Bench) -> None:
+def test_trade_numbers_of_another_market_are_unknown(bench: Bench) -> None:
     """Trade 0 of the other market's slot is not this one's."""
-    first_s = SLOT // OTHER_LENGTH_S * OTHER_LENGTH_S
+    first_s = SLOT + 100 * OTHER_LENGTH_S
     bench.accept(bench.tariff(first_s=first_s, market=OTHER_MARKET))
     bench.accept(bench.phase(Phase.OPEN, first_s=first_s, market=OTHER_MARKET))
     for phase in (Phase.CLOSED, Phase.CLEARED):

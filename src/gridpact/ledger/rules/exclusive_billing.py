@@ -1,0 +1,43 @@
+"""From rules 6, each period is billed by one market of a ledger, either by slot or by day.
+
+Every meter reports to every market, so two markets for the same time would bill its energy twice.
+"""
+
+from __future__ import annotations
+
+from datetime import UTC, date, datetime, time
+
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.calendar import has_slots
+from gridpact.ledger.rules.interfaces import Rules, rules_version
+
+EXCLUSIVE_SINCE = 6
+_ZONE_OFFSET_MAX_S = 14 * SECONDS_PER_HOUR
+
+
+def are_slots_taken(rules: Rules, draft: Draft, market: str, period: range, day: str) -> bool:
+    """Return whether another market bills any of the seconds `period`, or has settled its day."""
+    if rules_version(rules, draft) < EXCLUSIVE_SINCE:
+        return False
+    return _is_settled_elsewhere(rules, draft, market, day) or any(
+        has_slots(draft, other, period.start, period.stop)
+        for other in rules.markets.values()
+        if other.market != market
+    )
+
+
+def is_day_taken(rules: Rules, draft: Draft, market: str, day: str) -> bool:
+    """Return whether another market has settled a day, or any market may have slots in it."""
+    if rules_version(rules, draft) < EXCLUSIVE_SINCE:
+        return False
+    # The ledger knows no time zone, so the day may lie anywhere around the UTC day of that date.
+    utc_s = int(datetime.combine(date.fromisoformat(day), time(), UTC).timestamp())
+    start_s, end_s = utc_s - _ZONE_OFFSET_MAX_S, utc_s + SECONDS_PER_DAY + _ZONE_OFFSET_MAX_S
+    return _is_settled_elsewhere(rules, draft, market, day) or any(
+        has_slots(draft, other, start_s, end_s) for other in rules.markets.values()
+    )
+
+
+def _is_settled_elsewhere(rules: Rules, draft: Draft, market: str, day: str) -> bool:
+    return any(draft.entry(f"day/{other}/{day}") for other in rules.markets if other != market)
