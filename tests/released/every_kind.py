@@ -103,7 +103,8 @@ def village_genesis(keys: SimulatedKeys) -> Genesis:
     """Three markets: open orders with carbon, sealed orders, bargains."""
     genesis = genesis_with(keys, other_deposit_nano=1_000)
     markets = [*genesis.markets, MARKET_OF_BARGAINS]
-    return with_carbon(msgspec.structs.replace(genesis, markets=markets))
+    # Only rules 5 open slots of several markets for the same time.
+    return with_carbon(msgspec.structs.replace(genesis, markets=markets, app_version=5))
 
 
 def live(bench: Bench) -> None:

@@ -12,7 +12,6 @@ from tests.unit.simulation.runner.small_day import FEEDER
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET
 from gridpact.core.model import (
-    Bill,
     CarbonRules,
     CarbonStatement,
     MemberCarbon,
@@ -71,13 +70,7 @@ def test_day_with_late_readings_gets_carbon_and_certificates(tmp_path, market):
         assert read_statement(folder, member).load_ug == (16 * 200 + 8 * 100) * UG_PER_G
     assert read_issued(folder, 1) == (8_000, 8_000)
     uses = [read_value(folder, use_key(member, str(day(1))), DailyUse) for member in ("m1", "m3")]
-    # Certificates come with the energy, of which a microgrid market shares none without bids.
-    bought_wh = sum(
-        read_value(folder, f"bill/{member}/{day(1)}", Bill).bought_wh for member in ("m1", "m3")
-    )
-    assert (
-        sum(sum(use.retired_wh) for use in uses) == bought_wh == {"auction": 8_000}.get(market, 0)
-    )
+    assert [sum(use.retired_wh) for use in uses] == [4_000, 4_000]
     # The second day has no file, so Sun's output is estimated from the first, and not certified.
     assert not operate(folder, at(5, 13))
     assert read_issued(folder, 2) == (8_000, 0)

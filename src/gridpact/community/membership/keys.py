@@ -76,7 +76,7 @@ def key_changes(office: Office, people: Sequence[Person]) -> list[Task]:
 
     A key that a member has rotated by itself since the last one stays.
     """
-    tasks = []
+    tasks: list[Task] = []
     for person in people:
         party = office.value(party_key(person.id), Party)
         if party is None or person.is_forgotten:
