@@ -54,8 +54,6 @@ class _OfficeAgents:
 
     def __call__(self, view: LedgerView) -> Sequence[Assignment]:
         market = view.genesis.markets[0]
-        if not MARKETS[market.mechanism].agent:
-            return ()
         names = [key.partition("/")[2] for key in view.keys("metering/")]
         public_keys = {name: party.public_key for name in names if (party := view.party(name))}
         if public_keys != self._public_keys:

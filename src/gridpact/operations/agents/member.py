@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 
 from gridpact.core.model import Phase, SlotState, Verdict
 from gridpact.core.model.certificates import PowerLimits
+from gridpact.core.registry import MARKETS
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.certificates.keys import holding_key
 from gridpact.ledger.kernel.envelope import countersign_digest
@@ -117,12 +118,14 @@ class MemberAgent:
             return
         stored = view.get(instructions_key(context.party), StoredInstructions)
         opened = max((day.day for day in schedule.days if day.count(Phase.OPEN)), default="")
-        yield from self._trading.run(
-            context,
-            (stored, opened),
-            partial(self._plan_trades, context, stored),
-            load_agent(market.mechanism).polls,
-        )
+        # A market without an agent may still have certificates to retire.
+        if MARKETS[market.mechanism].agent:
+            yield from self._trading.run(
+                context,
+                (stored, opened),
+                partial(self._plan_trades, context, stored),
+                load_agent(market.mechanism).polls,
+            )
         if schedule.last_day:
             day = find_last_final_day(schedule)
             inputs = (stored, day, view.value(holding_key(context.party, day)))
@@ -132,7 +135,8 @@ class MemberAgent:
     def _plan_retirements(
         self, context: Context, stored: StoredInstructions | None, last_day: str
     ) -> Iterable[Step]:
-        if not self._read_instructions(context, stored).retire_certificates:
+        has_instructions = bool(MARKETS[context.market.mechanism].agent)
+        if has_instructions and not self._read_instructions(context, stored).retire_certificates:
             return ()
         return plan_retirements(context.view, context.party, last_day)
 

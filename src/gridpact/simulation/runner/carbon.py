@@ -102,7 +102,7 @@ class CarbonRun:
 
     def of_day(self, first: int, end: int) -> list[Written]:
         """Sign the carbon allotments of a day whose readings are complete."""
-        transactions: list[Signed] = []
+        transactions = []
         for indices in _group_consecutive([i for i in range(first, end) if i in self._traced]):
             traced = [self._traced.pop(index) for index in indices]
             self._sent += [self.profiles.slots[index].start_s for index in indices]
