@@ -1,5 +1,6 @@
 """A trading community whose members take part from 29 November to 1 December, with bank details."""
 
+from base64 import b64decode
 from datetime import date
 
 from tests.support.community_folder import ADA, BEN, SUN, SUNNY
@@ -9,16 +10,17 @@ from tests.support.sepa_office import ADA_IBAN, SUN_IBAN, configure
 from tests.support.trading_community import day, day_file, found, run
 
 from gridpact.community.agents import office_agents
-from gridpact.community.office import KEY, LEDGER, Office
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.model import Verdict
-from gridpact.ledger.certificates.transactions import PremiumPayload, StatePremium
+from gridpact.ledger.kernel.envelope import countersign_digest
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.markets.bilateral.terms import ContractBody, ContractTerms, SignedTerms, contract_id
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Written
-from gridpact.node.signer.keyfile import unlock
-from gridpact.operations.view import read_ledger
+from gridpact.node.client.submitter import Author, Written
+from gridpact.node.signer.keyfile import SigningKey, unlock
 
 MILL = SUN[:-1] + "4"
 """The point of a producer without a certified plant, for whose energy premiums are paid."""
@@ -57,12 +59,21 @@ def report(folder, number, sun=1.5):
     return run("community", "import", folder, write_day(folder.parent, number, sun))
 
 
-def offer_premium(folder, member, micro_per_kwh):
-    with read_ledger(folder / LEDGER) as view:
-        agents = office_agents(folder, unlock(folder / KEY))(view)
-    author = next(agent.author for agent in agents if agent.name.endswith(member))
-    body = StatePremium(day(29).isoformat())
-    written = Written(author, Kind.CERTIFICATE_PREMIUM, body, PremiumPayload(micro_per_kwh))
+def offer_premium(folder):
+    run("community", "instruct", folder, "Ben Kern", "--set", "certificate_premium=2")
+
+
+def sign_contract(folder, number, hour, energy_wh):
+    """Let Sun sell energy to Ada in a bilateral market, whether she needs it or not."""
+    office, start_s = Office.open(folder), at(number, hour)
+    ada, sun = (
+        SigningKey(unlock(folder / KEY).open(b64decode(person.sealed_key)))
+        for person in read_people(folder)[:2]
+    )
+    terms = ContractTerms(38, "m2", "m1", 150_000, [energy_wh])
+    digest = countersign_digest(office.genesis_hash, contract_id(MARKET, start_s, terms))
+    body, signed = ContractBody(MARKET, start_s, 0), SignedTerms(terms, ada.sign(digest))
+    written = Written(Author("m2", sun.sign), Kind.CONTRACT, body, signed)
     assert send(folder / LEDGER, [written]) == [Verdict.ACCEPTED]
 
 
@@ -82,7 +93,7 @@ def raise_line(folder, document, line):
 def invoice_november(parent):
     """Return the folder of a community whose November invoices include premiums."""
     folder = start(parent, "auction", "--certificates", "granular")
-    offer_premium(folder, "m3", 20_000)
+    offer_premium(folder)
     trade(folder, 30, 12)
     report(folder, 29)
     trade(folder, 32, 1)

@@ -17,6 +17,7 @@ from tests.support.trading_invoices import (
     offer_premium,
     raise_line,
     report,
+    sign_contract,
     start,
     trade,
 )
@@ -50,7 +51,7 @@ def traded(tmp_path_factory):
     """Ben pays a premium for certificates. 30 November is final, but not billed yet."""
     parent = tmp_path_factory.mktemp("traded")
     folder = start(parent, "auction", "--carbon", 200, "--certificates", "granular")
-    offer_premium(folder, "m3", 20_000)
+    offer_premium(folder)
     trade(folder, 30, 12)
     report(folder, 29)
     trade(folder, 31)
@@ -133,6 +134,40 @@ def test_nothing_from_a_rehearsal_asks_for_money_but_its_books_balance(folder):
     run("community", "books", folder, 2026, "--out", folder.parent / "books")
     report_text = PdfReader(folder.parent / "books/result.pdf").pages[0].extract_text()
     assert "Rehearsal: Annual accounts" in report_text
+
+
+def test_penalties_have_their_own_document_without_vat(tmp_path):
+    folder = start(tmp_path, "bilateral")
+    trade(folder, 28, 13)
+    sign_contract(folder, 29, 12, 4000)
+    trade(folder, 30, 1)
+    report(folder, 29)
+    trade(folder, 32, 1)
+    run("community", "close", folder, "2026-11")
+    invoice, penalties = list_documents(folder, "m1")
+    assert {line.vat.category for line in invoice.lines} == {"S"}
+    assert [(line.item, line.vat.category) for line in penalties.lines] == [("penalty", "O")]
+    assert "Statement of penalties" in read_text(folder, penalties)
+    path, code = find_pdf(folder, penalties), penalties.check_code
+    assert broken_rules(get_xml_from_pdf(path.read_bytes())[1]) == []
+    for document in (invoice, penalties):
+        run("verify", find_pdf(folder, document), "--root", code)
+    (path := tmp_path / "changed.pdf").write_bytes(
+        raise_line(folder, penalties, penalties.lines[0])
+    )
+    assert "market charges" in call("verify", path, "--root", code).err
+
+    run("community", "cancel", folder, penalties.number)
+    run("community", "close", folder, "2026-11")
+    assert list_documents(folder, "m1")[-1].lines == penalties.lines
+    records = read_records(Office.open(folder))
+    documents = (item.document for item in records.documents.values())
+    net_cents = sum(item.owed_cents for item in documents if item.purpose == "penalties")
+    result = compute_result(records, 2026)
+    assert sum(row.cents for row in result.rows if row.category == "Penalties") == net_cents
+    assert [row.net_cents for row in result.vat if (row.side, row.category) == ("sales", "O")] == [
+        net_cents
+    ]
 
 
 @pytest.mark.parametrize("seed", [1, *(pytest.param(n, marks=pytest.mark.slow) for n in (2, 3))])
