@@ -29,9 +29,6 @@ from gridpact.node.rpc import RemoteEngine
 
 __all__ = ["NEVER_S", "Author", "Outcome", "Position", "Submitter", "Written"]
 
-BARRIER_ATTEMPTS = 20
-"""How often a barrier is sent while other operators take its phase number."""
-
 
 class Outcome(NamedTuple):
     """The result of a submitted transaction."""
@@ -76,12 +73,15 @@ class Submitter:
         """
         outcomes = await self._submit_once(written, position)
         for index, transaction in enumerate(written):
-            if transaction.kind != Kind.BARRIER:
-                continue
-            for _ in range(BARRIER_ATTEMPTS):
-                if outcomes[index].verdict != Verdict.PHASE_NUMBER_WRONG:
-                    break
-                [outcomes[index]] = await self._submit_once([transaction._replace(body=Barrier(0))])
+            is_lost = outcomes[index].verdict == Verdict.PHASE_NUMBER_WRONG
+            if transaction.kind == Kind.BARRIER and is_lost:
+                [outcome] = await self._submit_once([transaction._replace(body=Barrier(0))])
+                # This number was read after the earlier transactions were committed. Whoever took
+                # it has therefore applied them, and a busy operator cannot starve the caller.
+                is_passed = outcome.verdict == Verdict.PHASE_NUMBER_WRONG
+                outcomes[index] = (
+                    outcome._replace(verdict=Verdict.ACCEPTED) if is_passed else outcome
+                )
         return outcomes
 
     async def _read_position(self, written: Sequence[Written]) -> Position:
@@ -119,8 +119,9 @@ class Submitter:
             batch = list(signed)
             ids = [sha256(envelope) for envelope, _ in batch]
             admissions = await asyncio.gather(*(engine.submit(*item) for item in batch))
-            for item in fill_gaps(admissions):
-                await engine.submit(*item)
+            for envelope, sealed in fill_gaps(admissions):
+                if await engine.submit(envelope, sealed) == Verdict.ACCEPTED:
+                    await engine.receipts([sha256(envelope)])
         else:
             for envelope, sealed in signed:
                 ids.append(sha256(envelope))

@@ -108,6 +108,13 @@ class CometbftEngine(LocalEngine):
     def _on_commit(self, receipts: Sequence[Receipt]) -> None:
         self.transactions.update(Verdict(receipt.verdict).name for receipt in receipts)
         self._intake.settle_all(receipts)
+        # A transaction that lost its nonce to this block is in no mempool, so only another
+        # broadcast rejects it. A busy chain never stalls, which would otherwise trigger that.
+        for waiting in self._intake:
+            party = self.application.party(waiting.sender)
+            if party is not None and waiting.transaction.envelope.nonce <= party.nonce:
+                self._outbox.append(waiting.transaction.id)
+                self._has_outbox.set()
 
     async def _send(self) -> None:
         """Broadcast new transactions, and all pending ones if CometBFT fails or stalls."""
