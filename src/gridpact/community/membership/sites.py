@@ -73,7 +73,7 @@ def _parse_power_w(text: str) -> int | None:
     kilowatts = parse_number(text)
     if kilowatts is None or not 0 <= kilowatts <= PLANT_KW_MAX * ONE:
         return None
-    return kilowatts * 1000 // ONE
+    return int(kilowatts * 1000 // ONE)
 
 
 def _parse_technology(text: str) -> str | None:
