@@ -5,7 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import msgspec
-from tests.support.bilateral_harness import contract_offer, deal, register_device, terms_of
+from tests.support.bilateral_harness import (
+    accept_offer,
+    contract_offer,
+    deal,
+    register_device,
+    terms_of,
+)
 from tests.support.ledger_harness import LENGTH_S, NEVER, SLOT, Bench, Signed
 
 from gridpact.core.codec import Wire
@@ -18,6 +24,7 @@ from gridpact.ledger.rules.transactions import (
     ReadingPayload,
     ReportReading,
 )
+from gridpact.markets.bilateral.acceptance import OfferedEnergy
 from gridpact.markets.bilateral.offers import OFFERS_MAX, ContractOffer
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, bilateral_market
 from gridpact.markets.bilateral.terms import ContractBody
@@ -200,6 +207,36 @@ def offers(auditor: str, guest: str) -> list[Row]:
         make("no meter", "eve"),
         make("a market of bargains", "dan", market="mg", first_s=SLOT + LENGTH_S * 2),
         make("", "dan"),
+    ]
+
+
+def list_binding_offers() -> list[Row]:
+    """Binding offers by descending precedence; they share the checks of public offers."""
+
+    def make(faults, listed_wh, price=PRICE):
+        body = ContractOffer(DEALS, DEALT_S, 1, Side.OFFER, price, 5)
+        payload = OfferedEnergy(listed_wh, [])
+        return faults, "dan", lambda bench: bench.write("dan", Kind.BINDING_OFFER, body, payload)
+
+    return [make("price too low, less energy", [4], 1), make("less energy", [4]), make("", [5])]
+
+
+def list_acceptances() -> list[Row]:
+    """Acceptances by descending precedence; they share the checks of contracts."""
+
+    def sign(bench, seller="dan", **more):
+        where = {"first_s": DEALT_S, "market": DEALS, "price": PRICE, **more}
+        return accept_offer(bench, "fay", seller, 5, **where)
+
+    def sign_again(bench):
+        bench.accept(sign(bench))
+        return sign(bench)
+
+    return [
+        ("gate closed, its own offer", "fay", lambda bench: sign(bench, "fay", first_s=HELD_S)),
+        ("its own offer", "fay", lambda bench: sign(bench, "fay")),
+        ("accepted before", "fay", sign_again),
+        ("", "fay", sign),
     ]
 
 

@@ -32,6 +32,7 @@ from gridpact.ledger.rules.genesis import PAPER_SCORING, Genesis, Scoring
 from gridpact.ledger.rules.keys import position_key, score_key
 from gridpact.ledger.rules.transactions import Curtail, CurtailedTrade, CurtailmentPayload, Kind
 from gridpact.ledger.settlement.score_parts import ScoreParts
+from gridpact.markets.bilateral.acceptance import Acceptance, OfferedEnergy
 from gridpact.markets.bilateral.offers import ContractOffer
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, BilateralRules, bilateral_market
 from gridpact.markets.bilateral.terms import (
@@ -96,6 +97,21 @@ def contract_offer(
     """Sign a public contract offer."""
     body = ContractOffer(market, first_s, slots, side, price, energy_wh)
     return bench.write(sender, Kind.CONTRACT_OFFER, body)
+
+
+def binding_offer(bench, sender, *energy_wh, buyers=(), price=PRICE, first_s=SLOT, market=MARKET):
+    """Sign a binding offer to sell."""
+    body = ContractOffer(market, first_s, len(energy_wh), Side.OFFER, price, sum(energy_wh))
+    payload = OfferedEnergy(list(energy_wh), list(buyers))
+    return bench.write(sender, Kind.BINDING_OFFER, body, payload)
+
+
+def accept_offer(
+    bench, sender, seller, *energy_wh, nonce=1, price=PRICE, first_s=SLOT, market=MARKET, at_ms=0
+):
+    """Sign the acceptance of a binding offer."""
+    payload = Acceptance(seller, nonce, price, list(energy_wh))
+    return bench.write(sender, Kind.ACCEPT_OFFER, ContractBody(market, first_s, at_ms), payload)
 
 
 def fault(

@@ -50,6 +50,8 @@ class Listing(NamedTuple):
     """Agent of real members: a `gridpact.operations.agents.contract.MarketAgent`."""
     definition: str = ""
     """Builder of a new community's `Market` from its id and slot length; none for an order book."""
+    rules: str = ""
+    """Applies `community init --rule` to that `Market`: `(Market, TableReader) -> Market`."""
 
 
 _BOOK_PLAYERS = "gridpact.markets.order_book.agents.households:OrderBookPlayers"
@@ -138,6 +140,8 @@ MARKETS = {
         "[XIONG23]",
         ledger="gridpact.markets.bilateral.market:BILATERAL",
         definition="gridpact.markets.bilateral.rules:bilateral_market",
+        rules="gridpact.markets.bilateral.io.community:read_community_rules",
+        agent="gridpact.markets.bilateral.agents.member:AGENT",
         playing="gridpact.markets.bilateral.agents.households:BilateralPlayers",
         report="gridpact.markets.bilateral.report.page:BilateralReport",
         settings="gridpact.markets.bilateral.io.settings:BilateralSettings",
@@ -147,6 +151,8 @@ MARKETS = {
         "[CESDT23]",
         ledger="gridpact.markets.requests.market:REQUESTS",
         definition="gridpact.markets.requests.rules:request_market",
+        rules="gridpact.markets.requests.io.community:read_community_rules",
+        agent="gridpact.markets.requests.agents.member:AGENT",
         playing="gridpact.markets.requests.agents.households:RequestPlayers",
         report="gridpact.markets.requests.report.page:RequestReport",
         settings="gridpact.markets.requests.io.settings:RequestSettings",

@@ -214,7 +214,16 @@ from gridpact.ledger.rules.transactions import (
     order_commitment,
 )
 from gridpact.ledger.settlement.score_parts import ScoreParts
+from gridpact.markets.bilateral.acceptance import (
+    Acceptance,
+    AcceptedOffer,
+    AcceptedOffers,
+    BindingOffer,
+    BindingOffers,
+    OfferedEnergy,
+)
 from gridpact.markets.bilateral.defaults import Default, SlotDefaults
+from gridpact.markets.bilateral.handling_fees import FeesDue
 from gridpact.markets.bilateral.offers import ContractOffer, OpenOffer, OpenOffers
 from gridpact.markets.bilateral.pairs import Partner, Partners
 from gridpact.markets.bilateral.terms import (
@@ -415,6 +424,14 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
         CurtailmentPayload([CurtailedTrade(0, 50, "line-7")]),
     ),
     Kind.CONTRACT_OFFER: (ContractOffer("bi", SLOT, 96, Side.OFFER, 200_000, 8_000), None),
+    Kind.BINDING_OFFER: (
+        ContractOffer("bi", SLOT, 2, Side.OFFER, 200_000, 800),
+        OfferedEnergy([0, 800], ["bea"]),
+    ),
+    Kind.ACCEPT_OFFER: (
+        ContractBody("bi", SLOT, TIME_MS),
+        Acceptance("sol", 7, 200_000, [50, 600]),
+    ),
 }
 
 STRUCTS: dict[str, tuple[Wire, Callable[[], dict[str, bytes]]]] = {}
@@ -684,6 +701,9 @@ case(
     )
 )
 case(OpenOffers([OpenOffer(7, 96, Side.OFFER, 200_000, 8_000)]))
+case(BindingOffers([BindingOffer(7, OfferedEnergy([0, 200], ["bea"]))]))
+case(AcceptedOffers([AcceptedOffer("sol", 7, 3)]))
+case(FeesDue([HASH]))
 case(Partners([Partner("bea", 26_180)]))
 case(SlotDefaults(640_000_000, [Default(0, "bea", 2_000, 160_000, 0)]))
 case(RoundDeals([RoundDeal("bea", Side.OFFER, 10_000, 8_000, 1)]))

@@ -730,6 +730,8 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("contract_end", bilateral_cases.ends(Odd(1), AUDITOR)),
     ("line_fault", bilateral_cases.faults(Odd(1), AUDITOR, trace_cases.GRIDCO)),
     ("contract_offer", bilateral_cases.offers(AUDITOR, GUEST)),
+    ("binding_offer", bilateral_cases.list_binding_offers()),
+    ("accept_offer", bilateral_cases.list_acceptances()),
     *(
         (kind.name.lower(), rows(row(kind), Odd(1)))
         for kind, rows in (path_cases.ROWS | chain_cases.ROWS | community_cases.ROWS).items()

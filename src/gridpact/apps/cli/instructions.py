@@ -43,13 +43,14 @@ def apply_changes(
             text = f"{change!r} has no value; write it like sell_above=12"
             raise InputError([Problem("--set", text)])
         if text:
-            table[key] = _parse_value(text)
+            table[key] = parse_value(text)
         elif table.pop(key, None) is None:
             raise InputError([Problem("--set", f"{key!r} is not set, so it cannot be removed")])
     return table
 
 
-def _parse_value(text: str) -> Any:
+def parse_value(text: str) -> Any:
+    """Read the value of a `KEY=VALUE` argument as TOML."""
     try:
         return tomllib.loads(f"value = {text}")["value"]
     except (ValueError, RecursionError):

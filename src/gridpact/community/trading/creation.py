@@ -30,6 +30,7 @@ from gridpact.core.files import written_aside
 from gridpact.core.model import CarbonRules, Role
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.energy.tables.toml_table import Findings, TableReader
 from gridpact.ledger.app import genesis5
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.genesis import (
@@ -66,6 +67,8 @@ class Founding:
     slot_minutes: int = 15
     terms: Mapping[str, str] = field(default_factory=dict)
     """Values that differ from the default terms; see `change_terms`."""
+    rules: Mapping[str, object] = field(default_factory=dict)
+    """Settings of the market design, with the names and types of a scenario's `[market]`."""
     rehearsal_speed: int | None = None
     """Market seconds per second: 0 for a stepped clock, or None for the wall clock."""
     grid_g_per_kwh: float | None = None
@@ -152,9 +155,23 @@ def _define_market(founding: Founding) -> Market:
         market: Market = load(definition)(MARKET, length_s)
     else:
         market = book_market(MARKET, length_s, mechanism=founding.mechanism)
+    market = _apply_rules(market, founding.rules)
     if founding.grid_g_per_kwh is None:
         return market
     return replace(market, carbon=CarbonRules(0, round(founding.grid_g_per_kwh * 1000)))
+
+
+def _apply_rules(market: Market, rules: Mapping[str, object]) -> Market:
+    findings = Findings("--rule")
+    table = TableReader(rules, findings)
+    if reader := MARKETS[market.mechanism].rules:
+        market = load(reader)(market, table)
+        table.finish()
+    else:
+        table.refuse(rules, f"{market.mechanism} has no rules to choose")
+    if findings.problems:
+        raise InputError(findings.problems)
+    return market
 
 
 def _choose_terms(founding: Founding, market: Market, settings: Settings) -> MarketTerms:

@@ -15,6 +15,7 @@ from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_group, position_key
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
+from gridpact.markets.bilateral.handling_fees import bill_due_fees
 from gridpact.markets.bilateral.terms import SlotDeals
 
 
@@ -24,6 +25,7 @@ def clear_slot(draft: Draft, market: Market, start_s: int, slot: SlotState) -> S
     Returns:
         The slot with its public totals, in phase `cleared`.
     """
+    bill_due_fees(draft, market, start_s, slot)
     deals_by_owner = {
         owner_of(key): draft.require(key, SlotDeals).deals
         for key in draft.group(position_group("deals", market.market, start_s))

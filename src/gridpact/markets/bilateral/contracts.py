@@ -9,15 +9,7 @@ from typing import NamedTuple
 import msgspec
 
 from gridpact.core.codec import Wire
-from gridpact.core.model import (
-    BillLine,
-    LineKind,
-    Party,
-    Side,
-    SlotState,
-    SlotTariff,
-    Verdict,
-)
+from gridpact.core.model import Party, Side, SlotState, SlotTariff, Verdict
 from gridpact.core.units import money_nano
 from gridpact.ledger.kernel import Account, Draft, Leg, account_key
 from gridpact.ledger.rules.admission import is_gate_open
@@ -25,13 +17,13 @@ from gridpact.ledger.rules.device_limits import can_do
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, slots_of_range
 from gridpact.ledger.rules.keys import party_key, position_key, slot_key
-from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.markets.bilateral.admission import check_slot, is_member
 from gridpact.markets.bilateral.defaults import (
     loss_micro_per_kwh,
     max_penalty_nano,
     missing_pledges,
 )
+from gridpact.markets.bilateral.handling_fees import charge_fee
 from gridpact.markets.bilateral.pairs import add_to_pair
 from gridpact.markets.bilateral.rules import BilateralRules, PenaltyRules, bilateral_rules
 from gridpact.markets.bilateral.terms import (
@@ -72,7 +64,7 @@ def sign_contract(call: Call, body: ContractBody, signed: SignedTerms) -> Verdic
     PRICE_OUT_OF_BAND, METER_MISSING, MECHANISM_WRONG, CONTRACT_PARTIES_WRONG, CONTRACT_EMPTY,
     COUNTERSIGNATURE_WRONG.
     """
-    verdict = _validate_terms(call, body, signed.terms)
+    verdict = validate_terms(call, body, signed.terms)
     if verdict != Verdict.ACCEPTED:
         return verdict
     if not _is_countersigned(
@@ -82,8 +74,8 @@ def sign_contract(call: Call, body: ContractBody, signed: SignedTerms) -> Verdic
     return Verdict.ACCEPTED
 
 
-def _validate_terms(call: Call, body: ContractBody, terms: ContractTerms) -> Verdict:
-    """Validate everything except the signature; the lowest rejection code wins."""
+def validate_terms(call: Call, body: ContractBody, terms: ContractTerms) -> Verdict:
+    """Validate everything except the counterparty's consent; the lowest rejection code wins."""
     draft, market = call.draft, call.rules.markets.get(body.market)
     if market is None:
         return Verdict.UNKNOWN_MARKET
@@ -124,12 +116,17 @@ def _is_countersigned(call: Call, signed: SignedTerms, statement: bytes) -> bool
 
 
 def apply_contract(claimed: Claimed, body: ContractBody, signed: SignedTerms) -> Verdict:
+    """Put a countersigned contract in force."""
+    return put_in_force(claimed, body, signed.terms)
+
+
+def put_in_force(claimed: Claimed, body: ContractBody, terms: ContractTerms) -> Verdict:
     """Put a contract in force: escrow both parties' worst case and charge the handling fee.
 
     Rejections: UNKNOWN_PARTY, TOO_MANY_ORDERS, INSUFFICIENT_FUNDS of either side, CONTRACT_KNOWN,
     BEYOND_DEVICES of either side.
     """
-    draft, terms = claimed.draft, signed.terms
+    draft = claimed.draft
     market = claimed.rules.markets[body.market]
     rules, contract = bilateral_rules(market), contract_id(body.market, body.first_start_s, terms)
     deliveries = list(_deliveries(draft, market, body.first_start_s, terms))
@@ -167,8 +164,8 @@ def apply_contract(claimed: Claimed, body: ContractBody, signed: SignedTerms) ->
     for key, entry in entries.items():
         draft.put(key, entry)
     _update_pair_totals(draft, body.market, terms, deliveries, 1)
-    if rules.handling_fee_nano:
-        _charge(draft, deliveries[0], contract, (terms.seller, terms.buyer), rules)
+    first = deliveries[0]
+    charge_fee(draft, market, first.start_s, first.slot, contract, terms.seller, terms.buyer)
     return Verdict.ACCEPTED
 
 
@@ -221,18 +218,6 @@ def _deliveries(
     for start_s, energy_wh in zip(_starts(market, first_start_s, terms), amounts, strict=True):
         slot = draft.require(slot_key(market.market, start_s), SlotState)
         yield _Delivery(start_s, slot, energy_wh)
-
-
-def _charge(
-    draft: Draft, first: _Delivery, contract: bytes, owners: Sequence[str], rules: BilateralRules
-) -> None:
-    """Put the handling fee on the bills of both sides, on the day of the first slot."""
-    postings = SlotPostings(draft, first.slot.tariff)
-    fee, reference = rules.handling_fee_nano, f"contract/{contract.hex()}"
-    for owner in owners:
-        line = BillLine(first.start_s, LineKind.HANDLING_FEE, 0, reference, 0, 0, -fee)
-        postings.enter(owner, 0, [line])
-    postings.close()
 
 
 def end_contract(call: Call, body: ContractBody, signed: SignedTerms) -> Verdict:

@@ -1,13 +1,13 @@
 """Bilateral contracts as a market mechanism of the ledger.
 
-Members negotiate off the ledger while slots are open. One party submits the terms that both have
-signed, and the meter readings determine the settlement.
+While slots are open, one party submits terms that both have signed, or a buyer accepts a binding
+offer. The meter readings determine the settlement.
 """
 
 from __future__ import annotations
 
-from gridpact.core.model import Phase, Role, SlotState
-from gridpact.ledger.days.slot_settlement import RealSettlement
+from gridpact.core.model import Phase, Quality, Role, SlotState
+from gridpact.ledger.days.slot_settlement import RealSettlement, has_terms
 from gridpact.ledger.kernel import Draft, Privacy
 from gridpact.ledger.rules import interfaces
 from gridpact.ledger.rules.genesis import Market
@@ -16,6 +16,7 @@ from gridpact.ledger.rules.keys import Leaf, of_slot
 from gridpact.ledger.rules.metered_settlement import MeteredMarket, latest_readings
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.settlement import scores
+from gridpact.markets.bilateral import acceptance
 from gridpact.markets.bilateral.clearing import clear_slot
 from gridpact.markets.bilateral.contracts import (
     apply_contract,
@@ -25,9 +26,12 @@ from gridpact.markets.bilateral.contracts import (
     sign_contract,
 )
 from gridpact.markets.bilateral.defaults import SlotDefaults, hold_for_defaults, of_day
-from gridpact.markets.bilateral.delivery import deliveries_of, divide
+from gridpact.markets.bilateral.delivery import Delivery, deliveries_of, divide
 from gridpact.markets.bilateral.faults import apply_fault, report_fault
+from gridpact.markets.bilateral.handling_fees import FEES_DUE, FeesDue
 from gridpact.markets.bilateral.offers import (
+    ACCEPTANCES,
+    BINDING_OFFERS,
     OFFERS,
     OpenOffers,
     close_gate,
@@ -50,13 +54,33 @@ def _dealt_nano(slot_deals: SlotDeals, phase: Phase) -> int:
     return sum(deal.escrow_nano for deal in slot_deals.deals) if phase < Phase.CLEARED else 0
 
 
+def _list_measured_deliveries(draft: Draft, market: Market, start_s: int) -> list[Delivery]:
+    """Return the deliveries that can lead to penalties and change scores.
+
+    In a real market, those with an estimated reading on either side cannot: penalties stand once
+    the day is final, whatever a late file shows.
+    """
+    readings = latest_readings(draft, market, start_s)
+    deliveries = deliveries_of(draft, market, start_s, readings)
+    if not has_terms(draft, market.market, start_s):
+        return deliveries
+    return [
+        delivery
+        for delivery in deliveries
+        if all(
+            reading.quality == Quality.MEASURED
+            for reading in (*readings[delivery.seller], *readings[delivery.buyer])
+        )
+    ]
+
+
 def _list_scored_deliveries(
     draft: Draft, market: Market, start_s: int, slot: SlotState
 ) -> list[scores.Delivery]:
     """Return the part of each contract's delivery that counts towards scores."""
     cap_wh, day = bilateral_rules(market).scored_pair_wh, slot.tariff.billing_day
     deliveries = []
-    for metered in deliveries_of(draft, market, start_s, latest_readings(draft, market, start_s)):
+    for metered in _list_measured_deliveries(draft, market, start_s):
         failed = deals_of(draft, metered.seller, market.market, start_s).failed
         contracted_wh = pair_wh(draft, metered.seller, metered.buyer, market.market, day)
         delivery = metered.for_scores(failed=metered.contract.trade in failed)
@@ -86,8 +110,7 @@ class _BilateralSettlement(MeteredMarket):
 
 
 def _escrow_defaults(draft: Draft, market: Market, start_s: int, slot: SlotState) -> None:
-    readings = latest_readings(draft, market, start_s)
-    deliveries = deliveries_of(draft, market, start_s, readings)
+    deliveries = _list_measured_deliveries(draft, market, start_s)
     hold_for_defaults(draft, market, start_s, slot, deliveries)
 
 
@@ -119,6 +142,20 @@ _MECHANISM = Mechanism(
             Role.MEMBER, end_contract, effect=apply_end, rank=96, since=5, names=_sides
         ),
         Kind.CONTRACT_OFFER: KindRule(Role.MEMBER, publish_offer, since=5),
+        Kind.BINDING_OFFER: KindRule(
+            Role.MEMBER,
+            acceptance.publish_binding_offer,
+            since=6,
+            names=lambda offered: offered.buyers,
+        ),
+        Kind.ACCEPT_OFFER: KindRule(
+            Role.MEMBER,
+            acceptance.accept_offer,
+            effect=acceptance.apply_acceptance,
+            rank=109,
+            since=6,
+            names=lambda accepted: (accepted.seller,),
+        ),
         Kind.LINE_FAULT: KindRule(
             Role.GRID_COMPANY, report_fault, effect=apply_fault, rank=15, since=5
         ),
@@ -134,6 +171,9 @@ _MECHANISM = Mechanism(
             held_nano=lambda defaults, _: defaults.escrow_nano,
         ),
         Leaf(OFFERS, OpenOffers, Privacy.PUBLIC, of_slot, of_a_slot=True),
+        Leaf(BINDING_OFFERS, acceptance.BindingOffers, Privacy.OWNED, of_slot, of_a_slot=True),
+        Leaf(ACCEPTANCES, acceptance.AcceptedOffers, Privacy.OWNED, of_slot, of_a_slot=True),
+        Leaf(FEES_DUE, FeesDue, Privacy.OWNED, of_slot, of_a_slot=True),
         Leaf("pairs", Partners, Privacy.OWNED, of_slot, of_a_slot=True),
     ),
 )

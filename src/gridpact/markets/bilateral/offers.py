@@ -1,7 +1,7 @@
 """Public offers through which members find counterparties.
 
-Contracts are negotiated off the ledger. An offer stays unchanged until it is withdrawn or its first
-gate closes, because a shrinking offer would reveal who has just traded how much.
+An offer stays unchanged until it is withdrawn or its first gate closes, because a shrinking offer
+would reveal who has just traded how much.
 """
 
 from __future__ import annotations
@@ -16,12 +16,15 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, slots_of_range
 from gridpact.ledger.rules.keys import position_group, position_key
 from gridpact.ledger.rules.slots import advance
+from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.transactions import CancelOrder
 from gridpact.markets.bilateral.admission import check_slot, is_member
 from gridpact.markets.bilateral.rules import BilateralRules
 
 OFFERS = "contract-offers"
 """Prefix of the offers' state keys."""
+BINDING_OFFERS, ACCEPTANCES = "binding-offers", "accepted-offers"
+"""Prefixes of the private entries of `acceptance`, which end with the offers."""
 OFFERS_MAX = 8
 """Maximum number of a member's offers with the same first slot."""
 
@@ -77,7 +80,7 @@ def publish_offer(call: Call, body: ContractOffer, _: None) -> Verdict:
     if not isinstance(market.rules, BilateralRules):
         rejections.add(Verdict.MECHANISM_WRONG)
     key = position_key(OFFERS, call.sender, body.market, body.first_start_s)
-    published = _open_offers(draft, key)
+    published = list_open_offers(draft, call.sender, body.market, body.first_start_s)
     if len(published) >= OFFERS_MAX:
         rejections.add(Verdict.TOO_MANY_ORDERS)
     if rejections:
@@ -89,15 +92,16 @@ def publish_offer(call: Call, body: ContractOffer, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def _open_offers(draft: Draft, key: str) -> list[OpenOffer]:
-    stored = draft.get(key, OpenOffers)
+def list_open_offers(state: StateReader, member: str, market: str, start_s: int) -> list[OpenOffer]:
+    """Return a member's open offers with the given first slot."""
+    stored = state.get(position_key(OFFERS, member, market, start_s), OpenOffers)
     return [] if stored is None else stored.offers
 
 
 def withdraw_offer(call: Call, body: CancelOrder) -> bool:
     """Withdraw one of the sender's offers; return False if the nonce is unknown."""
     key = position_key(OFFERS, call.sender, body.market, body.slot_start_s)
-    published = _open_offers(call.draft, key)
+    published = list_open_offers(call.draft, call.sender, body.market, body.slot_start_s)
     remaining = [offer for offer in published if offer.nonce != body.order_nonce]
     if len(remaining) == len(published):
         return False
@@ -107,8 +111,9 @@ def withdraw_offer(call: Call, body: CancelOrder) -> bool:
 
 def close_gate(draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
     """Close a slot's gate, and delete the offers that start with this slot."""
-    for key in draft.group(position_group(OFFERS, market.market, start_s)):
-        draft.delete(key)
+    for prefix in (OFFERS, BINDING_OFFERS, ACCEPTANCES):
+        for key in draft.group(position_group(prefix, market.market, start_s)):
+            draft.delete(key)
     return advance(Phase.CLOSED)(draft, market, start_s, slot)
 
 

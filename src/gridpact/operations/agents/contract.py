@@ -8,21 +8,24 @@ and on the member's meter computer.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import tzinfo
 from typing import Any, Generic
 
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import SlotState
+from gridpact.core.model import Side, SlotState
+from gridpact.core.model.certificates import PowerLimits
 from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Privacy, owner_of
+from gridpact.ledger.rules.device_limits import most_wh
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.keys import power_key
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.agents.instructions import InstructionsType
-from gridpact.operations.duty import Step
+from gridpact.operations.duty import Context, Step
 from gridpact.operations.view import LedgerView
 
 
@@ -73,6 +76,17 @@ class AgentContext(Generic[InstructionsType]):
     countersign: Callable[[bytes], bytes]
     """Signs a statement hash with the member's key, as `ledger.kernel.envelope.countersign`."""
 
+    def forecast_net_wh(self, starts: Iterable[int]) -> dict[int, int]:
+        """Forecast export minus import by slot, within the power of the registered devices."""
+        limits = self.view.get(power_key(self.member), PowerLimits)
+        forecast = {}
+        for slot in self.forecast(starts):
+            net_wh = slot.export_wh - slot.import_wh
+            side = Side.OFFER if net_wh > 0 else Side.BID
+            max_wh = None if limits is None else most_wh(limits, side, self.market.slot_length_s)
+            forecast[slot.start_s] = net_wh if max_wh is None else max(-max_wh, min(net_wh, max_wh))
+        return forecast
+
 
 @dataclass(frozen=True, slots=True)
 class MarketAgent(Generic[InstructionsType]):
@@ -85,6 +99,9 @@ class MarketAgent(Generic[InstructionsType]):
     polls: bool = False
     """Whether to call `plan` in every round of the loop, because it depends on the time or on
     other members. Otherwise it is called when slots open or the instructions change."""
+    watch: Callable[[Context], Hashable] | None = None
+    """Saves work in an agent that polls: `plan` is then called only when this value has changed or
+    one of its `Wake`s is due, besides the occasions of an agent that does not poll."""
 
 
 def load_agent(mechanism: str) -> MarketAgent[Any]:

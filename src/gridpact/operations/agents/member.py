@@ -49,23 +49,28 @@ class _Task:
         self._unconfirmed = 0
         self._rejection: Overdue | None = None
         self._retry_s = 0
+        self._notices: list[Step] = []
+        """The last plan's wakes and overdue work, which the loop needs in every round."""
 
     def run(
         self, context: Context, inputs: Hashable, plan: Callable[[], Iterable[Step]], polls: bool
     ) -> Iterator[Step]:
         """Yield the steps of `plan` if they can differ from the last ones."""
-        is_due = polls or self._unconfirmed
+        is_woken = any(isinstance(s, Wake) and s.at_s <= context.now_s for s in self._notices)
+        is_due = polls or self._unconfirmed or is_woken
         if inputs != self._inputs or (is_due and context.now_s >= self._retry_s):
             steps = list(plan())
             self._inputs, self._retry_s = inputs, 0
             self._unconfirmed = sum(isinstance(step, Request) for step in steps)
             if not self._unconfirmed:
                 self._rejection = None
+            self._notices = [step for step in steps if isinstance(step, Wake | Overdue)]
             for step in steps:
                 if isinstance(step, Request):
                     yield step._replace(on_verdict=partial(self._record, context, step))
-                else:
+                elif not isinstance(step, Wake | Overdue):
                     yield step
+        yield from self._notices
         if self._rejection is not None:
             yield self._rejection
             yield Wake(self._retry_s)
@@ -120,11 +125,12 @@ class MemberAgent:
         opened = max((day.day for day in schedule.days if day.count(Phase.OPEN)), default="")
         # A market without an agent may still have certificates to retire.
         if MARKETS[market.mechanism].agent:
+            agent = load_agent(market.mechanism)
             yield from self._trading.run(
                 context,
-                (stored, opened),
+                (stored, opened, agent.watch and agent.watch(context)),
                 partial(self._plan_trades, context, stored),
-                load_agent(market.mechanism).polls,
+                agent.polls and agent.watch is None,
             )
         if schedule.last_day:
             day = find_last_final_day(schedule)

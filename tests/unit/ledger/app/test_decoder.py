@@ -6,7 +6,14 @@ import msgspec
 import pytest
 from tests.support.allowance_bodies import ALLOWANCE_BODIES
 from tests.support.bargain_harness import bids_of
-from tests.support.bilateral_harness import contract_offer, deal, fault, terms_of
+from tests.support.bilateral_harness import (
+    accept_offer,
+    binding_offer,
+    contract_offer,
+    deal,
+    fault,
+    terms_of,
+)
 from tests.support.block_harness import block, proposal, quotes
 from tests.support.carbon_harness import ANN, SLOTS
 from tests.support.certificate_cases import CERTIFICATE_BODIES
@@ -194,6 +201,8 @@ def bodies() -> dict[Kind, Wire]:
         deal(bench, "ann", terms_of("ann", "bob", 1), end=True),
         fault(bench, 0, 1),
         contract_offer(bench, "ann"),
+        binding_offer(bench, "ann", 1),
+        accept_offer(bench, "ann", "bob", 1),
         *(bench.write("ann", kind, body) for kind, body in TRACE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in CERTIFICATE_BODIES.items()),
         *(bench.write("ann", kind, *written) for kind, written in ALLOWANCE_BODIES.items()),

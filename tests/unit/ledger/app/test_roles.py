@@ -7,7 +7,14 @@ from collections.abc import Callable
 import pytest
 from tests.support.allowance_bodies import ALLOWANCE_BODIES
 from tests.support.bargain_harness import bids_of
-from tests.support.bilateral_harness import contract_offer, deal, fault, terms_of
+from tests.support.bilateral_harness import (
+    accept_offer,
+    binding_offer,
+    contract_offer,
+    deal,
+    fault,
+    terms_of,
+)
 from tests.support.block_harness import block, proposal, quotes
 from tests.support.carbon_harness import ANN, SLOTS
 from tests.support.certificate_cases import CERTIFICATE_BODIES
@@ -116,6 +123,8 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.CONTRACT_END: {Role.MEMBER},
     Kind.LINE_FAULT: {Role.GRID_COMPANY},
     Kind.CONTRACT_OFFER: {Role.MEMBER},
+    Kind.BINDING_OFFER: {Role.MEMBER},
+    Kind.ACCEPT_OFFER: {Role.MEMBER},
     Kind.ROUTES: {Role.OPERATOR, Role.GRID_COMPANY},
     Kind.PATHS: {Role.OPERATOR, Role.GRID_COMPANY},
     Kind.REGISTER_CHAIN: {Role.SUBSTATION},
@@ -205,6 +214,8 @@ WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     ),
     Kind.LINE_FAULT: lambda bench, sender: fault(bench, 0, 1, sender=sender),
     Kind.CONTRACT_OFFER: contract_offer,
+    Kind.BINDING_OFFER: lambda bench, sender: binding_offer(bench, sender, 1),
+    Kind.ACCEPT_OFFER: lambda bench, sender: accept_offer(bench, sender, "ann", 1),
     **{
         kind: lambda bench, sender, kind=kind, body=body: bench.write(sender, kind, body)
         for kind, body in TRACE_BODIES.items()

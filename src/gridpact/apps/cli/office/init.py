@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from gridpact.apps.cli.instructions import parse_value
 from gridpact.apps.cli.office.commands import Folder, Passphrase, SharingKey, ask_twice, tell_code
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS
@@ -75,6 +76,14 @@ def init(
         typer.Option(
             metavar="KEY=VALUE",
             help="A price or time, such as retail=30; see `community terms`.",
+            rich_help_panel=_TRADING,
+        ),
+    ] = None,
+    rule: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="KEY=VALUE",
+            help="A permanent rule of the market design, such as fine_permille=500.",
             rich_help_panel=_TRADING,
         ),
     ] = None,
@@ -178,6 +187,7 @@ def init(
             first_day=start.date() if start else None,
             slot_minutes=slot_minutes,
             terms={"readings": readings} | parse_assignments(term or ()),
+            rules={k: parse_value(text) for k, text in parse_assignments(rule or ()).items()},
             rehearsal_speed=_parse_speed(rehearsal),
             grid_g_per_kwh=carbon,
             grid=grid or "",

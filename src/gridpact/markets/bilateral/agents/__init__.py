@@ -1,1 +1,1 @@
-"""Simulated members that sign contracts with each other."""
+"""Agents of real and simulated members that sign contracts with each other."""

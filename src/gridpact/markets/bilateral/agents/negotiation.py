@@ -11,6 +11,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from gridpact.markets.bilateral.agents.pricing import (
+    CONTRACT_MIN_WH,
+    SELLERS_MAX,
+    agree_price,
+    clamp_price,
+)
 from gridpact.markets.bilateral.rules import price_band
 from gridpact.simulation.agents import quotes
 
@@ -20,10 +26,8 @@ if TYPE_CHECKING:
     from gridpact.core.model import Member, Slot, SlotPrices
     from gridpact.core.quantize import IntArray
 
-BUYERS_MAX, SELLERS_MAX = 32, 5
-"""Maximum number of contracts of a seller, and of a buyer, for the same slots."""
-CONTRACT_MIN_WH = 100
-"""Minimum energy of a contract."""
+BUYERS_MAX = 32
+"""Maximum number of a seller's contracts for the same slots."""
 
 
 class Agreement(NamedTuple):
@@ -49,7 +53,7 @@ def quote_asking_prices(
     """Return the sellers' asking prices by member row; the arguments are those of `negotiate`."""
     band = price_band(prices)
     offers = _quotes(members, np.maximum(expected_wh, 0), 1, prices, slot, seed)
-    return {row: min(max(price, band.start), band.stop - 1) for row, price in offers.items()}
+    return {row: clamp_price(price, band) for row, price in offers.items()}
 
 
 def negotiate(
@@ -84,7 +88,7 @@ def negotiate(
             energy_wh = np.minimum(offered_wh[seller], wanted_wh[buyer])
             if energy_wh.sum() < CONTRACT_MIN_WH:
                 continue
-            price = min(max((offers[seller] + bids[buyer]) // 2, band.start), band.stop - 1)
+            price = agree_price(offers[seller], bids[buyer], band)
             offered_wh[seller] -= energy_wh
             wanted_wh[buyer] -= energy_wh
             signed += 1

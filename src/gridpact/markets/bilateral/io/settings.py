@@ -38,29 +38,30 @@ class BilateralSettings(SettingsReader):
     def market(self, market: TableReader, agents: TableReader) -> BilateralConfig:
         """Read the rules for accepting contracts and penalising defaults."""
         market.refuse(OF_ORDERS, "members sign contracts with each other and place no orders")
-        default_contracts = DEFAULT_RULES.contracts_per_slot
-        fee_micro = market.integer("handling_fee_micro", 0, FEE_MAX_MICRO, default=0)
         return BilateralConfig(
-            BilateralRules(
-                contracts_per_slot=market.integer(
-                    "contracts_per_slot", 1, 1000, default=default_contracts
-                ),
-                handling_fee_nano=fee_micro * NANO_PER_MICRO,
-                split=market.choice("split", SPLITS, default="first"),
-                penalties=PenaltyRules(
-                    fine=market.choice("fine", FINES, default="scaled"),
-                    fine_permille=_permille(market, "fine_permille", PENALTIES.fine_permille),
-                    floor_permille=_permille(
-                        market, "fine_floor_permille", PENALTIES.floor_permille
-                    ),
-                    joint_default=market.choice("joint_default", JOINT_DEFAULTS, default="shared"),
-                ),
-                scored_pair_wh=market.integer(
-                    "scored_pair_wh", 1, QUANTITY_MAX, default=DEFAULT_RULES.scored_pair_wh
-                ),
-            ),
+            read_rules(market, joint_default="shared"),
             market.integer("contract_percent", 1, 100, default=CONTRACT_PERCENT),
         )
+
+
+def read_rules(market: TableReader, joint_default: str) -> BilateralRules:
+    """Read the keys that scenarios and communities share, given the default of `joint_default`."""
+    default_contracts = DEFAULT_RULES.contracts_per_slot
+    fee_micro = market.integer("handling_fee_micro", 0, FEE_MAX_MICRO, default=0)
+    return BilateralRules(
+        contracts_per_slot=market.integer("contracts_per_slot", 1, 1000, default=default_contracts),
+        handling_fee_nano=fee_micro * NANO_PER_MICRO,
+        split=market.choice("split", SPLITS, default="first"),
+        penalties=PenaltyRules(
+            fine=market.choice("fine", FINES, default="scaled"),
+            fine_permille=_permille(market, "fine_permille", PENALTIES.fine_permille),
+            floor_permille=_permille(market, "fine_floor_permille", PENALTIES.floor_permille),
+            joint_default=market.choice("joint_default", JOINT_DEFAULTS, default=joint_default),
+        ),
+        scored_pair_wh=market.integer(
+            "scored_pair_wh", 1, QUANTITY_MAX, default=DEFAULT_RULES.scored_pair_wh
+        ),
+    )
 
 
 def _permille(market: TableReader, key: str, default: int) -> int:

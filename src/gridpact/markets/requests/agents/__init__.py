@@ -1,1 +1,1 @@
-"""Simulated members of the request market."""
+"""Agents of real and simulated members of the request market."""

@@ -14,6 +14,7 @@ from gridpact.core.units import MS_PER_S, PERMILLE
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.markets.requests.agents.price_expectation import ExpectedPrices
+from gridpact.markets.requests.agents.pricing import choose_offer_price
 from gridpact.markets.requests.agents.request_times import RequestSchedule
 from gridpact.markets.requests.outcome import GateResult, RequestOutcome
 from gridpact.markets.requests.rules import request_market
@@ -156,8 +157,8 @@ class RequestPlayers(HomePlayers):
         home = self._members[row].home
         plans = home is not None and home.planning is not Planning.SELF_CONSUMPTION
         prices = self._prices if plans else self._tariffs
-        reserve = max(band[0], price_limits(self._payer, prices[index])[0])
-        return min(max(round(suggested * factor), reserve), band[-1])
+        reserve, _ = price_limits(self._payer, prices[index])
+        return choose_offer_price(suggested, factor, reserve, band)
 
     async def _send(
         self, kind: Kind, index: int, gate: int, orders: Mapping[int, tuple[int, int]]

@@ -25,17 +25,21 @@ class RequestSettings(SettingsReader):
         """Read the parameters of the suggested price and of the agents."""
         market.refuse(OF_ORDERS, "members request energy and place no orders")
         agents.refuse(OF_QUOTES, "members offer around the suggested price")
-        defaults = DEFAULT_RULES
-        rules = RequestRules(
-            defaults.tie,
-            market.integer("recent_gates", 1, GATES_MAX, default=defaults.recent_gates),
-            market.integer("scarcity_percent", 0, 100, default=defaults.scarcity_percent),
-            defaults.fee_payer,
-        )
         return RequestConfig(
-            rules=rules,
+            rules=read_rules(market),
             offer_spread_permille=market.integer(
                 "offer_spread_permille", 0, PERMILLE, default=SPREAD_PERMILLE
             ),
             spill=market.boolean("spill", default=False),
         )
+
+
+def read_rules(market: TableReader) -> RequestRules:
+    """Read the keys that scenarios and communities share."""
+    defaults = DEFAULT_RULES
+    return RequestRules(
+        defaults.tie,
+        market.integer("recent_gates", 1, GATES_MAX, default=defaults.recent_gates),
+        market.integer("scarcity_percent", 0, 100, default=defaults.scarcity_percent),
+        defaults.fee_payer,
+    )

@@ -1,0 +1,211 @@
+"""The agent of a real member in the bilateral market.
+
+Before a day begins, it offers part of the forecast surplus and accepts other members' offers for
+part of the forecast demand. Every offer covers a whole day, so its key is known without a search.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator
+from typing import Annotated, NamedTuple
+
+from msgspec import Meta
+
+from gridpact.core.codec import Name, sha256
+from gridpact.core.model import Phase, Role, Side
+from gridpact.core.units import MS_PER_S
+from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.timetable import DayPlan, list_plans
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.markets.bilateral.acceptance import (
+    ACCEPTANCES_MAX,
+    Acceptance,
+    AcceptedOffer,
+    AcceptedOffers,
+    BindingOffers,
+    OfferedEnergy,
+)
+from gridpact.markets.bilateral.agents.pricing import (
+    CONTRACT_MIN_WH,
+    SELLERS_MAX,
+    agree_price,
+    clamp_price,
+)
+from gridpact.markets.bilateral.contracts import NO_DEALS
+from gridpact.markets.bilateral.offers import (
+    ACCEPTANCES,
+    BINDING_OFFERS,
+    ContractOffer,
+    list_open_offers,
+)
+from gridpact.markets.bilateral.rules import price_band
+from gridpact.markets.bilateral.terms import ContractBody, Deal, SlotDeals
+from gridpact.operations.agents.contract import AgentContext, MarketAgent
+from gridpact.operations.agents.instructions import Cents, PriceLimits, convert_cents
+from gridpact.operations.agents.quoting import StandingLimits
+from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
+from gridpact.operations.view import LedgerView
+
+REVIEWS = 12
+"""Number of equal parts of the time before a day's first gate; offers are read after each."""
+
+
+class ContractInstructions(PriceLimits, frozen=True, kw_only=True):
+    """The instructions for bilateral contracts."""
+
+    contract_percent: Annotated[int, Meta(ge=0, le=100)] = 50
+    """Share of the forecast to contract. A shortfall costs damages; with 0, all is shared."""
+    asking_price: Cents | None = None
+    """Price of your offers in cents per kWh, but at least `sell_above`; by default, the middle of
+    the price range."""
+    sell_to: tuple[Name, ...] = ()
+    """Ids of the only members who may accept your offers; by default, all may."""
+    buy_from: tuple[Name, ...] = ()
+    """Ids of the only members whose offers you accept; by default, all."""
+    prefer: tuple[Name, ...] = ()
+    """Ids of members whose offers you accept first, in this order, even if others are cheaper."""
+
+
+_Context = AgentContext[ContractInstructions]
+
+
+class _Candidate(NamedTuple):
+    """An acceptable offer. The smallest is accepted first."""
+
+    preference: int
+    price_micro_per_kwh: int
+    lot: int
+    seller: str
+    nonce: int
+
+
+def plan_contracts(context: _Context) -> Iterator[Step]:
+    """Offer and accept contracts for each day whose first gate is still open."""
+    for plan in list_plans(context.view, context.market):
+        first = context.slots.get(plan.day.start_s)
+        if first is None or first.phase is not Phase.OPEN:
+            continue
+        opened_s, gate_s = plan.day.get_moved_s(Phase.OPEN), plan.compute_gate_s(plan.day.start_s)
+        yield from _report_unknown_members(context, opened_s)
+        yield from _offer(context, plan)
+        # Sellers on other computers get the first part of the time to publish their offers.
+        review_s = max(1, (gate_s - opened_s) // REVIEWS)
+        reviews = (context.now_s - opened_s) // review_s
+        if reviews > 0:
+            yield from _accept(context, plan)
+        if reviews + 1 < REVIEWS:
+            yield Wake(opened_s + (reviews + 1) * review_s)
+
+
+def _report_unknown_members(context: _Context, since_s: int) -> Iterator[Overdue]:
+    instructions = context.instructions
+    for name in sorted({*instructions.sell_to, *instructions.buy_from, *instructions.prefer}):
+        party = context.view.party(name)
+        if party is None or not party.roles & Role.MEMBER:
+            what = f"find the member {name}, whom the instructions of {context.member} name"
+            yield Overdue(what, since_s, context.member)
+
+
+def _offer(context: _Context, plan: DayPlan) -> Iterator[Request]:
+    """Publish the day's offer, unless the member has made one."""
+    instructions, market, first_s = context.instructions, context.market.market, plan.day.start_s
+    lowest = StandingLimits.from_instructions(instructions).sell_above_micro_per_kwh
+    key = position_key(BINDING_OFFERS, context.member, market, first_s)
+    band = _find_common_band(context, plan)
+    if lowest is None or not band or lowest > band[-1] or context.view.get(key, BindingOffers):
+        return
+    energy_wh = _list_uncontracted_wh(context, plan, Side.OFFER)
+    if sum(energy_wh) < CONTRACT_MIN_WH:
+        return
+    if instructions.asking_price is None:
+        price = agree_price(band[0], band[-1], band)
+    else:
+        price = convert_cents(instructions.asking_price)
+    price = clamp_price(max(price, lowest), band)
+    body = ContractOffer(market, first_s, len(energy_wh), Side.OFFER, price, sum(energy_wh))
+    offered = OfferedEnergy(energy_wh, list(instructions.sell_to))
+    yield Request(Kind.BINDING_OFFER, body, offered, f"offer a contract for {plan.day.day}")
+
+
+def _accept(context: _Context, plan: DayPlan) -> Iterator[Request]:
+    """Accept the best offer not yet tried. One at a time, so that the demand is never exceeded."""
+    accepted = _list_accepted(context.view, context.member, plan)
+    if len(accepted) >= ACCEPTANCES_MAX or _is_pending(context.view, accepted):
+        return
+    tried = {(offer.seller, offer.offer_nonce) for offer in accepted}
+    offers = [c for c in _list_candidates(context, plan) if (c.seller, c.nonce) not in tried]
+    bought = (deal for s in plan.starts for deal in _list_deals(context, s, Side.BID))
+    if not offers or len({deal.contract for deal in bought}) >= SELLERS_MAX:
+        return
+    energy_wh = _list_uncontracted_wh(context, plan, Side.BID)
+    if sum(energy_wh) < CONTRACT_MIN_WH:
+        return
+    best = min(offers)
+    # The barrier serves buyers by this time and then by id, so without a lot m1 would always win.
+    submitted_ms = context.now_s * MS_PER_S + _draw_lot(plan, context.member) % MS_PER_S
+    yield Request(
+        Kind.ACCEPT_OFFER,
+        ContractBody(context.market.market, plan.day.start_s, submitted_ms),
+        Acceptance(best.seller, best.nonce, best.price_micro_per_kwh, energy_wh),
+        f"accept an offer for {plan.day.day}",
+    )
+
+
+def _list_candidates(context: _Context, plan: DayPlan) -> Iterator[_Candidate]:
+    instructions, view, member = context.instructions, context.view, context.member
+    highest = StandingLimits.from_instructions(instructions).buy_below_micro_per_kwh
+    if highest is None:
+        return
+    order, band = instructions.prefer, _find_common_band(context, plan)
+    for seller in set(instructions.buy_from or view.holders(Role.MEMBER)) - {member}:
+        for offer in list_open_offers(view, seller, context.market.market, plan.day.start_s):
+            price = offer.price_micro_per_kwh
+            if offer.side == Side.OFFER and price <= highest and price in band:
+                preference = order.index(seller) if seller in order else len(order)
+                lot = _draw_lot(plan, member, seller)
+                yield _Candidate(preference, price, lot, seller, offer.nonce)
+
+
+def _draw_lot(plan: DayPlan, *members: str) -> int:
+    """Return a tie-break that differs from day to day."""
+    return int.from_bytes(sha256("/".join((plan.day.day, *members)).encode()), "big")
+
+
+def _find_common_band(context: _Context, plan: DayPlan) -> range:
+    bands = [price_band(context.slots[start_s].tariff) for start_s in plan.starts]
+    return range(max(band.start for band in bands), min(band.stop for band in bands))
+
+
+def _list_uncontracted_wh(context: _Context, plan: DayPlan, side: Side) -> list[int]:
+    """Return the energy of each slot that the member still wants to contract on one side."""
+    sign, percent = 1 if side == Side.OFFER else -1, context.instructions.contract_percent
+    uncontracted_wh = []
+    for start_s, net_wh in context.forecast_net_wh(plan.starts).items():
+        contracted_wh = sum(deal.energy_wh for deal in _list_deals(context, start_s, side))
+        uncontracted_wh.append(max(0, sign * net_wh * percent // 100 - contracted_wh))
+    return uncontracted_wh
+
+
+def _list_deals(context: _Context, start_s: int, side: Side) -> list[Deal]:
+    key = position_key("deals", context.member, context.market.market, start_s)
+    deals = (context.view.get(key, SlotDeals) or NO_DEALS).deals
+    return [deal for deal in deals if deal.side == side]
+
+
+def _list_accepted(view: LedgerView, member: str, plan: DayPlan) -> list[AcceptedOffer]:
+    key = position_key(ACCEPTANCES, member, plan.market.market, plan.day.start_s)
+    return (view.get(key, AcceptedOffers) or AcceptedOffers([])).offers
+
+
+def _is_pending(view: LedgerView, accepted: list[AcceptedOffer]) -> bool:
+    return any(offer.phase == view.phase for offer in accepted)
+
+
+def watch_acceptances(context: Context) -> Hashable:
+    """Return a value that changes when the result of the member's acceptance is known."""
+    view, plans = context.view, list_plans(context.view, context.market)
+    by_day = (_list_accepted(view, context.party, plan) for plan in plans)
+    return tuple((len(offers), _is_pending(view, offers)) for offers in by_day if offers)
+
+
+AGENT = MarketAgent(ContractInstructions, plan_contracts, polls=True, watch=watch_acceptances)

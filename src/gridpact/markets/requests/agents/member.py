@@ -1,0 +1,73 @@
+"""The agent of a real member in the request market: it requests its demand and answers calls."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator
+from typing import Annotated
+
+from msgspec import Meta
+
+from gridpact.core.model import Phase, Side
+from gridpact.core.units import MS_PER_S
+from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.timetable import list_plans
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.markets.requests.agents.pricing import choose_offer_price
+from gridpact.markets.requests.rules import request_rules
+from gridpact.markets.requests.suggested_price import band_of
+from gridpact.markets.requests.terms import (
+    KEY_PREFIXES,
+    Asked,
+    RequestBody,
+    RequestPayload,
+    SupplyCall,
+    call_key,
+)
+from gridpact.operations.agents.contract import AgentContext, MarketAgent
+from gridpact.operations.agents.instructions import PriceLimits
+from gridpact.operations.agents.quoting import StandingLimits
+from gridpact.operations.duty import Context, Request
+
+
+class RequestInstructions(PriceLimits, frozen=True, kw_only=True):
+    """The instructions for energy requests."""
+
+    markup_percent: Annotated[float, Meta(ge=-100, le=100)] = 0
+    """Difference of your offers from the suggested price, in percent. Cheaper offers sell first."""
+
+
+def plan_requests(context: AgentContext[RequestInstructions]) -> Iterator[Request]:
+    """Request the forecast demand of each open slot, and offer the surplus where a call is open."""
+    view, member, market = context.view, context.member, context.market.market
+    calls = {start_s: view.get(call_key(market, start_s), SupplyCall) for start_s in context.slots}
+    unordered = [
+        start_s
+        for start_s, slot in context.slots.items()
+        if (slot.phase is Phase.OPEN or calls[start_s] is not None)
+        and not any(
+            view.get(position_key(prefix, member, market, start_s), Asked)
+            for prefix in KEY_PREFIXES.values()
+        )
+    ]
+    limits = StandingLimits.from_instructions(context.instructions)
+    payer, now_ms = request_rules(context.market).fee_payer, context.now_s * MS_PER_S
+    for start_s, net_wh in context.forecast_net_wh(unordered).items():
+        call, tariff = calls[start_s], context.slots[start_s].tariff
+        limit = limits.choose_price(Side.OFFER if net_wh > 0 else Side.BID, tariff, payer)
+        body = RequestBody(market, start_s)
+        if limit is not None and call is None and net_wh < 0:
+            payload = RequestPayload(-net_wh, limit, now_ms)
+            yield Request(Kind.REQUEST, body, payload, "request energy")
+        elif limit is not None and call is not None and net_wh > 0:
+            factor, band = 1 + context.instructions.markup_percent / 100, band_of(tariff, payer)
+            price = choose_offer_price(call.suggested_micro_per_kwh, factor, limit, band)
+            payload = RequestPayload(net_wh, price, now_ms)
+            yield Request(Kind.SUPPLY_OFFER, body, payload, "answer a call for offers")
+
+
+def watch_gates(context: Context) -> Hashable:
+    """Return a value that changes whenever a gate closes, which may open a call for offers."""
+    return tuple(plan.day.count(Phase.CLOSED) for plan in list_plans(context.view, context.market))
+
+
+AGENT = MarketAgent(RequestInstructions, plan_requests, polls=True, watch=watch_gates)
