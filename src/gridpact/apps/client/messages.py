@@ -29,7 +29,7 @@ class SignedRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     member: Annotated[str, Meta(pattern=r"^[a-z0-9][a-z0-9._-]{0,47}$")]
     """The member's id on the ledger, such as `m7`."""
     challenge: Annotated[str, Meta(pattern=r"^[0-9a-f]{64}$")]
-    """From `POST /api/member/challenge`."""
+    """The value that `POST /api/member/challenge` returned."""
     signature: Annotated[str, Meta(pattern=r"^[0-9a-f]{128}$")]
     """Ed25519 signature of the request's digest, in hexadecimal."""
 
@@ -53,8 +53,11 @@ class Order(msgspec.Struct, frozen=True):
     number: int
     """The nonce of the order's transaction, by which it is cancelled."""
     side: SideName
+    """A bid buys, and an offer sells."""
     energy_wh: int
+    """Energy in Wh."""
     price_micro_per_kwh: int
+    """Limit price in millionths of the currency per kWh."""
 
 
 class Trade(msgspec.Struct, frozen=True):
@@ -63,7 +66,9 @@ class Trade(msgspec.Struct, frozen=True):
     start_s: int
     """Start of the slot, in Unix seconds."""
     side: SideName
+    """A bid buys, and an offer sells."""
     energy_wh: int
+    """Energy in Wh."""
     amount_nano: int
     """Payment for the energy in billionths of the currency, without the network fee."""
 
@@ -72,6 +77,7 @@ class DayTotals(msgspec.Struct, frozen=True):
     """The member's settled energy and money of one day."""
 
     day: str
+    """The local date, such as `2026-11-01`."""
     bought_wh: int
     """Energy from other members."""
     sold_wh: int
@@ -84,6 +90,7 @@ class Account(msgspec.Struct, frozen=True):
     """A member's balance, instructions, orders and trades."""
 
     member: str
+    """The member's id on the ledger."""
     mechanism: str
     """Design of the market, such as `auction`."""
     balance_nano: int

@@ -15,7 +15,7 @@ import httpx
 import pytest
 from tests.support.node_runs import advance, at, wait_until
 from tests.support.served_site import serving
-from tests.support.trading_community import found, run
+from tests.support.trading_community import day_file, found, run
 
 from gridpact import MemberClient
 from gridpact.apps.client.server import Server
@@ -79,6 +79,20 @@ def test_a_member_reads_its_orders_trades_and_balance(market):
     assert {(trade.side, trade.start_s) for trade in account.trades} >= {("bid", at(1, 9))}
     assert (account.balance_nano, account.days) == (0, [])
     assert account.reserved_nano > 0
+
+
+def test_the_account_sums_each_settled_day(tmp_path):
+    folder = found(tmp_path, "auction", "--term", "wait=2h").folder
+    advance(folder, at(2, 1), office_agents(folder, unlock(folder / KEY)))
+    run("community", "import", folder, day_file(tmp_path))
+    advance(folder, at(2, 3))
+    run("meter", "key", tmp_path / "sun.key")
+    run("community", "key", folder, "--member", "m2", "--public-key", tmp_path / "sun.key")
+    with serving(community_site(folder)) as server:  # Reading needs no running node.
+        account = MemberClient(server.address, "m2", tmp_path / "sun.key").fetch_account()
+    (totals,) = account.days
+    assert (totals.day, totals.bought_wh, totals.sold_wh) == ("2026-11-01", 0, 16_000)
+    assert account.balance_nano == totals.amount_nano > 0
 
 
 def test_a_signed_request_is_valid_once(market):
