@@ -55,4 +55,4 @@ def test_first_steps_of_a_trading_community(tmp_path):
 
     follow("tutorials/first-trades.md", tmp_path, run_with_check_code)
     issued = (tmp_path / "sonnfeld/documents/2024-06/issued.json").read_text("utf-8")
-    assert "Energy bought by contract" in issued
+    assert "Energy bought, from your orders" in issued

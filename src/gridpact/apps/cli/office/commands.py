@@ -340,7 +340,7 @@ def forget(
         typer.echo(f"forgot {name} in the office's records, and closed the account")
         typer.echo(
             "! each validator, this one too, still has the data. One at a time, stop it and run: "
-            f"gridpact forget {erasure.member} FOLDER/ledger"
+            f"gridpact forget {erasure.member} FOLDER/ledger --seed 0"
         )
     if erasure.documents:
         typer.echo(

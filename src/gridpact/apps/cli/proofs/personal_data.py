@@ -46,7 +46,7 @@ def forget(
     ledger: LedgerArgument,
     seed: Annotated[
         int, typer.Option(help="The scenario's seed, from which the operator's key derives.")
-    ] = 0,
+    ],
     delete: Annotated[
         bool,
         typer.Option(
@@ -58,7 +58,8 @@ def forget(
 
     Orders, readings, bill lines, salts and the secret are deleted. Transaction envelopes,
     commitments and yearly totals remain. This works on simulated ledgers, whose keys derive from
-    the scenario's seed, and on a stopped validator once a community has closed the account.
+    the scenario's seed, and on a stopped validator once a community has closed the account; there
+    the seed is not used.
 
     Example: `gridpact forget h0-a-008 out/demo/ledger --seed 7`
     """
