@@ -7,7 +7,8 @@ from collections.abc import Iterable, Sequence
 from gridpact.core.codec import Wire
 from gridpact.core.model import PRICE_AUTHORITY, Party
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.ledger.rules.keys import claim_key, party_key
+from gridpact.ledger.rules.keys import claim_key, metering_key, party_key
+from gridpact.ledger.rules.meters import service_key
 from gridpact.node import EnginePort
 from gridpact.operations.view import LedgerView
 
@@ -30,11 +31,13 @@ class RemoteView(LedgerView):
     def __init__(self, genesis: Genesis, members: Sequence[str]) -> None:
         super().__init__(genesis)
         self._members = sorted(members)
+        # Meters are registered before a duty first reads them, and each read costs a round trip.
+        self._fixed = {key(name) for name in members for key in (metering_key, service_key)}
         self._values: dict[str, Wire | None] = {}
 
     def clear(self) -> None:
-        """Forget all entries, because the ledger has changed."""
-        self._values.clear()
+        """Forget the entries that a transaction may have changed."""
+        self._values = {key: self._values[key] for key in self._values.keys() & self._fixed}
 
     async def fetch(self, engine: EnginePort, keys: Iterable[str]) -> None:
         """Read the entries that are not yet known, in one request."""
