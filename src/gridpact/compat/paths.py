@@ -167,6 +167,7 @@ MOVED = {
     "day.opening": "simulation.runner.genesis",
     "day.players": "simulation.runner.market_agents",
     "day.retrace": "simulation.runner.carbon_audit",
+    "day.slot_carbon": "operations.carbon_tracing",
     "day.standing": "simulation.runner.standing_limits",
     "day.stored_lines": "simulation.runner.stored_results",
     "errors": "core.errors",
