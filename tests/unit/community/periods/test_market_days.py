@@ -92,9 +92,7 @@ def test_the_invoices_are_as_previewed_and_verify_offline(folder):
     assert {line.vat.category for line in credit_note.lines} == {"O"}
     text = read_text(folder, invoice)
     assert "Not charged here, for comparison only: 32 kWh from the grid, about €10.24." in text
-    uses = (Office.open(folder).entries[f"use/m3/2026-11-{number}"].value for number in (29, 30))
-    retired_kwh = sum(sum(use.retired_wh) for use in uses) / 1000
-    assert f"Green certificates retired for you: {retired_kwh:g} kWh of 48 kWh consumed." in text
+    assert "Green certificates retired for you: 16 kWh of 48 kWh consumed." in text
     assert "CO2 of your consumption" in text
     for document in (invoice, credit_note):
         path = find_pdf(folder, document)
@@ -165,9 +163,8 @@ def test_penalties_have_their_own_document_without_vat(tmp_path):
     net_cents = sum(item.owed_cents for item in documents if item.purpose == "penalties")
     result = compute_result(records, 2026)
     assert sum(row.cents for row in result.rows if row.category == "Penalties") == net_cents
-    assert [row.net_cents for row in result.vat if (row.side, row.category) == ("sales", "O")] == [
-        net_cents
-    ]
+    postings = (row for row in records.journal if row.voucher == penalties.number)
+    assert [(row.credit, row.cents) for row in postings] == [("other_income", penalties.net_cents)]
 
 
 @pytest.mark.parametrize("seed", [1, *(pytest.param(n, marks=pytest.mark.slow) for n in (2, 3))])
