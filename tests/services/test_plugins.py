@@ -60,6 +60,18 @@ def test_a_day_with_market_quotes_and_protocol_of_others(
     assert "audit ok" in call(installed, "audit", tmp_path / "out" / "ledger")
 
 
+def test_a_community_trades_in_a_market_of_others(installed, tmp_path):
+    script = (
+        "import pathlib, sys; from tests.support.contract_days import close_day, found_market;"
+        "lines = close_day(found_market(pathlib.Path(sys.argv[1]), 'sellers-price'));"
+        "print([energy_wh for energy_wh, _ in lines])"
+    )
+    command = [sys.executable, "-c", script, tmp_path]
+    output = subprocess.check_output(command, env=installed, cwd=EXAMPLE.parents[1], text=True)
+    traded_wh, shared_wh = json.loads(output.splitlines()[-1])
+    assert traded_wh + shared_wh == 8 * 300
+
+
 def test_meter_files_in_a_format_of_others(installed: dict[str, str], tmp_path: Path) -> None:
     lines = [
         json.dumps({"time": f"2026-06-01 {hour:02}:00", "huber bezug kwh": hour % 6 / 10})

@@ -239,6 +239,8 @@ from gridpact.markets.blocks.terms import (
     Accepted,
     BestProposal,
     BlockPayload,
+    BlockResults,
+    BlockRun,
     PlacedBlock,
     PlacedOrders,
     PlacedQuotes,
@@ -549,6 +551,7 @@ case(PlacedOrders([PlacedQuotes(12, [QUOTE])], [PlacedBlock(13, BLOCK)]))
 case(BestProposal(90_150_301, [Accepted(0, 3), Accepted(2, 0)]))
 case(SlotOutcome(9, 4, 1_200, 180_000_000, 150_000))
 case(Position(-300, 450))
+case(BlockResults([BlockRun(Side.BID, 3, 2, 1_000)]))
 case(SlotReadings([READING], [msgspec.structs.replace(READING, version=1)]))
 case(SlotBid(12, MICROGRID, 1_080_000_000))
 case(SlotSteps(STEPPED.lower_steps))

@@ -74,5 +74,7 @@ def print_instructions(mechanism: str, given: Mapping[str, Any], *, as_json: boo
         shown = "automatic" if value is None else msgspec.json.encode(value).decode()
         # Keys come from the member, who could put control characters into them.
         name = ascii(key)[1:-1]
-        table.add_row(Text(name), Text(shown), "" if key in given else Text("default", "dim"))
+        table.add_row(
+            Text(name), Text(shown, overflow="fold"), "" if key in given else Text("default", "dim")
+        )
     Console(highlight=False).print(table)

@@ -19,9 +19,11 @@ from gridpact.apps.cli.instructions import (
 )
 from gridpact.apps.cli.options import Json
 from gridpact.apps.cli.output import program
+from gridpact.apps.cli.schedule import print_schedule
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
+    from gridpact.apps.client.member import MemberClient
     from gridpact.apps.meter.settings import Meter
     from gridpact.apps.meter.store import MeterStore
 
@@ -170,10 +172,38 @@ def instruct(
 
     Example: `gridpact meter instruct meter.toml --set sell_above=12`
     """
-    from gridpact.apps.client.member import MemberClient
     from gridpact.apps.meter.settings import read_meter
 
     config = read_meter(file)
+    client, orders = _connect(config, file), config.settings.orders
+    account = client.fetch_account()
+    if changes or source:
+        client.replace_instructions(apply_changes(account.instructions, source, changes or ()))
+        account = client.fetch_account()
+    print_instructions(account.mechanism, account.instructions, as_json=as_json)
+    if orders is not None and orders.as_instructions():
+        typer.echo(f"The price limits in {file} take precedence over these.", err=True)
+
+
+@meter.command()
+def schedule(file: Settings, as_json: Json = False) -> None:
+    """Show when to run your battery, generator or loads, in the markets `microgrid` and `blocks`.
+
+    Example: `gridpact meter schedule meter.toml`
+    """
+    from gridpact.apps.meter.settings import read_meter
+    from gridpact.operations.agents.contract import require_schedule
+
+    config = read_meter(file)
+    account = _connect(config, file).fetch_account()
+    require_schedule(account.mechanism)
+    print_schedule(account.schedule, config.zone, as_json=as_json)
+
+
+def _connect(config: Meter, file: Path) -> MemberClient:
+    """Return a client that signs with the member's own key."""
+    from gridpact.apps.client.member import MemberClient
+
     device, orders = config.device, config.settings.orders
     if device is None or orders is None:
         text = (
@@ -181,14 +211,7 @@ def instruct(
         )
         raise InputError([Problem(str(file), text)])
     passphrase_file = file.parent / orders.passphrase_file if orders.passphrase_file else None
-    client = MemberClient(device.server, device.owner, file.parent / orders.key, passphrase_file)
-    account = client.fetch_account()
-    if changes or source:
-        client.replace_instructions(apply_changes(account.instructions, source, changes or ()))
-        account = client.fetch_account()
-    print_instructions(account.mechanism, account.instructions, as_json=as_json)
-    if orders.as_instructions():
-        typer.echo(f"The price limits in {file} take precedence over these.", err=True)
+    return MemberClient(device.server, device.owner, file.parent / orders.key, passphrase_file)
 
 
 def _open_store(config: Meter, file: Path) -> closing[MeterStore]:

@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.core.codec import Name, tagged_hash
+from gridpact.operations.agents.dispatch import Dispatch
 
 ACCOUNT_PATH = "/api/member/account"
 CHALLENGE_PATH = "/api/member/challenge"
@@ -105,6 +106,8 @@ class Account(msgspec.Struct, frozen=True):
     """Trades in slots that are not yet final."""
     days: list[DayTotals]
     """Totals of the settled slots of each day, before later corrections."""
+    schedule: list[Dispatch]
+    """What to trade and to run from now on, in the markets `microgrid` and `blocks`."""
 
 
 class MemberState(msgspec.Struct, frozen=True):

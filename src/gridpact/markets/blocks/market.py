@@ -17,6 +17,7 @@ from gridpact.markets.blocks.orders import cancel, place_block, place_quotes
 from gridpact.markets.blocks.settlement import clear_slot, divide, propose, residual_wh
 from gridpact.markets.blocks.terms import (
     BestProposal,
+    BlockResults,
     BlockRules,
     PlacedOrders,
     Position,
@@ -24,7 +25,9 @@ from gridpact.markets.blocks.terms import (
     best_key,
 )
 
-_METERED = MeteredMarket(divide, archived=("placed", "positions", "readings", "parts"))
+_METERED = MeteredMarket(
+    divide, archived=("placed", "positions", "readings", "parts", "block-results")
+)
 _STEPS = _METERED.steps(
     (Phase.CLOSED, advance(Phase.CLOSED)),
     (Phase.CLEARED, clear_slot),
@@ -49,6 +52,7 @@ _MECHANISM = Mechanism(
     leaves=(
         Leaf("placed", PlacedOrders, Privacy.OWNED, of_slot, of_a_slot=True),
         Leaf("positions", Position, Privacy.OWNED, of_slot, of_a_slot=True),
+        Leaf("block-results", BlockResults, Privacy.OWNED, of_slot, of_a_slot=True),
         Leaf("proposal", BestProposal, Privacy.PUBLIC),
         Leaf("outcome", SlotOutcome, Privacy.PUBLIC),
     ),

@@ -10,6 +10,7 @@ import msgspec
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import BillLine, Phase, Side, SlotState, Verdict
 from gridpact.core.units import fits_int64, floor_divide, money_nano
+from gridpact.ledger.days.slot_settlement import has_terms
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call
@@ -23,7 +24,9 @@ from gridpact.markets.blocks.clearing import DayClearing, clear_day
 from gridpact.markets.blocks.terms import (
     Accepted,
     BestProposal,
+    BlockResults,
     BlockRules,
+    BlockRun,
     Position,
     ProposalBody,
     SlotOutcome,
@@ -98,6 +101,8 @@ def _clear(draft: Draft, market: Market, starts: range) -> None:
     cleared = clear_day(book.day, accepted)
     if isinstance(cleared, Verdict):
         raise InvariantError(f"the best proposal is refused: {cleared.name}")
+    if best is not None and has_terms(draft, market.market, starts[0]):
+        _store_block_results(draft, market.market, starts, book, accepted)
     sold_wh, unserved_wh = _compute_positions(book, cleared, accepted)
     for slot, start_s in enumerate(starts):
         price = cleared.prices_micro_per_kwh[slot]
@@ -116,6 +121,21 @@ def _clear(draft: Draft, market: Market, starts: range) -> None:
             price if traded_wh else NO_REFERENCE_PRICE,
         )
         draft.put(outcome_key(market.market, start_s), outcome)
+
+
+def _store_block_results(
+    draft: Draft, market: str, starts: range, book: Book, accepted: Sequence[Accepted]
+) -> None:
+    """Record when each accepted block runs, which a member cannot tell from its net positions."""
+    later_slots = {entry.block: entry.later_slots for entry in accepted}
+    runs: dict[str, list[BlockRun]] = {}
+    for index, (block, (owner, _)) in enumerate(zip(book.day.blocks, book.senders, strict=True)):
+        own = runs.setdefault(position_key("block-results", owner, market, starts[block.first]), [])
+        if index in later_slots:
+            size = len(block.energy_wh), sum(block.energy_wh)
+            own.append(BlockRun(block.side, later_slots[index], *size))
+    for key, own in runs.items():
+        draft.put(key, BlockResults(own))
 
 
 def _compute_positions(

@@ -32,6 +32,9 @@ class Quote(Wire, frozen=True):
     """Energy in this slot; 0 for no quote."""
 
 
+NO_QUOTE = Quote(Side.BID, 0, 0)
+
+
 class QuotesPayload(Wire, frozen=True):
     """Independent quotes for consecutive slots, one per slot."""
 
@@ -121,6 +124,25 @@ class Position(Wire, frozen=True):
 
     Metered consumption is settled relative to it, so bidding for more than is needed gains nothing.
     """
+
+
+class BlockRun(Wire, frozen=True):
+    """An accepted block, with the start that the clearing gave it."""
+
+    side: Side
+    later_slots: Natural
+    """Delay of its start, in slots."""
+    slots: Natural
+    energy_wh: Natural
+
+
+class BlockResults(Wire, frozen=True):
+    """The result of a member's blocks with one first slot, in a real market.
+
+    It is absent if the day was cleared without a proposal.
+    """
+
+    accepted: list[BlockRun]
 
 
 def best_key(market: str, start_s: int) -> str:

@@ -10,7 +10,8 @@ trust in a leader; the deposit is the worst-case cost rather than a number chose
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
+from typing import cast
 
 import msgspec
 
@@ -36,6 +37,7 @@ from gridpact.ledger.rules.admission import admit, is_metered
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.keys import position_group, position_key, slot_key
+from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.transactions import (
     BidPayload,
     CancelOrder,
@@ -59,17 +61,17 @@ def clearing_key(market: str, start_s: int) -> str:
     return f"clearing/{market}/{start_s}"
 
 
-def tariffs_of_window(draft: Draft, market: Market, start_s: int) -> list[SlotTariff]:
+def tariffs_of_window(state: StateReader, market: Market, start_s: int) -> list[SlotTariff]:
     """Return the tariffs of the window that begins with a slot that has been opened.
 
     The window covers the following slots of the same billing day that were opened no later than
     this one. This is fixed when the slot opens, so later tariffs cannot invalidate a bid.
     """
-    first = draft.require(slot_key(market.market, start_s), SlotState)
+    first = cast("SlotState", state.get(slot_key(market.market, start_s), SlotState))
     tariffs = [first.tariff]
     while len(tariffs) < PERIODS_MAX:
         at_s = start_s + len(tariffs) * market.slot_length_s
-        slot = draft.get(slot_key(market.market, at_s), SlotState)
+        slot = state.get(slot_key(market.market, at_s), SlotState)
         if (
             slot is None
             or slot.opened_phase > first.opened_phase
@@ -255,10 +257,10 @@ def _keep_best(call: Call, key: str, clearing: Clearing) -> None:
         call.draft.put(key, clearing, salt)
 
 
-def weights_of(rules: BargainRules, bids: dict[str, SlotBid]) -> list[int]:
+def weights_of(rules: BargainRules, bidders: Iterable[str]) -> list[int]:
     """Return the bargaining weight of each bidder."""
     named = {entry.party: entry.weight for entry in rules.weights}
-    return [named.get(owner, 1) for owner in bids]
+    return [named.get(owner, 1) for owner in bidders]
 
 
 def _rank(clearing: Clearing) -> tuple[int, int, bytes]:

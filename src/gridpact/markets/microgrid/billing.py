@@ -14,7 +14,8 @@ from gridpact.ledger.rules.keys import position_group, position_key
 from gridpact.ledger.rules.metered_settlement import Division, Readings, Settling
 from gridpact.ledger.settlement import reading_reference
 from gridpact.ledger.settlement.sharing import exchanged_wh
-from gridpact.markets.microgrid.settlement import Metered, bargain_lines, confirmed_lines
+from gridpact.markets.microgrid.confirmation import confirmed_lines
+from gridpact.markets.microgrid.settlement import Metered, bargain_lines
 
 
 class BargainSettlement(Settling):

@@ -96,16 +96,19 @@ def turbine_of(
 
 
 def storage_of(member: Member, slot_length_s: int) -> Storage:
-    """Return a member's storage, or convert its battery to one with content at the output.
-
-    The smaller of the battery's two power limits applies in both directions.
-    """
+    """Return a member's storage, which by default is its battery."""
     site = site_of(member)
     if site.storage is not None:
         return site.storage
     battery = member.home.battery if member.home is not None else None
-    if battery is None:
-        return NO_STORAGE
+    return NO_STORAGE if battery is None else convert_battery(battery, slot_length_s)
+
+
+def convert_battery(battery: Battery, slot_length_s: int) -> Storage:
+    """Convert a battery to a storage with its content at the output.
+
+    The smaller of the battery's two power limits applies in both directions.
+    """
     power_w = min(battery.charge_w, battery.discharge_w)
     return Storage(
         energy_max_wh=power_w * slot_length_s // SECONDS_PER_HOUR,

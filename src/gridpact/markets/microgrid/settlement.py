@@ -111,7 +111,7 @@ def bargain_lines(
     for owner, reading in metered.items():
         agreement, delivery = agreements.get(owner, NO_AGREEMENT), deliveries[owner]
         received_wh = sum(sent_wh for _, _, sent_wh in incoming[owner])
-        bill = _SlotBill(slot_start_s, [])
+        bill = SlotBill(slot_start_s, [])
         if agreement.transfer_nano:
             bill.add(LineKind.TRANSFER, reference, 0, 0, agreement.transfer_nano)
         bill.add_moved(LineKind.SALE, reference, sum(delivery.sent_wh))
@@ -134,47 +134,8 @@ def bargain_lines(
     return lines
 
 
-def confirmed_lines(
-    *,
-    market: str,
-    slot_start_s: int,
-    tariff: SlotTariff,
-    agreements: Mapping[str, Agreement],
-    metered: Mapping[str, Metered],
-) -> dict[str, list[BillLine]]:
-    """Return the lines of a real market's agreements, for the energy that both meters confirm.
-
-    Transfers and the sellers' compensation are as in `bargain_lines`. Ours: the readings are the
-    export and import of each connection, and only buyers pay the network fee.
-    """
-    reference = f"{market}.{slot_start_s}"
-    bills = {owner: _SlotBill(slot_start_s, []) for owner in agreements}
-    incoming: dict[str, list[tuple[str, int]]] = {owner: [] for owner in agreements}
-    for owner, agreement in agreements.items():
-        if agreement.transfer_nano:
-            bills[owner].add(LineKind.TRANSFER, reference, 0, 0, agreement.transfer_nano)
-        delivery = deliver_export(agreement, metered[owner])
-        for flow, sent_wh in zip(agreement.sales, delivery.sent_wh, strict=True):
-            incoming[flow.counterparty].append((owner, sent_wh))
-            bills[owner].add_missing(f"{reference}/{flow.counterparty}", flow, sent_wh, -1)
-            bills[flow.counterparty].add_missing(f"{reference}/{owner}", flow, sent_wh, 1)
-    for buyer, flows in incoming.items():
-        offered_wh = [sent_wh for _, sent_wh in flows]
-        received_wh = min(metered[buyer].consumed_wh, sum(offered_wh))
-        parts_wh = split_by_largest_remainder(received_wh, offered_wh)
-        for (seller, _), energy_wh in zip(flows, parts_wh, strict=True):
-            # The reference pairs the two lines. Its suffix keeps it from being read as a trade id.
-            flow_id = f"{reference}/{seller}/{buyer}.flow"
-            bills[seller].add_moved(LineKind.SALE, flow_id, energy_wh)
-            bills[buyer].add_moved(LineKind.PURCHASE, flow_id, energy_wh)
-        if received_wh and (fee := tariff.network_fee_micro_per_kwh):
-            fee_nano = money_nano(fee, received_wh)
-            bills[buyer].add(LineKind.NETWORK_FEE, reference, received_wh, 2 * fee, -fee_nano)
-    return {owner: bill.lines for owner, bill in bills.items()}
-
-
 @dataclass(frozen=True, slots=True)
-class _SlotBill:
+class SlotBill:
     """Lines of one microgrid in one slot."""
 
     slot_start_s: int

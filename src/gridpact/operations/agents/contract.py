@@ -23,6 +23,7 @@ from gridpact.ledger.kernel import Privacy, owner_of
 from gridpact.ledger.rules.device_limits import most_wh
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import power_key
+from gridpact.operations.agents.dispatch import Dispatch
 from gridpact.operations.agents.history import SlotEnergy
 from gridpact.operations.agents.instructions import InstructionsType
 from gridpact.operations.duty import Context, Step
@@ -102,6 +103,8 @@ class MarketAgent(Generic[InstructionsType]):
     watch: Callable[[Context], Hashable] | None = None
     """Saves work in an agent that polls: `plan` is then called only when this value has changed or
     one of its `Wake`s is due, besides the occasions of an agent that does not poll."""
+    schedule: Callable[[LedgerView, Market, str], Iterable[Dispatch]] | None = None
+    """Lists what the clearings tell a member to do, in a market that schedules its plants."""
 
 
 def load_agent(mechanism: str) -> MarketAgent[Any]:
@@ -115,3 +118,22 @@ def load_agent(mechanism: str) -> MarketAgent[Any]:
         raise InputError([Problem("market", text)])
     agent: MarketAgent[Any] = load(MARKETS[mechanism].agent)
     return agent
+
+
+def list_schedule(view: LedgerView, member: str, now_s: int) -> list[Dispatch]:
+    """Return the entries of a member's schedule that have not ended, in chronological order."""
+    market = view.genesis.markets[0]
+    read = load_agent(market.mechanism).schedule if MARKETS[market.mechanism].agent else None
+    entries = read(MemberView(view, member), market, member) if read else ()
+    return sorted(entry for entry in entries if entry.end_s > now_s)
+
+
+def require_schedule(mechanism: str) -> None:
+    """Raise InputError if a market does not schedule its members' plants."""
+    if not _has_schedule(mechanism):
+        names = " and ".join(filter(_has_schedule, MARKETS))
+        raise InputError([Problem("market", f"{mechanism} has no schedules; only {names} do")])
+
+
+def _has_schedule(mechanism: str) -> bool:
+    return bool(MARKETS[mechanism].agent) and load_agent(mechanism).schedule is not None

@@ -7,6 +7,7 @@ meaning, because stored instructions must stay readable.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Annotated, Any, TypeVar
 
@@ -83,8 +84,11 @@ def parse_instructions(
     except msgspec.ValidationError as error:
         reason, _, path = str(error).partition(" - at `$.")
         key = path.rstrip("`")
-        if key in table:
-            reason = f"{table[key]!r} is not allowed. {reason}"
+        value: Any = table
+        for part in re.findall(r"\w+", key):  # a path such as blocks[0].power_kw
+            value = value[int(part) if part.isdigit() else part]
+        if not isinstance(value, Mapping) or (key in table and reason.startswith("Expected")):
+            reason = f"{value!r} is not allowed. {reason}"
         raise InputError([Problem(key or "instructions", reason)]) from error
 
 

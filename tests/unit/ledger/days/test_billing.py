@@ -398,10 +398,13 @@ def test_microgrids_are_settled_by_the_meters_at_their_connections():
     # Sun exports the agreed 4 kWh. Bob takes only half of his, which Ann can use.
     bench.deliver({"sun": [4_000], "ann": [-3_600], "bob": [-500]})
     bench.bill_day()
-    assert bench.summarize("bob") == {"purchase traded": (500, TRANSFERS["bob"])}
+    # The agreed gains of 18, 24 and 38 cents shrink to 18, 12 and 33.25, and share 70 cents.
+    assert TRANSFERS == {"ann": -66 * CENT, "bob": -4 * CENT, "sun": 70 * CENT}
+    bob_nano = round((-14 + 70 * 12 / 63.25) * CENT)
+    assert bench.summarize("bob") == {"purchase traded": (500, bob_nano)}
     assert bench.summarize("ann") == {
-        "purchase traded": (3_000, TRANSFERS["ann"]),
-        "purchase shared": (500, -500 * 197_500),
+        "purchase traded": (3_000, round((-84 + 70 * 18 / 63.25) * CENT)),
+        "purchase shared": (500, -500 * 184_496),
     }
     assert all(bench.account(name) == (bench.sum_period(name), 0) for name in bids)
 

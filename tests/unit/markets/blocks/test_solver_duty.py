@@ -17,6 +17,7 @@ from gridpact.markets.blocks.terms import NO_PARENT, BlockPayload, Quote, Quotes
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.signer.keyfile import SigningKey, unlock_with
+from gridpact.operations.overdue import read_overdue_work
 
 
 @pytest.fixture(scope="module")
@@ -52,6 +53,7 @@ def read_traded_wh(folder):
 def test_the_operator_proposes_the_best_blocks(folder):
     assert advance(folder, at(1)) == []
     assert read_traded_wh(folder) == 500
+    assert read_overdue_work(folder) == []
 
 
 def test_a_failing_solver_is_reported_and_the_day_clears_without_blocks(folder, monkeypatch):
@@ -62,3 +64,5 @@ def test_a_failing_solver_is_reported_and_the_day_clears_without_blocks(folder, 
     ]
     assert advance(folder, at(1)) == []
     assert (read_phase(folder, at(1)), read_traded_wh(folder)) == (Phase.CLEARED, 0)
+    overdue = [item.what for item in read_overdue_work(folder)]
+    assert "check the solver: the blocks of 2026-11-01 got no valid result in time" in overdue

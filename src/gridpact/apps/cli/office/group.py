@@ -31,6 +31,7 @@ from gridpact.apps.cli.office.keys import key
 from gridpact.apps.cli.office.meters import meter
 from gridpact.apps.cli.office.pay import pay
 from gridpact.apps.cli.office.remind import remind
+from gridpact.apps.cli.office.schedule import schedule
 from gridpact.apps.cli.office.send import send
 from gridpact.apps.cli.office.terms import terms
 from gridpact.apps.cli.options import Json
@@ -70,6 +71,7 @@ community.command()(books)
 community.add_typer(entry)
 community.command()(forget)
 community.command()(instruct)
+community.command()(schedule)
 community.command()(invite)
 community.command()(backup)
 community.command()(confirm_restore)

@@ -28,7 +28,7 @@ from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Account, Privacy, account_key
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.node.engine.signature_worker import verify_signature
-from gridpact.operations.agents.contract import MemberView, is_visible
+from gridpact.operations.agents.contract import MemberView, is_visible, list_schedule
 from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.instructions import decode_instructions
 from gridpact.operations.overdue import read_market_time_s
@@ -90,7 +90,7 @@ def _authenticate(view: LedgerView, path: str, request: SignedRequest) -> None:
         raise PermissionDeniedException(text)
 
 
-def _build_account(ledger: LedgerView, member: str) -> messages.Account:
+def _build_account(ledger: StoreView, member: str) -> messages.Account:
     view, market = MemberView(ledger, member), ledger.genesis.markets[0].market
     account = view.get(account_key(member), Account) or Account(0, 0, 0, 0)
     instructions = {}
@@ -130,6 +130,7 @@ def _build_account(ledger: LedgerView, member: str) -> messages.Account:
         orders,
         trades,
         days,
+        list_schedule(ledger, member, read_market_time_s(ledger)),
     )
 
 

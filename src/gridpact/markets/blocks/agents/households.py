@@ -8,16 +8,16 @@ import numpy as np
 
 from gridpact.core.model import Phase, Side
 from gridpact.core.model.assets import Window, whole_slots
-from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import Kind, PlaceOrder
+from gridpact.markets.blocks.agents.block_orders import build_block
 from gridpact.markets.blocks.book import book_from
 from gridpact.markets.blocks.clearing import Choice, find_paradoxically_rejected
 from gridpact.markets.blocks.outcome import BlockOutcome, BlockResult, DayResult
 from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
 from gridpact.markets.blocks.solver.model import load_solver
 from gridpact.markets.blocks.terms import (
-    NO_PARENT,
+    NO_QUOTE,
     BlockPayload,
     PlacedOrders,
     ProposalBody,
@@ -41,8 +41,6 @@ if TYPE_CHECKING:
     from gridpact.node.client.submitter import Written
     from gridpact.simulation.agents.home_state import Run
     from gridpact.simulation.runner.outbox import Outbox
-
-NOTHING = Quote(Side.BID, 0, 0)
 
 
 class _BlockLoad(NamedTuple):
@@ -111,11 +109,7 @@ class BlockPlayers(HomePlayers):
             self._population.plan_homes(today.start, today.stop)
 
     def _list_block_loads(self) -> list[_BlockLoad]:
-        """Return a block for each load that can run uninterrupted within the day.
-
-        A rejected load runs on grid energy, so the grid price is its limit. It bids slightly less,
-        so that it never displaces a neighbour who needs the energy immediately.
-        """
+        """Return a block for each load that can run uninterrupted within the day."""
         today, length_s = self._today, self._scenario.slot_length_s
         loads = []
         for row, run, _ in self._population.movable_runs():
@@ -128,17 +122,8 @@ class BlockPlayers(HomePlayers):
                 and self._slots[index].end_s <= window.end_s
             ]
             bands = [band_of(self._prices[index]) for index in candidate_slots]
-            full_wh = run.load.power_w * length_s // SECONDS_PER_HOUR
-            full_slots, rest_wh = divmod(run.remaining_wh, full_wh)
-            energy_wh = [full_wh] * full_slots
-            if rest_wh:
-                energy_wh.append(rest_wh)
-            if len(candidate_slots) < len(energy_wh) or not all(bands):
-                continue
-            limit = min(band[-1] for band in bands) - 1
-            later = len(candidate_slots) - len(energy_wh)
-            order = BlockPayload(Side.BID, limit, energy_wh, later, NO_PARENT)
-            loads.append(_BlockLoad(row, run, candidate_slots[0] - today.start, order))
+            if order := build_block(Side.BID, run.load.power_w, run.remaining_wh, length_s, bands):
+                loads.append(_BlockLoad(row, run, candidate_slots[0] - today.start, order))
         return loads
 
     async def _place(self, loads: Sequence[_BlockLoad]) -> dict[tuple[str, int], _BlockLoad]:
@@ -172,7 +157,7 @@ class BlockPlayers(HomePlayers):
             )
         signed = []
         for member in members:
-            own_quotes = [row.get(member.participant_id, NOTHING) for row in rows]
+            own_quotes = [row.get(member.participant_id, NO_QUOTE) for row in rows]
             if any(quote.energy_wh for quote in own_quotes):
                 signed.append(
                     self._write(

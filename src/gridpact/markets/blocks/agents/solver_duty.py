@@ -9,35 +9,57 @@ from typing import cast
 from gridpact.core.model import Phase, SlotState
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_key
-from gridpact.ledger.rules.timetable import list_plans
+from gridpact.ledger.rules.timetable import DayPlan, list_plans
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.blocks.book import book_from
 from gridpact.markets.blocks.terms import PlacedOrders, ProposalBody, best_key
 from gridpact.markets.requests.suggested_price import band_of
-from gridpact.operations.duty import Context, Job, Request
+from gridpact.operations.duty import Context, Job, Overdue, Request, Step
 
 
-def propose_blocks(context: Context) -> Iterator[Job]:
+def propose_blocks(context: Context) -> Iterator[Step]:
     """Solve each closed day that has block orders and no proposal yet.
 
     Without a proposal, the day clears its single-slot quotes and rejects all blocks.
     """
     view, market = context.view, context.market.market
-    for plan in list_plans(view, context.market):
+    plans = list_plans(view, context.market)
+    for plan in plans:
         starts = plan.list_waiting(Phase.CLEARED)
         if not starts or view.value(best_key(market, starts[0])) is not None:
             continue
-        placed = {}
-        for member in map(owner_of, view.keys("account/")):
-            for index, start_s in enumerate(starts):
-                orders = view.get(position_key("placed", member, market, start_s), PlacedOrders)
-                if orders is not None:
-                    placed[member, index] = orders
+        placed = _read_orders(context, starts)
         if any(orders.blocks for orders in placed.values()):
             slots = [cast("SlotState", view.value(slot_key(market, at_s))) for at_s in starts]
             bands = [band_of(slot.tariff) for slot in slots]
             what = f"select the blocks of {plan.day.day}"
-            yield Job(what, partial(_solve, market, starts[0], placed, bands, what))
+            compute = partial(_solve, market, starts[0], placed, bands, what)
+            yield Job(what, compute, plan.compute_gate_s(starts[0]))
+    cleared = [plan for plan in plans if plan.day.count(Phase.CLEARED)]
+    if cleared and not context.party:
+        yield from _report_unsolved(context, cleared[-1])
+
+
+def _read_orders(context: Context, starts: range) -> dict[tuple[str, int], PlacedOrders]:
+    view, market = context.view, context.market.market
+    return {
+        (member, index): orders
+        for member in map(owner_of, view.keys("account/"))
+        for index, start_s in enumerate(starts)
+        if (orders := view.get(position_key("placed", member, market, start_s), PlacedOrders))
+    }
+
+
+def _report_unsolved(context: Context, plan: DayPlan) -> Iterator[Overdue]:
+    """Report a cleared day whose blocks got no result."""
+    keys = [
+        position_key("block-results", member, plan.market.market, plan.starts[index])
+        for (member, index), orders in _read_orders(context, plan.starts).items()
+        if orders.blocks
+    ]
+    if keys and all(context.view.value(key) is None for key in keys):
+        what = f"check the solver: the blocks of {plan.day.day} got no valid result in time"
+        yield Overdue(what, plan.compute_gate_s(plan.starts[0]), "operator")
 
 
 def _solve(

@@ -8,13 +8,10 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.core.model import MicrogridBid, MicrogridTerms
-from gridpact.core.model.microgrids import GreenStep
 from gridpact.core.units import PERMILLE
+from gridpact.markets.microgrid.agents.bids import build_bid
 from gridpact.markets.microgrid.agents.sites import ForecastError, MicrogridSites
-from gridpact.markets.microgrid.demand_steps import with_steps
 from gridpact.markets.microgrid.settings import (
-    Site,
-    SiteStep,
     bargaining_of,
     in_slot,
     site_of,
@@ -51,30 +48,16 @@ class Data:
     def truth(self, first: int, end: int) -> list[MicrogridBid]:
         """Return the bids of a window with perfect foresight."""
         columns = slice(self.profiles.history + first, self.profiles.history + end)
-        bids = []
-        for row, member in enumerate(self.scenario.members):
-            site = site_of(member)
-            load_wh: list[int] = self.profiles.load_wh[row, columns].tolist()
-            bid = MicrogridBid(
-                load_wh=load_wh,
-                green_demand_wh=_green_wh(site, load_wh, first, end),
-                renewable_wh=self.profiles.pv_wh[row, columns].tolist(),
-                shortage_micro_per_kwh=site.shortage_micro_per_kwh,
-                turbine=site.turbine,
-                storage=storage_of(member, self.scenario.slot_length_s),
+        return [
+            build_bid(
+                site_of(member),
+                storage_of(member, self.scenario.slot_length_s),
+                self.profiles.load_wh[row, columns].tolist(),
+                self.profiles.pv_wh[row, columns].tolist(),
+                first,
             )
-            steps = [
-                GreenStep(_green_wh(step, load_wh, first, end), step.shortage_micro_per_kwh)
-                for step in site.lower_steps
-            ]
-            bids.append(with_steps(bid, steps))
-        return bids
-
-
-def _green_wh(part: Site | SiteStep, load_wh: list[int], first: int, end: int) -> list[int]:
-    """Return the green demand of some slots: the listed values, or else a share of the load."""
-    listed = list(part.green_wh[first:end])
-    return listed or [wh * part.green_permille // PERMILLE for wh in load_wh]
+            for row, member in enumerate(self.scenario.members)
+        ]
 
 
 class Day:

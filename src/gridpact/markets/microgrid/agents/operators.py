@@ -9,23 +9,21 @@ Source: [AEPS22], sections 2 and 4.
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
 from gridpact.core.errors import GridpactError, InvariantError
 from gridpact.core.model import Agreement, MicrogridBid, MicrogridTerms, Phase, Verdict
 from gridpact.core.model.assets import utc_text
-from gridpact.core.model.microgrids import SteppedBid
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import (
-    BidPayload,
     Kind,
     PlaceBid,
     ProposeClearing,
-    SteppedBidPayload,
 )
+from gridpact.markets.microgrid.agents.bids import build_bid_transaction
 from gridpact.markets.microgrid.agents.costs import alone_costs_nano, slot_costs
 from gridpact.markets.microgrid.agents.days import Data, Day
 from gridpact.markets.microgrid.exact import GAP_PPB_DEFAULT
@@ -43,9 +41,8 @@ from gridpact.simulation.runner.market_agents import (
 from gridpact.simulation.runner.unfunded_orders import DryAccounts
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
-    from gridpact.core.codec import Wire
     from gridpact.core.model import (
         Profiles,
         Scenario,
@@ -57,13 +54,6 @@ if TYPE_CHECKING:
     from gridpact.simulation.runner.outbox import Outbox
 
 
-def _build_bid_transaction(body: PlaceBid, bid: MicrogridBid) -> tuple[Kind, PlaceBid, Wire]:
-    """Return kind, body and payload of a bid, with or without steps."""
-    if isinstance(bid, SteppedBid):
-        return Kind.STEPPED_BID, body, SteppedBidPayload(bid)
-    return Kind.BID, body, BidPayload(bid)
-
-
 class MicrogridPlayers:
     """Agents that operate microgrids with their own generation and storage."""
 
@@ -72,6 +62,7 @@ class MicrogridPlayers:
     ) -> None:
         self._data = Data(scenario, profiles, prices)
         self._outbox = outbox
+        self._rules = cast("BargainRules", self.market(scenario).rules)
         self._members = scenario.members
         self._names = [member.participant_id for member in scenario.members]
         self._dry = DryAccounts()
@@ -133,8 +124,9 @@ class MicrogridPlayers:
         forecast_wh = [wh for bid in bids for wh in (bid.renewable_wh[0], -bid.load_wh[0])]
         self.substitute_wh[:, index] = forecast_wh
         bidders = await self._bid(slot, bids)
+        accepted = {self._names[row]: bids[row] for row in bidders}
         await self._outbox.advance(slot, Phase.CLOSED)
-        self._proposal, self._refused = await self._clear(index, [bids[row] for row in bidders])
+        self._proposal, self._refused = await self._clear(index, accepted)
         await self._outbox.advance(slot, Phase.CLEARED)
         keys = [
             position_key("agreements", name, self._outbox.market, slot.start_s)
@@ -152,7 +144,7 @@ class MicrogridPlayers:
         body = PlaceBid(self._outbox.market, slot.start_s)
         verdicts = await self._outbox.send(
             self._outbox.by(
-                self._names[row], *_build_bid_transaction(body, bids[row]), expiry_s=slot.start_s
+                self._names[row], *build_bid_transaction(body, bids[row]), expiry_s=slot.start_s
             )
             for row in order
         )
@@ -160,18 +152,20 @@ class MicrogridPlayers:
         results = zip(order, verdicts, strict=True)
         return [row for row, verdict in results if verdict == Verdict.ACCEPTED]
 
-    async def _clear(self, index: int, bids: Sequence[MicrogridBid]) -> tuple[Proposal | None, str]:
+    async def _clear(
+        self, index: int, bids: Mapping[str, MicrogridBid]
+    ) -> tuple[Proposal | None, str]:
         """Propose a clearing; without one nobody trades in this slot."""
-        from gridpact.markets.microgrid.solver import proposal
+        from gridpact.markets.microgrid.solver.clearing import solve_clearing
 
         if not bids:
             return None, "no bid was accepted"
         try:
-            solved = proposal.propose(self._day.terms(index), bids, [1] * len(bids))
+            solved, left_out = solve_clearing(self._rules, self._day.terms(index), bids)
         except GridpactError as error:
             return None, str(error)
         start_s = self._data.profiles.slots[index].start_s
-        body = ProposeClearing(self._outbox.market, start_s, [])
+        body = ProposeClearing(self._outbox.market, start_s, left_out)
         sent = self._outbox.by_operator(Kind.CLEARING, body, solved.certificate)
         (verdict,) = await self._outbox.send([sent])
         if verdict != Verdict.ACCEPTED:

@@ -12,7 +12,8 @@ import numpy as np
 from gridpact.core.errors import invariant
 from gridpact.core.model import Agreement, MicrogridBid
 from gridpact.core.model.microgrids import GreenStep
-from gridpact.core.units import QUANTITY_MAX, UWH_PER_WH
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.markets.microgrid.agents.bids import compute_content_change_uwh
 from gridpact.markets.microgrid.demand_steps import (
     fit_steps,
     lower_steps,
@@ -105,8 +106,8 @@ class MicrogridSites:
     def follow(self, number: int, agreement: Agreement, charged_wh: int) -> None:
         """Update one storage's content with the agreed discharge and the actual charge."""
         store = self.truth[number].storage
-        gained = store.charge_permille * store.discharge_permille * charged_wh
-        content = self.content_uwh[number] + gained - UWH_PER_WH * agreement.discharge_wh
+        change_uwh = compute_content_change_uwh(store, charged_wh, agreement.discharge_wh)
+        content = self.content_uwh[number] + change_uwh
         inside = store.content_min_uwh <= content <= store.content_max_uwh
         invariant(inside, f"storage {number} would hold {content} micro-Wh")
         self.content_uwh[number] = content

@@ -1,0 +1,31 @@
+"""`community schedule`: what the clearing tells a member to trade and to run."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import Folder, open_office
+from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.schedule import print_schedule
+
+
+def schedule(
+    folder: Folder,
+    member: Annotated[str, typer.Argument(help="Name, number or e-mail address of the member.")],
+    as_json: Json = False,
+) -> None:
+    """Show when a member is to run its battery, generator or loads, in `microgrid` and `blocks`.
+
+    Example: `gridpact community schedule sonnfeld "Ada Moser"`
+    """
+    from gridpact.community.membership.directory import person_named, read_people
+    from gridpact.operations.agents.contract import list_schedule, require_schedule
+    from gridpact.operations.view import EntriesView
+
+    office = open_office(folder, None)
+    require_schedule(office.market.mechanism)
+    person = person_named(read_people(folder), member, "MEMBER")
+    entries = list_schedule(EntriesView(office.genesis, office.entries), person.id, office.now_s())
+    print_schedule(entries, office.settings.zone, as_json=as_json)

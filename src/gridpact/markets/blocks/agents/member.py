@@ -1,0 +1,133 @@
+"""The agent of a real member in the block market: quotes for its forecast, and daily blocks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from datetime import date, datetime
+from itertools import groupby
+from typing import get_args
+
+from gridpact.core.model import FeePayer, Phase, Side, SlotTariff
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.transactions import CancelOrder, Kind, PlaceOrder
+from gridpact.markets.blocks.agents.block_orders import build_block
+from gridpact.markets.blocks.agents.instructions import BlockInstructions, DailyBlock, Weekday
+from gridpact.markets.blocks.terms import (
+    NO_QUOTE,
+    BlockPayload,
+    BlockResults,
+    PlacedOrders,
+    Position,
+    Quote,
+    QuotesPayload,
+)
+from gridpact.markets.requests.suggested_price import band_of
+from gridpact.operations.agents.contract import AgentContext, MarketAgent
+from gridpact.operations.agents.dispatch import Action, Dispatch
+from gridpact.operations.agents.instructions import convert_cents
+from gridpact.operations.agents.quoting import StandingLimits
+from gridpact.operations.agents.standard_profile import W_PER_KW
+from gridpact.operations.duty import Overdue, Request, Step
+from gridpact.operations.view import LedgerView
+
+_Context = AgentContext[BlockInstructions]
+_Day = Mapping[int, SlotTariff]
+"""The tariffs of a day's slots, by start."""
+
+
+def plan_orders(context: _Context) -> Iterator[Step]:
+    """Quote each open day once, and keep its blocks equal to the instructions."""
+    open_slots = [(s, slot.tariff) for s, slot in context.slots.items() if slot.phase == Phase.OPEN]
+    market = context.market.market
+    for _, slots in groupby(open_slots, lambda item: item[1].billing_day):
+        day = dict(slots)
+        keys = {at_s: position_key("placed", context.member, market, at_s) for at_s in day}
+        placed = {s: own for s, key in keys.items() if (own := context.view.get(key, PlacedOrders))}
+        if not any(orders.quotes for orders in placed.values()):
+            yield from _plan_quotes(context, day)
+        yield from _plan_blocks(context, day, placed)
+
+
+def _plan_quotes(context: _Context, day: _Day) -> Iterator[Request]:
+    limits, quotes = StandingLimits.from_instructions(context.instructions), []
+    for start_s, net_wh in context.forecast_net_wh(day).items():
+        side = Side.OFFER if net_wh > 0 else Side.BID
+        price = limits.choose_price(side, day[start_s], FeePayer.BUYER)
+        quotes.append(Quote(side, price, abs(net_wh)) if net_wh and price is not None else NO_QUOTE)
+    if any(quote.energy_wh for quote in quotes):
+        body = PlaceOrder(context.market.market, min(day))
+        yield Request(Kind.SLOT_QUOTES, body, QuotesPayload(quotes), "place the day's quotes")
+
+
+def _plan_blocks(
+    context: _Context, day: _Day, placed: Mapping[int, PlacedOrders]
+) -> Iterator[Step]:
+    market, billing_day = context.market.market, day[min(day)].billing_day
+    weekday = get_args(Weekday)[date.fromisoformat(billing_day).weekday()]
+    missing = []
+    for number, block in enumerate(context.instructions.blocks, 1):
+        if block.days and weekday not in block.days:
+            continue
+        if order := _build_order(context, day, block):
+            missing.append(order)
+        else:
+            what = (
+                f"place block {number} on {billing_day}: its window has too few whole slots, or "
+                "its price is not between the grid's prices"
+            )
+            yield Overdue(what, context.now_s, context.member)
+    for start_s, orders in placed.items():
+        for entry in orders.blocks:
+            if (start_s, entry.block) in missing:
+                missing.remove((start_s, entry.block))
+            else:
+                cancel = CancelOrder(market, start_s, entry.nonce)
+                yield Request(Kind.CANCEL, cancel, what="cancel a block")
+    for start_s, payload in missing:
+        yield Request(Kind.BLOCK_ORDER, PlaceOrder(market, start_s), payload, "place a block")
+
+
+def _build_order(
+    context: _Context, day: _Day, block: DailyBlock
+) -> tuple[int, BlockPayload] | None:
+    """Return the first slot and the payload of a block's order, or None if it has none."""
+    length_s, allowed = context.market.slot_length_s, block.window_minutes
+
+    def is_allowed(start_s: int) -> bool:
+        start = datetime.fromtimestamp(start_s, context.zone)
+        minute = start.hour * 60 + start.minute
+        return minute in allowed and minute + length_s // 60 <= allowed.stop
+
+    # The hour that repeats when the clocks go back can split the window, but a block cannot skip.
+    runs = (list(starts) for is_inside, starts in groupby(day, is_allowed) if is_inside)
+    window = max(runs, key=len, default=[])
+    power_w = round(block.power_kw * W_PER_KW)
+    payload = build_block(
+        Side.BID if block.side == "buy" else Side.OFFER,
+        power_w,
+        # From the energy of a slot, so that rounding it down cannot add a slot to the run.
+        max(1, power_w * length_s // SECONDS_PER_HOUR * block.minutes * 60 // length_s),
+        length_s,
+        [band_of(day[start_s]) for start_s in window],
+        None if block.price is None else convert_cents(block.price),
+    )
+    return None if payload is None else (window[0], payload)
+
+
+def list_schedule(view: LedgerView, market: Market, member: str) -> Iterator[Dispatch]:
+    """Yield the member's net trades and accepted blocks in the slots that are not yet final."""
+    length_s, own = market.slot_length_s, f"{member}/{market.market}/"
+    for key, position in view.scan(f"positions/{own}", Position).items():
+        start_s = int(key.rpartition("/")[2])
+        trade: Action = "sell" if position.net_wh > 0 else "buy"
+        yield Dispatch(start_s, start_s + length_s, trade, abs(position.net_wh))
+    for key, results in view.scan(f"block-results/{own}", BlockResults).items():
+        for block in results.accepted:
+            start_s = int(key.rpartition("/")[2]) + block.later_slots * length_s
+            run: Action = "run load" if block.side == Side.BID else "run generator"
+            yield Dispatch(start_s, start_s + block.slots * length_s, run, block.energy_wh)
+
+
+AGENT = MarketAgent(BlockInstructions, plan_orders, schedule=list_schedule)

@@ -1,0 +1,97 @@
+"""Settlement of a bargain in a real market, for the energy that both meters confirm.
+
+Ours: in [AEPS22] the transfers are due whatever is delivered, and a seller compensates for a
+shortfall. That presumes operators who control their plants. A household's forecast is often wrong,
+so here nobody pays for energy that no meter confirms, and a shortfall only lowers the score.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from gridpact.core.model import Agreement, BillLine, FeePayer, LineKind, SlotTariff
+from gridpact.core.units import floor_divide, money_nano, split_by_largest_remainder
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.markets.microgrid.settlement import Metered, SlotBill, deliver_export
+
+
+def confirmed_lines(
+    *,
+    market: str,
+    slot_start_s: int,
+    tariff: SlotTariff,
+    agreements: Mapping[str, Agreement],
+    metered: Mapping[str, Metered],
+) -> dict[str, list[BillLine]]:
+    """Return the lines of the agreements, given the export and import of each connection."""
+    reference = f"{market}.{slot_start_s}"
+    bills = {owner: SlotBill(slot_start_s, []) for owner in agreements}
+    incoming: dict[str, list[tuple[str, int]]] = {owner: [] for owner in agreements}
+    for owner, agreement in agreements.items():
+        delivery = deliver_export(agreement, metered[owner])
+        for flow, sent_wh in zip(agreement.sales, delivery.sent_wh, strict=True):
+            incoming[flow.counterparty].append((owner, sent_wh))
+    sold_wh = dict.fromkeys(agreements, 0)
+    for buyer, flows in incoming.items():
+        offered_wh = [sent_wh for _, sent_wh in flows]
+        received_wh = min(metered[buyer].consumed_wh, sum(offered_wh))
+        parts_wh = split_by_largest_remainder(received_wh, offered_wh)
+        for (seller, _), energy_wh in zip(flows, parts_wh, strict=True):
+            # The reference pairs the two lines. Its suffix keeps it from being read as a trade id.
+            flow_id = f"{reference}/{seller}/{buyer}.flow"
+            bills[seller].add_moved(LineKind.SALE, flow_id, energy_wh)
+            bills[buyer].add_moved(LineKind.PURCHASE, flow_id, energy_wh)
+            sold_wh[seller] += energy_wh
+        sold_wh[buyer] -= received_wh
+        if received_wh and (fee := tariff.network_fee_micro_per_kwh):
+            fee_nano = money_nano(fee, received_wh)
+            bills[buyer].add(LineKind.NETWORK_FEE, reference, received_wh, 2 * fee, -fee_nano)
+    for owner, amount_nano in confirm_transfers(tariff, agreements, sold_wh).items():
+        if amount_nano:
+            bills[owner].add(LineKind.TRANSFER, reference, 0, 0, amount_nano)
+    return {owner: bill.lines for owner, bill in bills.items()}
+
+
+def confirm_transfers(
+    tariff: SlotTariff, agreements: Mapping[str, Agreement], sold_wh: Mapping[str, int]
+) -> dict[str, int]:
+    """Return the transfers for the confirmed energy; they sum to zero, and + is received.
+
+    Confirmed energy is first valued at the grid's prices. What buyers then pay more than sellers
+    get is the gain from trade, which is split in proportion to the confirmed part of each member's
+    agreed gain. With full delivery these are the agreed transfers, unless one of them leaves a
+    member worse off than the grid by more than its own premium for green energy.
+
+    Args:
+        sold_wh: the confirmed energy of each member; negative if it bought.
+    """
+    total_wh = sum(wh for wh in sold_wh.values() if wh > 0)
+    if not total_wh:
+        return {}
+    feed_in, retail = price_limits(FeePayer.BUYER, tariff)
+
+    def value_nano(net_wh: int) -> int:
+        return money_nano(feed_in if net_wh > 0 else retail, net_wh)
+
+    agreed_total_wh = sum(flow.energy_wh for own in agreements.values() for flow in own.sales)
+    amounts, claims = {}, []
+    for owner, own in agreements.items():
+        agreed_wh = sum(flow.energy_wh for flow in own.sales)
+        agreed_wh -= sum(flow.energy_wh for flow in own.purchases)
+        # A member that trades nothing has a share of the gain too, which follows the whole slot.
+        part, whole = (sold_wh[owner], agreed_wh) if agreed_wh else (total_wh, agreed_total_wh)
+        gain_nano = floor_divide(
+            (own.transfer_nano - value_nano(agreed_wh)) * abs(part), abs(whole)
+        )
+        premium_max_nano = 0
+        if own.purchases:
+            # All flows to a buyer have one compensation: the retail price plus its premium.
+            premium = own.purchases[0].compensation_micro_per_kwh - tariff.retail_micro_per_kwh
+            premium_max_nano = money_nano(premium, -sold_wh[owner])
+        amounts[owner] = value_nano(sold_wh[owner]) - min(max(0, -gain_nano), premium_max_nano)
+        claims.append(max(0, gain_nano))
+    if not any(claims):
+        claims = [abs(sold_wh[owner]) for owner in agreements]
+    # The gain is positive, because this market accepts only tariffs that leave a price band.
+    shares = split_by_largest_remainder(-sum(amounts.values()), claims)
+    return {owner: amounts[owner] + share for owner, share in zip(amounts, shares, strict=True)}

@@ -1,0 +1,34 @@
+"""The rules that a community chooses for its microgrid market when it is founded."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, cast
+
+from msgspec.structs import replace
+
+from gridpact.core.units import MICRO_PER_CURRENCY
+from gridpact.markets.microgrid.rules import BargainRules, BargainWeight
+
+if TYPE_CHECKING:
+    from gridpact.energy.tables.toml_table import TableReader
+    from gridpact.ledger.rules.genesis import Market
+
+_PRICE_MAX = 10 * MICRO_PER_CURRENCY
+"""Highest price in the rules; a bid's energy times this price must stay within 64 bits."""
+_WEIGHT_MAX = 10**6
+
+
+def read_community_rules(market: Market, table: TableReader) -> Market:
+    """Return the market with the given price limits and bargaining weights."""
+    rules, listed = cast("BargainRules", market.rules), table.table("weights")
+    weights = []
+    for member in sorted(listed.names()):
+        if not re.fullmatch("m[1-9][0-9]{0,8}", member):
+            listed.problem(member, "is not a member's id; the member table's first row is m1")
+        weights.append(BargainWeight(member, listed.integer(member, 1, _WEIGHT_MAX)))
+    price_max = table.integer(
+        "price_max_micro_per_kwh", 1, _PRICE_MAX, default=rules.price_max_micro_per_kwh
+    )
+    end = table.integer("end_micro_per_kwh", 0, _PRICE_MAX, default=rules.end_micro_per_kwh)
+    return replace(market, rules=BargainRules(rules.gap_ppb, price_max, end, weights))
