@@ -375,8 +375,8 @@ def test_the_order_inside_a_phase_does_not_matter() -> None:
         [bench.correct("sun", 0, 7)],
         [bench.official("roof", day=day)],
     ]
-    barrier = [bench.tariff(first_s=SLOT * 2, market="lv2")]
-    barrier.append(bench.phase(SlotPhase.OPEN, first_s=SLOT * 2, market="lv2"))
+    barrier = [bench.tariff(first_s=SLOT * 3, market="lv2")]
+    barrier.append(bench.phase(SlotPhase.OPEN, first_s=SLOT * 3, market="lv2"))
     roots = set()
     for seed in range(6):
         chances, left = Random(seed), [list(row) for row in by_sender]

@@ -270,9 +270,10 @@ class DayWriter:
             mine = part(load=(load_wh, load_wh * IMPORT_MG_PER_KWH))
             parts.append(mine)
             seen_wh = load_wh + (chance.random() < 0.1)
-            meter = f"{owner}.meter"
             self.send(
-                bench.reading(owner, seen_wh, sender=meter, version=60, slot_s=first_s),
+                # Both report, because the metering operator outranks the meter that names it.
+                bench.reading(owner, seen_wh, version=60, slot_s=first_s),
+                bench.reading(owner, seen_wh, sender=METERING, version=60, slot_s=first_s),
                 *(
                     bench.member_carbon(
                         owner, told, sender=sender, first_s=first_s, submitted_ms=time

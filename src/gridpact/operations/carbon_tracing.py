@@ -59,7 +59,8 @@ class Connections(Wire, frozen=True):
         net_w = -np.array(net_wh, dtype=np.float64).T * w_per_wh
         load_w = np.array(load_wh, dtype=np.float64).T * w_per_wh
         q_var = lagging_q_var(load_w, self.power_factor_permille / 1000)
-        return model.flow(*(load_at_buses(model.network, self.buses, x) for x in (net_w, q_var)))
+        bus_w, bus_var = (load_at_buses(model.network, self.buses, x) for x in (net_w, q_var))
+        return model.flow(bus_w, bus_var)
 
 
 class Mix(NamedTuple):
