@@ -47,7 +47,7 @@ def hand_over_keys(folder):
 @contextmanager
 def run_meters(folder, port, time, *members):
     """Move the market to a time, and run the server and the members' meters there."""
-    run("node", folder, "--until", time)
+    run("community", "advance", folder, time)
     with ExitStack() as stack:
         stack.enter_context(start(folder.parent / "serve.log", "serve", folder, "--port", port))
         wait_until(lambda: is_serving(port))

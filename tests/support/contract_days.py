@@ -38,9 +38,9 @@ def close_day(folder, *, in_time=True):
     Returns:
         The lines of Ada's invoice as (Wh or None, cents).
     """
-    run("node", folder, "--until", "2026-12-01" if in_time else "2026-12-01T03:00")
+    run("community", "advance", folder, "2026-12-01" if in_time else "2026-12-01T03:00")
     run("community", "import", folder, day_file(folder.parent, day(DAY), sun=EXPORT_WH / 1000))
-    run("node", folder, "--until", "2026-12-01T04:00")
+    run("community", "advance", folder, "2026-12-01T04:00")
     run("community", "close", folder, "2026-11")
     documents = folder / "documents" / "2026-11"
     issued = json.loads((documents / "issued.json").read_text("utf-8"))

@@ -40,7 +40,7 @@ from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
 from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingKey, SharingRules, sharing_rules
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written
-from gridpact.node.engine.clock import compute_market_time_s
+from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.signer.keyfile import SigningKey, new_key, public_key
@@ -75,6 +75,13 @@ class Task(NamedTuple):
 def command_line(name: str, folder: Path, *more: object) -> str:
     """Format a `gridpact community` command for a message, quoted for the shell."""
     return shlex.join(["gridpact", "community", name, str(folder), *map(str, more)])
+
+
+def node_command(folder: Path, genesis: Genesis) -> str:
+    """Format the command that runs a community's market, which depends on its clock."""
+    if is_stepped(genesis):
+        return command_line("advance", folder, "DAY")
+    return shlex.join(["gridpact", "node", str(folder)])
 
 
 def create(

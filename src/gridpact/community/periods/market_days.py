@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, cast
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.ledger_days import settled_day
-from gridpact.community.office import MARKET, OFFICE, Task, command_line
+from gridpact.community.office import MARKET, OFFICE, Task, command_line, node_command
 from gridpact.community.readings.gaps import spans_of
 from gridpact.community.readings.staleness import simulate
 from gridpact.core.model import BillLine, Phase
@@ -117,7 +117,7 @@ def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]
 
 
 def _explain(office: Office, reason: str, final: datetime) -> Message:
-    node = shlex.join(["gridpact", "node", str(office.folder)])
+    node = node_command(office.folder, office.genesis)
     return {
         "tariff": Message(
             "The price authority has set no tariff yet. Start its node: `{command}`", command=node

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-import shlex
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from gridpact.community.office import MARKET
+from gridpact.community.office import MARKET, node_command
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.node.engine.clock import is_stepped
 from gridpact.node.rpc import door_path
@@ -36,9 +35,9 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
         first, last = schedule.days[0].day, schedule.days[-1].day
         yield f"not final yet: {first}" + (f" to {last}" if last != first else "")
     if not is_listening(door_path(office.folder)):
-        command = shlex.join(["gridpact", "node", str(office.folder)])
+        command = node_command(office.folder, office.genesis)
         if is_stepped(office.genesis):
-            yield f"the clock stands still; `{command} --until DAY` moves it"
+            yield f"the clock stands still; `{command}` moves it"
         else:
             yield f"! the node is not running; start it: {command}"
     names = {person.id: person.member.name for person in people if not person.is_forgotten}

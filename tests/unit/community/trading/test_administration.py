@@ -47,21 +47,21 @@ def list_metered_days(folder, member):
 
 
 def test_members_join_and_leave_a_running_market(folder):
-    run("node", folder, "--until", day(1))
+    run("community", "advance", folder, day(1))
     table = TABLE.replace(f"{BEN};Verbrauch;;", f"{BEN};Verbrauch;;02.11.2026")
     table += f"Eva Lang;{BEN};Verbrauch;03.11.2026;;\n"
     assert "joins: Eva Lang" in admit(folder, table)
     assert admit(folder, table) == "nothing has changed\n"
-    run("node", folder, "--until", day(3))
+    run("community", "advance", folder, day(3))
     assert list_metered_days(folder, "m3")[-1] == "2026-11-02"
     assert list_metered_days(folder, "m4") == ["2026-11-03"]
 
 
 def test_the_first_day_waits_for_members_and_a_late_member_is_told_its_first_day(tmp_path):
     folder = init(tmp_path)
-    run("node", folder, "--until", "2026-10-31T20:00")
+    run("community", "advance", folder, "2026-10-31T20:00")
     assert "!" not in admit(folder, TABLE.rpartition("Ben")[0])
-    run("node", folder, "--until", "2026-10-31T21:00")
+    run("community", "advance", folder, "2026-10-31T21:00")
     assert "! Ben Kern trades from 2026-11-02" in admit(folder)
     assert [list_metered_days(folder, member) for member in ("m1", "m3")] == [["2026-11-01"], []]
 
@@ -85,12 +85,12 @@ def test_plants_and_buses_come_from_the_table(tmp_path):
 
 def test_terms_change_from_a_day_that_has_not_opened(folder):
     run("community", "terms", folder, "retail=29", "--from", day(5))
-    run("node", folder, "--until", day(1))
+    run("community", "advance", folder, day(1))
     assert "choose 2026-11-02" in reject("terms", folder, "retail=1", "--from", day(1))
     assert "such as 3d" in reject("terms", folder, "retail=1", "wait=soon")
     lines = run("community", "terms", folder, "retail=31", "feed_in=7").splitlines()
     assert lines[1:] == ["from 2026-11-02: retail=31 feed_in=7", "from 2026-11-05: retail=29"]
-    run("node", folder, "--until", day(2))
+    run("community", "advance", folder, day(2))
     office = Office.open(folder)
     slots = (entry.value for entry in office.entries.values() if isinstance(entry.value, SlotState))
     retail = {slot.tariff.billing_day: slot.tariff.retail_micro_per_kwh for slot in slots}
@@ -115,7 +115,7 @@ def test_a_sharing_community_has_no_terms(tmp_path):
 
 
 def test_status_says_whose_job_is_overdue(folder):
-    run("node", folder, "--until", "2026-11-02T23:00")
+    run("community", "advance", folder, "2026-11-02T23:00")
     overdue = "2026-11-02 12:00: import the readings of 2026-11-01; responsible: office"
     assert overdue in run("community", "status", folder)
     run("community", "import", folder, day_file(folder.parent))

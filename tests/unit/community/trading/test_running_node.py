@@ -21,7 +21,7 @@ def test_import_close_backup_export_and_erasure_work_beside_the_node(tmp_path):
     folder = found(tmp_path, "auction", *options, table=table).folder
     # The readings of the day before the market serve only forecasts, and must be erased too.
     run("community", "import", folder, day_file(tmp_path, day(28)))
-    run("node", folder, "--until", day(33))
+    run("community", "advance", folder, day(33))
     with NodeService(folder).in_background():
         wait_until(lambda: is_listening(door_path(folder)))
         run("community", "import", folder, day_file(tmp_path, day(29), sun=0))
@@ -40,5 +40,5 @@ def test_import_close_backup_export_and_erasure_work_beside_the_node(tmp_path):
     [backup] = (tmp_path / "backups").iterdir()
     shutil.copytree(backup, folder)
     run("community", "confirm-restore", folder)
-    run("node", folder, "--until", day(34))
+    run("community", "advance", folder, day(34))
     assert "audit ok" in run("audit", folder / "ledger")

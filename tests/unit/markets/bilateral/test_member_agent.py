@@ -22,7 +22,7 @@ TWO_SELLERS = (
 
 
 def list_noon_deals(folder, member):
-    run("node", folder, "--until", f"{day(DAY - 1)}T18:00")
+    run("community", "advance", folder, f"{day(DAY - 1)}T18:00")
     stored = read_value(folder, position_key("deals", member, MARKET, at(DAY, 12)), SlotDeals)
     return [(d.counterparty, d.price_micro_per_kwh) for d in stored.deals] if stored else []
 
@@ -48,7 +48,7 @@ def test_the_invoice_follows_from_the_accepted_transactions(tmp_path, in_time):
 def test_members_without_instructions_or_history_trade_at_the_middle_of_the_band(tmp_path):
     folder = found_market(tmp_path, "bilateral")
     assert list_noon_deals(folder, "m1") == list_noon_deals(folder, "m3") == [("m2", 175_000)]
-    run("node", folder, "--until", f"{day(DAY - 1)}T23:00")  # a new process repeats nothing
+    run("community", "advance", folder, f"{day(DAY - 1)}T23:00")  # a new process repeats nothing
     assert len(list_accepted(folder, Kind.BINDING_OFFER, "m2")) == 1
     assert len(list_accepted(folder, Kind.ACCEPT_OFFER, "m1")) == 1
 
@@ -74,7 +74,7 @@ def test_instructions_choose_the_counterparty(tmp_path, member, change, deals):
 def test_an_unknown_member_in_the_instructions_is_reported(tmp_path):
     folder = found_market(tmp_path, "bilateral")
     instruct(folder, "m1", "buy_from=['m9']")
-    done = call("node", folder, "--until", f"{day(DAY - 1)}T14:00")
+    done = call("community", "advance", folder, f"{day(DAY - 1)}T14:00")
     assert "find the member m9, whom the instructions of m1 name" in done.out + done.err
 
 

@@ -47,7 +47,7 @@ def test_a_load_is_moved_into_the_sun_and_invoiced(folder):
     )
     instruct(folder, "m2", "plant_kw=9")
     instruct(folder, "m3", "buy=false")
-    run("node", folder, "--until", day(DAY))
+    run("community", "advance", folder, day(DAY))
     schedule = read_schedule("community", "schedule", folder, "m1")
     ((first, end, _, energy_wh),) = [row for row in schedule if row[2] == "run load"]
     assert (first in SUNNY, end - first, energy_wh) == (True, 2, 1000)
@@ -69,7 +69,7 @@ def test_a_load_is_moved_into_the_sun_and_invoiced(folder):
 def test_a_generator_runs_for_buyers_without_instructions(folder):
     block = "{side='sell', power_kw=0.6, minutes=90, start='18:00', end='20:00', price=15}"
     instruct(folder, "m2", f"blocks=[{block}]")
-    run("node", folder, "--until", day(DAY))
+    run("community", "advance", folder, day(DAY))
     assert (18, 20, "run generator", 900) in read_schedule("community", "schedule", folder, "m2")
     assert read_value(folder, slot_key(MARKET, at(DAY, 19)), SlotState).traded_wh == 300
 
@@ -77,10 +77,10 @@ def test_a_generator_runs_for_buyers_without_instructions(folder):
 def test_changed_blocks_replace_the_old_ones_and_a_restart_repeats_nothing(folder):
     kept, other_day = "{power_kw=1, minutes=60}", "{power_kw=2, minutes=60, days=['sun']}"
     instruct(folder, "m1", f"blocks=[{kept}, {{power_kw=3, minutes=60}}]")
-    run("node", folder, "--until", f"{EVE}T13:00")
+    run("community", "advance", folder, f"{EVE}T13:00")
     instruct(folder, "m1", f"blocks=[{kept}, {other_day}, {kept}]")
     for hour in (14, 15):
-        run("node", folder, "--until", f"{EVE}T{hour}:00")
+        run("community", "advance", folder, f"{EVE}T{hour}:00")
     placed = read_value(folder, position_key("placed", "m1", MARKET, at(DAY)), PlacedOrders)
     blocks = [(entry.block.side, entry.block.energy_wh) for entry in placed.blocks]
     assert (len(placed.quotes), blocks) == (1, [(Side.BID, [1000])] * 2)
@@ -90,7 +90,7 @@ def test_changed_blocks_replace_the_old_ones_and_a_restart_repeats_nothing(folde
 @pytest.mark.parametrize("keys", ["price=2", "start='10:30', end='11:30'"])
 def test_a_block_that_cannot_be_placed_is_reported(folder, keys):
     instruct(folder, "m1", f"blocks=[{{power_kw=1, minutes=60, {keys}}}]")
-    call("node", folder, "--until", f"{EVE}T13:00")
+    call("community", "advance", folder, f"{EVE}T13:00")
     assert "place block 1 on 2026-11-30" in call("community", "status", folder).out
     assert len(list_accepted(folder, Kind.SLOT_QUOTES, "m1")) == 1
 

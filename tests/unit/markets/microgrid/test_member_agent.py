@@ -61,10 +61,10 @@ def test_the_manuals_microgrid_gets_a_schedule_and_carries_its_battery_forward(f
     example = write_example(folder.parent, "microgrid.toml")
     run("community", "instruct", folder, "Ada Moser", "--from", example)
     assert "Nothing is scheduled" in run("community", "schedule", folder, "m1")
-    run("node", folder, "--until", f"{day(DAY)}T12:30")
+    run("community", "advance", folder, f"{day(DAY)}T12:30")
     printed = run("community", "schedule", folder, "m1")
     assert printed.startswith("2026-11-30 12:00-13:00  buy")
-    run("node", folder, "--until", f"{day(DAY)}T19:30")
+    run("community", "advance", folder, f"{day(DAY)}T19:30")
     schedule = {row[2]: row[3] for row in read_schedule("community", "schedule", folder, "m1")}
     assert schedule.keys() == {"discharge", "run generator"}
     assert sum(schedule.values()) == 2000  # the generator is cheaper than the grid up to 2.4 kW

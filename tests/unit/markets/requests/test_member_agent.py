@@ -33,6 +33,6 @@ def test_members_without_history_trade_within_their_limits(tmp_path, changes, pr
     instruct(folder, "m3", "trade=false")
     for member, change in changes.items():
         instruct(folder, member, change)
-    run("node", folder, "--until", f"{day(DAY)}T12:00")
+    run("community", "advance", folder, f"{day(DAY)}T12:00")
     slot = read_value(folder, slot_key(MARKET, at(DAY, 12)), SlotState)
     assert (slot.reference_price_micro_per_kwh if slot.traded_wh else None) == price

@@ -412,7 +412,8 @@ def ask(text: str) -> str:
         if sys.stdin.isatty():
             raise
         message = (
-            "cannot prompt without a terminal; give --passphrase-file, or set GRIDPACT_PASSPHRASE"
+            "cannot prompt without a terminal; set GRIDPACT_PASSPHRASE, or give --passphrase-file "
+            "if the command has that option"
         )
         raise InputError([Problem(text.strip(" :"), message)]) from error
 

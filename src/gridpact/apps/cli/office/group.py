@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 import typer
 
 from gridpact.apps.cli.interpretations import read_with_questions
+from gridpact.apps.cli.office.advance import advance
 from gridpact.apps.cli.office.amounts import print_amounts
 from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
 from gridpact.apps.cli.office.books import account, books, invoices
@@ -77,6 +78,7 @@ community.command()(backup)
 community.command()(confirm_restore)
 community.command()(rebuild)
 community.command()(key)
+community.command()(advance)
 community.command()(terms)
 community.command()(meter)
 community.command()(candidate)

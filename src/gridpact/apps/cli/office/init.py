@@ -115,8 +115,8 @@ def init(
         str | None,
         typer.Option(
             metavar="stepped|SPEED",
-            help="Rehearse on a clock that moves only with `gridpact node --until`, or at this "
-            "many times real speed.",
+            help="Rehearse on a clock that moves only with `gridpact community advance`, or at "
+            "this many times real speed.",
             rich_help_panel=_TRADING,
         ),
     ] = None,
@@ -255,6 +255,7 @@ def _parse_speed(text: str | None) -> int | None:
 
 def _describe(folder: Path, founding: Founding, genesis: Genesis) -> Iterator[str]:
     """Describe the new market, and the commands that start its nodes."""
+    from gridpact.community.office import node_command
     from gridpact.community.trading.terms import format_terms
     from gridpact.community.trading.validators import INTRODUCTION, locate_local_validators
 
@@ -265,7 +266,7 @@ def _describe(folder: Path, founding: Founding, genesis: Genesis) -> Iterator[st
         f"in slots of {founding.slot_minutes} min"
     )
     yield "terms: " + " ".join(f"{key}={value}" for key, value in format_terms(terms).items())
-    node = shlex.join(["gridpact", "node", str(folder)])
+    node = node_command(folder, genesis)
     if consortium.candidates:
         yield f"send {folder / 'genesis.json'} and {folder / INTRODUCTION} to the fellow validators"
         yield (

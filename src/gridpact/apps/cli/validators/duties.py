@@ -1,4 +1,4 @@
-"""Start-up of a node's duties and the office's agents, for `gridpact node` and `gridpact serve`."""
+"""Start-up of a node's duties and the office's agents, for `node`, `serve` and `advance`."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ import asyncio
 from datetime import datetime
 from pathlib import Path
 
-from gridpact.apps.cli.office.commands import open_key
+from gridpact.apps.cli.office.commands import open_key, open_office
 from gridpact.community.agents import office_agents
-from gridpact.community.office import LEDGER, SETTINGS, Office
+from gridpact.community.office import LEDGER, SETTINGS, Office, node_command
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
@@ -31,42 +31,40 @@ def build_service(folder: Path, office_key: SigningKey | None) -> NodeService:
     return NodeService(folder, office_agents(folder, office_key))
 
 
-def run_node(folder: Path, until: datetime | None, passphrase_file: Path | None) -> list[str]:
-    """Run a folder's duties, beside its validator if it has one; return the lines to print.
+def run_node(folder: Path) -> None:
+    """Run a folder's duties until a signal arrives, beside its validator if it has one.
 
     Raises:
-        InputError: a key cannot be opened, a node runs already, or `until` does not apply.
+        InputError: a key cannot be opened, a node runs already, or the clock is stepped.
     """
+    _check_no_node_runs(folder)
     is_validator = runs_by_itself(folder / LEDGER)
-    if is_validator and until is not None:
-        text = "a validator runs until it is stopped, since the others need it; omit the option"
-        raise InputError([Problem("--until", text)])
-    if is_listening(door_path(folder)):
-        raise InputError(
-            [Problem(str(folder), "a node runs in this folder already; stop it first")]
-        )
-    has_office = (folder / SETTINGS).is_file()
-    service = build_service(
-        folder, open_key(Office.open(folder), passphrase_file) if has_office else None
-    )
-    if until is not None:
-        return _run_until(service, until)
+    office = Office.open(folder) if (folder / SETTINGS).is_file() else None
+    if office is not None and is_stepped(office.genesis):
+        command = node_command(folder, office.genesis)
+        text = f"the clock of this rehearsal stands still; move it with `{command}`"
+        raise InputError([Problem(str(folder), text)])
+    service = build_service(folder, None if office is None else open_key(office, None))
+    log_as_json()
     if is_validator:
-        log_as_json()
         with service.in_background():
             asyncio.run(serve_home(folder, service.list_overdue))
-        return []
-    with read_ledger(folder / LEDGER) as view:
-        if is_stepped(view.genesis):
-            text = "the clock of this rehearsal stands still; name the day to advance it to"
-            raise InputError([Problem("--until", text)])
-    log_as_json()
-    asyncio.run(run_until_signal(service.run_forever()))
-    return []
+    else:
+        asyncio.run(run_until_signal(service.run_forever()))
 
 
-def _run_until(service: NodeService, until: datetime) -> list[str]:
-    folder = service.folder
+def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | None) -> list[str]:
+    """Run the duties of a stepped rehearsal up to a local time; return the lines to print.
+
+    Raises:
+        InputError: the clock is not stepped, a node runs already, or the key cannot be opened.
+    """
+    office = open_office(folder)
+    if not is_stepped(office.genesis):
+        text = "only the clock of a community founded with `--rehearsal stepped` can be advanced"
+        raise InputError([Problem(str(folder), text)])
+    _check_no_node_runs(folder)
+    service = build_service(folder, open_key(office, passphrase_file))
     with read_ledger(folder / LEDGER) as view:
         terms = get_terms(view, view.genesis.markets[0].market, read_market_time_s(view))
     zone = parse_zone("UTC" if terms is None else terms.time_zone)
@@ -81,3 +79,9 @@ def _run_until(service: NodeService, until: datetime) -> list[str]:
         f"Overdue since {format_time(item.since_s)}: {item.what} ({item.responsible})"
         for item in read_overdue_work(folder)
     ]
+
+
+def _check_no_node_runs(folder: Path) -> None:
+    if is_listening(door_path(folder)):
+        text = "a node runs in this folder already; stop it first"
+        raise InputError([Problem(str(folder), text)])

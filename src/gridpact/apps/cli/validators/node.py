@@ -6,7 +6,6 @@ import asyncio
 import getpass
 import os
 from collections.abc import Coroutine
-from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -30,24 +29,11 @@ signer = typer.Typer(
 
 def node(
     home: Annotated[Path, typer.Argument(help="Folder of a trading community or a validator.")],
-    until: Annotated[
-        datetime | None,
-        typer.Option(
-            formats=["%Y-%m-%d", "%Y-%m-%dT%H:%M"],
-            metavar="DAY",
-            help="Stop when this day begins in market time, or at a time such as "
-            "2026-11-02T12:00. A stepped rehearsal jumps there.",
-        ),
-    ] = None,
-    passphrase_file: Annotated[
-        Path | None,
-        typer.Option(help="File with the passphrase of the office's key, for the members' agents."),
-    ] = None,
 ) -> None:
     """Run a market's duties and agents, or a validator, until it is stopped.
 
-    It logs to standard error. See `gridpact manual running-a-node` and `gridpact manual
-    validators`.
+    It reads passphrases from GRIDPACT_PASSPHRASE or a prompt, and logs to standard error. See
+    `gridpact manual running-a-node` and `gridpact manual validators`.
 
     Example: `gridpact node sonnfeld`, `gridpact node out/devnet/validator-1`
     """
@@ -56,14 +42,11 @@ def node(
     if has_duties(home):
         from gridpact.apps.cli.validators.duties import run_node
 
-        for line in run_node(home, until, passphrase_file):
-            typer.echo(line)
+        run_node(home)
         return
     if not (home / "node.json").is_file():
         text = "holds no validator (node.json expected) and no community that trades"
         raise InputError([Problem(str(home), text)])
-    if until is not None:
-        raise InputError([Problem("--until", "this validator has no duties; omit the option")])
     from gridpact.node.devnet import serve_home
     from gridpact.node.runtime.logs import log_as_json
 

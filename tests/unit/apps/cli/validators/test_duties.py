@@ -67,17 +67,17 @@ def send_behind_a_rejected_transaction(folder):
 
 def test_a_rehearsal_runs_until_a_day_and_says_what_is_overdue(tmp_path):
     folder = found(tmp_path, "auction", "--term", "wait=1d").folder
-    assert run("node", folder, "--until", "2026-11-02T18:00").splitlines() == [
+    assert run("community", "advance", folder, "2026-11-02T18:00").splitlines() == [
         "The market time is 2026-11-02 18:00.",
         "Overdue since 2026-11-02 12:00: import the readings of 2026-11-01 (office)",
     ]
     run("community", "import", folder, day_file(tmp_path, day(1)))
-    assert run("node", folder, "--until", day(3)) == "The market time is 2026-11-03 00:00.\n"
+    assert run("community", "advance", folder, day(3)) == "The market time is 2026-11-03 00:00.\n"
     assert read_phase(folder, at(1)) == Phase.FINAL
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
-    assert "2026-11-03 00:00" in run("node", folder, "--until", day(1))  # time never goes back
+    assert "2026-11-03 00:00" in run("community", "advance", folder, day(1))  # time never goes back
     without_day = call("node", folder)
-    assert (without_day.code, "--until" in without_day.err) == (2, True)
+    assert (without_day.code, "community advance" in without_day.err) == (2, True)
 
 
 def test_a_node_serves_commands_and_survives_kill_and_a_full_disk(tmp_path):
@@ -101,6 +101,7 @@ def test_a_node_serves_commands_and_survives_kill_and_a_full_disk(tmp_path):
 
 def test_a_clock_behind_the_last_block_is_reported(tmp_path, monkeypatch):
     folder = init(tmp_path, "auction", "--rehearsal", 1)
+    assert "--rehearsal stepped" in call("community", "advance", folder, day(1)).err
     now = time.time()
     with monkeypatch.context() as patch:
         patch.setattr(time, "time", lambda: now + 3600)

@@ -1,0 +1,32 @@
+"""`community advance`: move the clock of a stepped rehearsal."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.office.commands import Folder, Passphrase
+
+
+def advance(
+    folder: Folder,
+    until: Annotated[
+        datetime,
+        typer.Argument(
+            formats=["%Y-%m-%d", "%Y-%m-%dT%H:%M"],
+            metavar="DAY",
+            help="Stop when this day begins in market time, or at a time such as 2026-11-02T12:00.",
+        ),
+    ],
+    passphrase_file: Passphrase = None,
+) -> None:
+    """Run a stepped rehearsal up to a day, jumping from one due moment to the next.
+
+    Example: `gridpact community advance sonnfeld 2026-12-01`
+    """
+    from gridpact.apps.cli.validators.duties import advance_rehearsal
+
+    for line in advance_rehearsal(folder, until, passphrase_file):
+        typer.echo(line)
