@@ -76,6 +76,8 @@ def check_bills(bench, metered, limits, own_supplier):
     if own_supplier:
         assert bench.system("grid") == 0
     shares = list_shares(bench)
+    traded_wh = sum(share.bought.traded_wh for own in shares.values() for share in own)
+    assert abs(bench.system("fund")) <= traded_wh * (RETAIL - FEE - FEED_IN), "the fund's risk"
     for index in range(SLOTS):
         needs = [max(0, -limits[name][index]) for name in MEMBERS]
         surpluses = [max(0, limits[name][index]) for name in MEMBERS]

@@ -787,6 +787,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     golden("verdicts.txt", "\n".join([*lines, *text, *more, *days]))
     elsewhere = {Verdict.MEMPOOL_FULL, Verdict.NO_ELECTION}  # by hosts; where nobody is elected
     elsewhere.add(Verdict.DAY_UNBALANCED)  # compared between rules 5 and 6 in test_days.py
+    elsewhere.add(Verdict.CORRECTION_PENDING)  # test_billing.py
     elsewhere |= {Verdict.REFERENCE_BOOKED, Verdict.ACCOUNT_MODE_WRONG}  # test_money, test_meters
     unseen = set(Verdict) - shown - set(verdicts) - set(told_later) - set(told_of_days) - elsewhere
     assert not unseen, f"no row of TABLE shows {', '.join(verdict.name for verdict in unseen)}"

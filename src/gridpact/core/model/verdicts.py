@@ -376,6 +376,8 @@ class Verdict(IntEnum):
     """The member has another role, or trades with its own key whose replacement is not approved."""
     DAY_UNBALANCED = 231
     """A metering point's readings are reported for a member that did not hold it (from rules 6)."""
+    CORRECTION_PENDING = 232
+    """The day's readings, memberships or premiums have changed since it was last billed."""
 
     # 250 and 251: market terms.
     TERMS_WRONG = 250

@@ -168,15 +168,6 @@ def add_up(draft: Draft, days: list[str], part: Callable[[CarbonStatement], int]
     return sums
 
 
-def is_day(text: str) -> bool:
-    """Return whether a text of the form YYYY-MM-DD is a valid date."""
-    try:
-        date.fromisoformat(text)
-    except ValueError:
-        return False
-    return True
-
-
 def final_days(draft: Draft, rules: Rules, first_day: str, last_day: str) -> list[str] | None:
     """Return the ledger's billing days within a range, provided that they are all final.
 

@@ -10,7 +10,7 @@ from gridpact.core.codec import plus
 from gridpact.core.model import CarbonStatement, Metering, Verdict
 from gridpact.core.units import PERMILLE, floor_divide, split_by_largest_remainder
 from gridpact.ledger.allowances.calculation import within_budget
-from gridpact.ledger.allowances.emissions import add_up, emitted_on, final_days, is_day
+from gridpact.ledger.allowances.emissions import add_up, emitted_on, final_days
 from gridpact.ledger.allowances.keys import (
     NO_FLOWS,
     allocation_key,
@@ -37,6 +37,7 @@ from gridpact.ledger.allowances.types import (
 )
 from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
 from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.terms import is_date
 
 RATED = {Basis.OUTPUT, Basis.USE, Basis.HISTORY}
 """Allocation bases that use a rate and reference days."""
@@ -118,7 +119,7 @@ def open_cycle(call: Call | Claimed, body: OpenCycle, _: None) -> Verdict:
         return verdict
     before = call.draft.get(cycle_key(body.scheme, body.cycle - 1), Cycle)
     in_order = body.first_day <= body.last_day
-    if not (in_order and is_day(body.first_day) and is_day(body.last_day)) or (
+    if not (in_order and is_date(body.first_day) and is_date(body.last_day)) or (
         before and body.first_day <= before.last_day
     ):
         return Verdict.CYCLE_DAYS_WRONG
@@ -175,7 +176,7 @@ def apply_open_cycle(claimed: Claimed, body: OpenCycle, _: None) -> Verdict:
 def _is_valid_allocation(allocation: Allocation) -> bool:
     rated = allocation.basis in RATED
     days = allocation.since_day, allocation.until_day
-    return rated == (allocation.rate > 0) and days[0] <= days[1] and all(map(is_day, days))
+    return rated == (allocation.rate > 0) and days[0] <= days[1] and all(map(is_date, days))
 
 
 def _shares(claimed: Claimed, body: OpenCycle) -> Mapping[str, int] | Verdict:

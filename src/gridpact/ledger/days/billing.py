@@ -75,8 +75,8 @@ def bill_day(call: Call, body: BillDay, _: None) -> Verdict:
 def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
     """Put a day on the period's bills, or only its corrections if it was billed before.
 
-    Rejections: DAY_ENDED, DAY_NOT_FINAL, DAY_UNBALANCED if the records of a member with a closed
-    account are missing, BILL_ISSUED, OVERFLOW.
+    Rejections: DAY_ENDED, DAY_NOT_FINAL, DAY_UNBALANCED if the members' records contradict the
+    slots' totals, BILL_ISSUED, OVERFLOW.
     """
     draft, market = claimed.draft, claimed.rules.markets[body.market]
     readings = _read_final_day(draft, market, body.day)
@@ -113,10 +113,19 @@ def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
 
 def is_due(draft: Draft, market: Market, day: str) -> bool:
     """Return whether a day is final and open, and unbilled or changed since it was billed."""
+    return check_billed(draft, market, day) == Verdict.CORRECTION_PENDING
+
+
+def check_billed(draft: Draft, market: Market, day: str) -> Verdict:
+    """Check that the periods' bills have the current result of an open day.
+
+    Rejections: DAY_ENDED, DAY_NOT_FINAL, CORRECTION_PENDING.
+    """
     readings = _read_final_day(draft, market, day)
-    return not isinstance(readings, Verdict) and (
-        _hash_inputs(draft, market.market, readings) != readings.prices.billed_inputs
-    )
+    if isinstance(readings, Verdict):
+        return readings
+    is_current = _hash_inputs(draft, market.market, readings) == readings.prices.billed_inputs
+    return Verdict.ACCEPTED if is_current else Verdict.CORRECTION_PENDING
 
 
 def _read_final_day(draft: Draft, market: Market, day: str) -> DayReadings | Verdict:

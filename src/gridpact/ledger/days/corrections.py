@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from gridpact.core.model import SlotState, SlotTariff
+from gridpact.core.model import FeePayer, SlotState, SlotTariff
 from gridpact.core.units import floor_divide, money_nano
 from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.records import read_by_member
-from gridpact.ledger.days.trading import NO_ENERGY, BillableEnergy, TradedDay, TradedSlot
+from gridpact.ledger.days.trading import NO_ENERGY, BillableEnergy, SlotPrice, TradedDay, TradedSlot
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import slot_key
-from gridpact.ledger.settlement.remainder import match_pro_rata
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.ledger.settlement.remainder import match_pro_rata, price_remainder
 
 
 class Exchange(NamedTuple):
@@ -58,15 +59,15 @@ def divide_day(draft: Draft, market: Market, day: DayReadings) -> DividedDay:
     }
     divided = DividedDay({owner: [] for owner in owners}, {owner: [] for owner in owners})
     for frozen in day.prices.slots:
-        start_s, price = frozen.start_s, frozen.price_micro_per_kwh
+        start_s, payer = frozen.start_s, day.prices.payer
         tariff = draft.require(slot_key(market.market, start_s), SlotState).tariff
         seconds = range(start_s, end_of_slot_s(draft, market, start_s))
         absent = TradedSlot(start_s, *NO_ENERGY, 0, 0, 0, 0)
         records = {owner: by_start.get(owner, {}).get(start_s, absent) for owner in owners}
         settled = {owner: record.energy for owner, record in records.items()}
         latest = {owner: day.correct(owner, seconds, own) for owner, own in settled.items()}
-        before = divide_slot(records, settled, price, tariff)
-        after = before if latest == settled else divide_slot(records, latest, price, tariff)
+        before = divide_slot(records, settled, frozen, tariff, payer)
+        after = before if latest == settled else divide_slot(records, latest, frozen, tariff, payer)
         for owner in owners:
             divided.settled[owner].append(before[owner])
             divided.corrected[owner].append(after[owner])
@@ -76,8 +77,9 @@ def divide_day(draft: Draft, market: Market, day: DayReadings) -> DividedDay:
 def divide_slot(
     records: Mapping[str, TradedSlot],
     energies: Mapping[str, BillableEnergy],
-    price_micro_per_kwh: int | None,
+    frozen: SlotPrice,
     tariff: SlotTariff,
+    payer: FeePayer,
 ) -> dict[str, SlotShare]:
     """Keep the trades that the energies still confirm, and share the rest at the frozen price.
 
@@ -88,7 +90,7 @@ def divide_slot(
         {owner: min(own.bought_wh, energies[owner].need_wh) for owner, own in records.items()},
         {owner: min(own.sold_wh, energies[owner].surplus_wh) for owner, own in records.items()},
     )
-    has_price, price = price_micro_per_kwh is not None, price_micro_per_kwh or 0
+    has_price, price = frozen.price_micro_per_kwh is not None, frozen.price_micro_per_kwh or 0
     received_wh, supplied_wh = match_pro_rata(
         {owner: own.need_wh - bought_wh[owner] for owner, own in energies.items()},
         {
@@ -96,6 +98,11 @@ def divide_slot(
             for owner, own in energies.items()
         },
     )
+    # The frozen price covers as much energy as the slot had when it was settled. Without this
+    # limit, a trade of one Wh in an otherwise empty slot would price a correction of any size.
+    if (added_wh := sum(supplied_wh.values()) - frozen.shared_wh) > 0:
+        band, covered_nano = price_limits(payer, tariff), money_nano(price, frozen.shared_wh)
+        price = price_remainder(band, frozen.shared_wh, covered_nano, added_wh)
     return {
         owner: SlotShare(
             tariff,

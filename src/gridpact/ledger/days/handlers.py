@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from gridpact.core.model import Role
-from gridpact.ledger.days import billing, invoices, member_keys, memberships, readings, records
+from gridpact.ledger.days import billing, ending, invoices, member_keys, memberships, readings
 from gridpact.ledger.days.trading import DayPrices, TradedDay
 from gridpact.ledger.days.types import (
     CommunityDay,
@@ -37,7 +37,7 @@ DAY_KINDS: dict[int, KindRule] = {
         Role.OPERATOR, invoices.issue_documents, effect=invoices.apply_documents, rank=98, since=5
     ),
     Kind.END_DAY: KindRule(
-        Role.OPERATOR, records.end_day, effect=records.apply_end, rank=99, since=5
+        Role.OPERATOR, ending.end_day, effect=ending.apply_end, rank=99, since=5
     ),
     Kind.REQUEST_KEY: KindRule(
         Role.OPERATOR | Role.VALIDATOR | Role.MEMBER,
@@ -63,13 +63,7 @@ DAY_LEAVES = (
     Leaf("marks", DayMarks, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("member-day", MemberDay, Privacy.OWNED, of_slot, of_a_slot=True),
     Leaf("day", CommunityDay, Privacy.PUBLIC),
-    Leaf(
-        "traded-day",
-        TradedDay,
-        Privacy.OWNED,
-        of_slot,
-        keeps_open=lambda day: bool(day.has_membership),
-    ),
+    Leaf("traded-day", TradedDay, Privacy.OWNED, of_slot, keeps_open=TradedDay.is_needed),
     Leaf("day-prices", DayPrices, Privacy.PUBLIC),
     Leaf("issued", Issued, Privacy.OWNED, of_kind),
     Leaf("documents", DocumentCount, Privacy.PUBLIC),

@@ -11,6 +11,7 @@ from gridpact.ledger.days.types import (
     count_key,
     issued_key,
 )
+from gridpact.ledger.kernel import account_key
 from gridpact.ledger.rules.interfaces import Call, Claimed
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.postings import SlotPostings
@@ -28,7 +29,7 @@ def issue_documents(call: Call, body: IssueDocuments, payload: Issued) -> Verdic
 def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> Verdict:
     """Post the charges to the bill and close it with its invoices and credit notes.
 
-    Rejections: BILL_ISSUED, NUMBER_WRONG, TOTAL_WRONG, OVERFLOW.
+    Rejections: BILL_ISSUED, NUMBER_WRONG, TOTAL_WRONG, UNKNOWN_PARTY, OVERFLOW.
     """
     draft, key = claimed.draft, count_key(body.market)
     if draft.get(issued_key(body.participant, body.period), Issued) is not None:
@@ -41,6 +42,8 @@ def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> 
     billed_nano = charged_nano + (bill.total_nano if bill is not None else 0)
     if sum(document.total_nano for document in payload.documents) != billed_nano:
         return Verdict.TOTAL_WRONG
+    if draft.entry(account_key(body.participant)) is None:
+        return Verdict.UNKNOWN_PARTY
     lines = [
         BillLine(0, LineKind.HANDLING_FEE, 0, charge.text, 0, 0, charge.amount_nano)
         for charge in payload.charges

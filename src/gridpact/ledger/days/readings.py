@@ -18,16 +18,24 @@ from gridpact.ledger.days.types import (
     membership_key,
     split_marks,
 )
-from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.interfaces import Call, rules_version
+from gridpact.ledger.rules.terms import is_date
+
+EXISTING_DAYS_SINCE = 6
+"""First rules version that rejects readings for a date that does not exist."""
 
 
 def report_day(call: Call, body: ReportDay, payload: DayEnergy) -> Verdict:
     """Store the latest version of a member's readings for a day, and drop earlier quality marks.
 
-    Rejections: UNKNOWN_MARKET, UNKNOWN_PARTY, VERSION_STALE, DAY_ENDED.
+    Rejections: UNKNOWN_MARKET, RANGE_WRONG if the day does not exist, UNKNOWN_PARTY, VERSION_STALE,
+    DAY_ENDED.
     """
     if not keeps_days(call, body.market):
         return Verdict.UNKNOWN_MARKET
+    # Such a day could never end, so its readings would keep the member's account open for ever.
+    if not is_date(body.day) and rules_version(call.rules, call.draft) >= EXISTING_DAYS_SINCE:
+        return Verdict.RANGE_WRONG
     if call.draft.get(membership_key(body.participant, body.market), Membership) is None:
         return Verdict.UNKNOWN_PARTY
     key = energy_key(body.participant, body.market, body.day)

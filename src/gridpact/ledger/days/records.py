@@ -1,17 +1,13 @@
-"""Reading, correcting and removing the members' records of a day."""
+"""Reading and comparing the members' records of a day."""
 
 from __future__ import annotations
 
 import msgspec
 
 from gridpact.core.codec import WireType
-from gridpact.core.model import BillLine, Verdict
-from gridpact.ledger.days.memberships import keeps_days
-from gridpact.ledger.days.trading import day_prices_key
-from gridpact.ledger.days.types import CommunityDay, EndDay, MemberDay, day_key
+from gridpact.core.model import BillLine
+from gridpact.ledger.days.types import MemberDay
 from gridpact.ledger.kernel import Draft, owner_of
-from gridpact.ledger.rules.interfaces import Call, Claimed
-from gridpact.ledger.rules.terms import get_terms_on
 
 
 def read_by_member(
@@ -36,31 +32,3 @@ def diff_lines(before: MemberDay | None, now: MemberDay) -> list[BillLine]:
         ),
         *(msgspec.structs.replace(line, correction=times) for line in new),
     ]
-
-
-def end_day(call: Call, body: EndDay, _: None) -> Verdict:
-    """Validate a request to make a day final. Rejections: UNKNOWN_MARKET."""
-    return Verdict.ACCEPTED if keeps_days(call, body.market) else Verdict.UNKNOWN_MARKET
-
-
-def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
-    """Make a day final, and remove its members' readings and results from the state.
-
-    A day before a real market's first day is never billed. Its readings only serve forecasts, and
-    are removed too.
-
-    Rejections: DAY_ENDED, which is also returned for any other day that was never settled.
-    """
-    draft, key = claimed.draft, day_key(body.market, body.day)
-    day = draft.get(key, CommunityDay)
-    terms = get_terms_on(draft, body.market, body.day)
-    is_history = terms is not None and body.day < terms.first_day
-    if not is_history and (day is None or day.ended):
-        return Verdict.DAY_ENDED
-    for what in ("energy", "marks", "member-day", "traded-day"):
-        for state_key in draft.group(f"{what}/{body.market}/{body.day}"):
-            draft.delete(state_key)
-    draft.put_or_delete(day_prices_key(body.market, body.day), None)
-    if day is not None:
-        draft.put(key, msgspec.structs.replace(day, ended=1))
-    return Verdict.ACCEPTED

@@ -55,8 +55,12 @@ class TradedDay(Wire, frozen=True):
     """A member's settled slots of one day, in chronological order. Corrections leave it alone."""
 
     has_membership: Flag
-    """1 if an office bills the member, whose account must then stay open until the day ends."""
+    """1 if an office bills the member."""
     slots: list[TradedSlot]
+
+    def is_needed(self) -> bool:
+        """Return whether any bill depends on this record, so that the account must stay open."""
+        return bool(self.has_membership) or any(s.need_wh or s.surplus_wh for s in self.slots)
 
 
 class SlotPrice(Wire, frozen=True):

@@ -268,11 +268,12 @@ class MemberDay(Wire, frozen=True):
 class CommunityDay(Wire, frozen=True):
     """The public totals of a settled day, interval by interval."""
 
-    taken_wh: Energies
-    given_wh: Energies
-    shared_wh: Energies
-    price_micro_per_kwh: Quantity
-    paid_micro_per_kwh: Quantity
+    # Sums and means can exceed the range of one reading, and a stored entry must decode again.
+    taken_wh: list[Natural]
+    given_wh: list[Natural]
+    shared_wh: list[Natural]
+    price_micro_per_kwh: Natural
+    paid_micro_per_kwh: Natural
     stated: Flag
     """1 if the grid operator supplied the allocation."""
     ended: Flag

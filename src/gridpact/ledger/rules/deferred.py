@@ -1,6 +1,6 @@
 """Execution of deferred transactions (`Claim`) at a barrier, independent of arrival order.
 
-They apply by the rank of their type, then signed submission time, sender and nonce. A position in a
+They apply by the rank of their type, then `KindRule.priority`, sender and nonce. A position in a
 block confers no advantage, so transactions of different senders commute within a phase.
 """
 
@@ -14,13 +14,13 @@ from gridpact.ledger.rules.interfaces import Claimed, Rules
 from gridpact.ledger.rules.transactions import Claim
 
 Place = tuple[int, int, str, int]
-"""Sort key at a barrier: rank of the transaction type, signed time, sender and nonce."""
+"""Sort key at a barrier: rank of the transaction type, priority, sender and nonce."""
 
 
-def place_of(rules: Rules, key: str, kind: int, submitted_ms: int) -> Place:
+def place_of(rules: Rules, key: str, kind: int, priority: int) -> Place:
     """Return the sort key of a deferred transaction at its barrier."""
     _, sender, nonce = key.split("/")
-    return (rules.kinds[kind].rank, submitted_ms, sender, int(nonce))
+    return (rules.kinds[kind].rank, priority, sender, int(nonce))
 
 
 def apply_claims(draft: Draft, rules: Rules) -> None:

@@ -101,7 +101,7 @@ class Call(msgspec.Struct):
         """
         claim = Claim(
             self.envelope.kind,
-            self.body.submitted_ms,  # type: ignore[attr-defined]  # each kind that waits has it
+            self.rules.kinds[self.envelope.kind].priority(self.sender, self.body),
             self.envelope.public,
             b"" if self.payload is None else encode(self.payload),
         )
@@ -151,6 +151,8 @@ class KindRule:
     """Deferred effect. If set, an accepted transaction is applied by it at the next barrier."""
     rank: int = 0
     """Order of the effect at a barrier, lowest first. Ranks of released types never change."""
+    priority: Callable[[str, Any], int] = lambda _, body: getattr(body, "submitted_ms", 0)
+    """Returns the order within the type, given sender and body; by default the signed time."""
     enters: Entering | None = None
     """Public part of the effect on parties or meters, replayed alone once payloads are erased."""
     since: int = RELEASED_RULES

@@ -57,8 +57,11 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
     bare = _is_bare_barrier(body, slots)
     if not bare and not all(_may_move(steps, slot, body.phase) for slot in slots.values()):
         return Verdict.PHASE_STEP_WRONG
-    timed = not bare and draft.entry(schedule_key(market.market)) is not None
-    by_validators = not timed and Role.OPERATOR not in call.roles
+    is_operator, timed = Role.OPERATOR in call.roles, _has_timetable(draft, market)
+    # With a timetable every accepted phase is a barrier, which auditors rely on after an erasure.
+    if bare and timed and not is_operator:
+        return Verdict.PHASE_STEP_WRONG
+    by_validators = not timed and not is_operator
     if by_validators:
         verdict = _validate_endorsement(call, body, end_of_slot_s(draft, market, starts[-1]))
         if verdict != Verdict.ACCEPTED:
@@ -77,12 +80,11 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
     # below. A later rejection discards the draft, so the deferred transactions then stay pending.
     draft.phase = body.number
     apply_claims(draft, rules)
-    # This follows the deferred transactions, because they may include the tariff of a new day.
-    if (
-        timed
-        and (verdict := follow_timetable(call, market, body.phase, starts)) != Verdict.ACCEPTED
-    ):
-        return verdict
+    # This follows the deferred transactions, which may include a day's tariff or the first terms.
+    if not bare and _has_timetable(draft, market):
+        verdict = follow_timetable(call, market, body.phase, starts)
+        if verdict != Verdict.ACCEPTED:
+            return verdict
     if draft.entry(endorsement_key(body.number)) is not None:
         draft.delete(endorsement_key(body.number))
     draft.put(CLOCK, _clock_after(clock, body, starts, rules.places[body.market]))
@@ -118,6 +120,10 @@ def pass_barrier(call: Call, body: Barrier, _: None) -> Verdict:
     draft.put(CLOCK, Clock(body.number, clock.closed_s))
     move_jobs(draft, call.rules)
     return Verdict.ACCEPTED
+
+
+def _has_timetable(draft: Draft, market: Market) -> bool:
+    return draft.entry(schedule_key(market.market)) is not None
 
 
 def _is_bare_barrier(body: MovePhase, slots: dict[int, SlotState | None]) -> bool:

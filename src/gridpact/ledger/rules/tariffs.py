@@ -10,6 +10,7 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, slots_of_range
 from gridpact.ledger.rules.keys import slot_key, tariff_key
 from gridpact.ledger.rules.schedule import schedule_tariff
+from gridpact.ledger.rules.terms import is_billing_day, is_real_market
 from gridpact.ledger.rules.transactions import SetDayTariff, SetTariff
 
 
@@ -67,7 +68,8 @@ def _last_length_s(market: Market, body: SetTariff | SetDayTariff) -> int:
 def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) -> Verdict:
     """Put the prices in force for slots that have not opened.
 
-    Rejections: TARIFF_WRONG, SLOTS_OVERLAP, and RANGE_WRONG if the slots do not fit the schedule.
+    Rejections: TARIFF_WRONG, SLOTS_OVERLAP, and in a real market RANGE_WRONG if the billing day is
+    no date or the slots do not fit the schedule.
     """
     draft, rules = claimed.draft, claimed.rules
     market = rules.markets[body.market]
@@ -78,16 +80,17 @@ def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) 
     )
     if any(draft.get(slot_key(body.market, start_s), SlotState) is not None for start_s in starts):
         return Verdict.TARIFF_WRONG
-    calendar = None
+    day, calendar = body.tariff.billing_day, None
     if not rules.aligned:  # starts that are multiples of one length cannot overlap
         run = Run(body.first_start_s, body.slots, _last_length_s(market, body))
         calendar = with_run(draft, market, run)
         period = range(starts[0], starts[-1] + run.last_length_s)
-        day = body.tariff.billing_day
         if calendar is None or are_slots_taken(rules, draft, body.market, period, day):
             return Verdict.SLOTS_OVERLAP
     end_s = starts[-1] + _last_length_s(market, body)
-    if not schedule_tariff(draft, body.market, body.tariff.billing_day, starts, end_s):
+    if is_real_market(draft, body.market) and not is_billing_day(day):
+        return Verdict.RANGE_WRONG
+    if not schedule_tariff(draft, body.market, day, starts, end_s):
         return Verdict.RANGE_WRONG
     network = network_account(body.tariff.region)
     if draft.entry(network) is None:

@@ -6,6 +6,7 @@ operator sends, as in a simulation.
 
 from __future__ import annotations
 
+from datetime import date
 from enum import IntEnum
 from typing import Annotated, Literal, Protocol
 
@@ -17,6 +18,25 @@ from gridpact.core.units import SECONDS_PER_DAY
 
 Duration = Annotated[int, Meta(ge=0, le=31 * SECONDS_PER_DAY)]
 Date = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
+
+
+def is_date(text: str) -> bool:
+    """Return whether a text is an existing date in the form YYYY-MM-DD.
+
+    The wire types allow more, so a rule must ask before it calculates with a date.
+
+    >>> [is_date(text) for text in ("2024-02-29", "2026-02-29", "20260228")]
+    [True, False, False]
+    """
+    try:
+        return date.fromisoformat(text).isoformat() == text
+    except ValueError:
+        return False
+
+
+def is_billing_day(text: str) -> bool:
+    """Return whether a text can name a real market's day, whose lines carry a Unix time."""
+    return is_date(text) and text >= "1970-01-01"
 
 
 class StateReader(Protocol):

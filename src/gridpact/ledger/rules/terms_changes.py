@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from datetime import date
-
 from gridpact.core.codec import Natural, Wire
 from gridpact.core.model import Phase, Verdict
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
@@ -13,7 +11,13 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Mechanism
 from gridpact.ledger.rules.keys import Leaf
 from gridpact.ledger.rules.tariffs import leaves_room
-from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, Timetable, terms_key
+from gridpact.ledger.rules.terms import (
+    MarketTerms,
+    TermsHistory,
+    Timetable,
+    is_billing_day,
+    terms_key,
+)
 from gridpact.ledger.rules.timetable import Lapse, Schedule, schedule_key
 
 TERMS_LEAVES = (
@@ -49,9 +53,7 @@ def build_default_timetable(
 def list_terms_problems(terms: MarketTerms, market: Market, mechanism: Mechanism) -> list[str]:
     """Return the reasons why terms do not suit a market, each with its remedy."""
     problems = []
-    try:
-        date.fromisoformat(terms.first_day)
-    except ValueError:
+    if not is_billing_day(terms.first_day):
         problems.append(f"first_day is {terms.first_day}, which is not a date; correct it")
     if not (leaves_room(terms.build_tariff(terms.first_day)) or mechanism.any_tariff(market)):
         problems.append(

@@ -511,6 +511,7 @@ class Claim(Wire, frozen=True):
 
     kind: Natural
     submitted_ms: Natural
+    """The result of `KindRule.priority`, which for most types is the signed time."""
     body: bytes
     payload: bytes
     """Canonical payload without its salt, which instead salts this state entry."""

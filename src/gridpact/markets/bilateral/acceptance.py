@@ -13,7 +13,7 @@ from itertools import zip_longest
 
 from msgspec.structs import replace
 
-from gridpact.core.codec import Name, Natural, Quantity, Wire
+from gridpact.core.codec import Name, Natural, Quantity, Wire, tagged_hash
 from gridpact.core.model import Side, Verdict
 from gridpact.ledger.rules.interfaces import Call, Claimed
 from gridpact.ledger.rules.keys import position_key
@@ -123,6 +123,15 @@ def accept_offer(call: Call, body: ContractBody, acceptance: Acceptance) -> Verd
         return Verdict.TOO_MANY_ORDERS
     call.draft.put(key, AcceptedOffers([*accepted, AcceptedOffer(seller, nonce, call.draft.phase)]))
     return Verdict.ACCEPTED
+
+
+def draw_lot(buyer: str, body: ContractBody) -> int:
+    """Return a buyer's place among the acceptances of one barrier, lowest first.
+
+    It depends on the offer's first slot, and on nothing that the buyer can choose.
+    """
+    digest = tagged_hash(b"gridpact/acceptance/v1", f"{body.first_start_s}/{buyer}".encode())
+    return int.from_bytes(digest[:7], "big")
 
 
 def apply_acceptance(claimed: Claimed, body: ContractBody, acceptance: Acceptance) -> Verdict:

@@ -153,6 +153,7 @@ _MECHANISM = Mechanism(
             acceptance.accept_offer,
             effect=acceptance.apply_acceptance,
             rank=109,
+            priority=acceptance.draw_lot,
             since=6,
             names=lambda accepted: (accepted.seller,),
         ),

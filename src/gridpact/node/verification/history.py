@@ -18,7 +18,7 @@ from gridpact.core.model import Metering, Party, Role, Verdict, uses_nonce
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
-from gridpact.ledger.kernel import Draft, Entry, State
+from gridpact.ledger.kernel import Draft, Entry, State, owner_of
 from gridpact.ledger.kernel.blocks import (
     FORMAT_VERSION,
     Proposal,
@@ -38,6 +38,7 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.deferred import Place, place_of
 from gridpact.ledger.rules.interfaces import KindRule
 from gridpact.ledger.rules.keys import claim_key, party_key
+from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import (
     Barrier,
     Claim,
@@ -49,7 +50,7 @@ from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.storage.tables import Base, LedgerTables, StoredTransaction
 
-PUBLIC_START = ("party", "metering", "endorsement")
+PUBLIC_START = ("party", "metering", "endorsement", "schedule")
 """Namespaces that the public checks track, besides deferred transactions."""
 _VERDICTS = frozenset(map(int, Verdict))
 
@@ -114,6 +115,8 @@ class PublicHistory:
         """(execution order, rule, body) of each deferred transaction, by key."""
         self._endorsed: dict[str, bytes] = {}
         """The phase change that each validator has endorsed."""
+        self._timed = {terms.market for terms in store.genesis.terms if terms.timetable}
+        """Markets with a timetable, in which a phase needs no quorum."""
 
     async def run(self, verifier: VerifierProcess, entries: Mapping[str, Entry]) -> None:
         """Check all blocks, then that parties and meters are those of the base.
@@ -164,6 +167,8 @@ class PublicHistory:
                 elif namespace == "endorsement":
                     bodies = decode(Endorsement, value).bodies
                     self._endorsed = {sender.decode(): body for sender, body in bodies}
+                elif namespace == "schedule":
+                    self._timed.add(key.partition("/")[2])
                 else:
                     claim = decode(Claim, value)
                     self._defer(key, claim.kind, decode(KINDS[claim.kind].body, claim.body))
@@ -311,14 +316,14 @@ class PublicHistory:
             self._defer(claim_key(envelope.sender, envelope.nonce), envelope.kind, body)
 
     def _defer(self, key: str, kind: int, body: Wire) -> None:
-        submitted_ms = getattr(body, "submitted_ms", 0)
-        place = place_of(self.application.rules, key, kind, submitted_ms)
+        priority = KINDS[kind].priority(owner_of(key), body)
+        place = place_of(self.application.rules, key, kind, priority)
         self._deferred[key] = (place, KINDS[kind], body)
 
     def _is_barrier(self, sender: str, body: MovePhase) -> bool:
-        """Return whether a phase change took effect, through the operator or a quorum."""
+        """Return whether a phase change took effect, by a timetable, an operator or a quorum."""
         party = self._party(sender)
-        if party is not None and Role.OPERATOR in Role(party.roles):
+        if body.market in self._timed or (party is not None and Role.OPERATOR in Role(party.roles)):
             return True
         self._endorsed[sender] = encode(body)
         same = sum(endorsed == encode(body) for endorsed in self._endorsed.values())
@@ -336,6 +341,8 @@ class PublicHistory:
                     f"{name}: the barrier decided {event_subject!r} where {subject!r} waited"
                 )
                 return
+            if verdict == Verdict.ACCEPTED and isinstance(body, SetTerms) and body.terms.timetable:
+                self._timed.add(body.terms.market)
             if verdict == Verdict.ACCEPTED and rule.enters is not None:
                 draft = Draft(self._state, number)
                 rule.enters(draft, subject.split("/")[1], body)

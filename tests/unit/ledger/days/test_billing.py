@@ -19,20 +19,25 @@ from tests.support.real_market import NEXT_PERIOD, PERIOD, RealBench, slot_start
 from tests.support.request_harness import request, supply
 from tests.support.timetables import TERMS, TimedBench
 
+from gridpact.core.codec import decode
 from gridpact.core.model import AccountMode, BillLine, LineKind, Phase, Role, Settlement, Verdict
 from gridpact.core.model.certificate_schemes import SCHEMES
+from gridpact.core.units import INT64_MAX, QUANTITY_MAX
 from gridpact.ledger.certificates.transactions import CorrectionPayload, CorrectReading, OpenZone
 from gridpact.ledger.days.balance import find_billing_violations
 from gridpact.ledger.days.billing import is_due
 from gridpact.ledger.days.intervals import locate_slot, slot_wh
+from gridpact.ledger.days.trading import traded_key
 from gridpact.ledger.days.types import (
     BillDay,
     CommunityDay,
+    DayEnergy,
     EndDay,
     Issued,
     IssuedDocument,
     IssueDocuments,
     PointDay,
+    ReportDay,
     day_key,
     member_day_key,
 )
@@ -133,6 +138,16 @@ def test_one_wh_does_not_set_the_price_of_the_remainder():
     bench.deliver({"sun": [10_000], "ada": [-1], "ben": [-9_999]})
     bench.bill_day()
     assert bench.summarize("ben") == {"purchase shared": (9_999, -9_999 * 180_010)}
+
+
+def test_one_wh_does_not_set_the_price_of_a_large_correction():
+    bench = RealBench("ada", "ben", "sun")
+    bench.accept(bench.offer("sun", 280_000, 1), bench.bid("ada", 280_000, 1))
+    bench.deliver({"sun": [10_001], "ada": [-1]})
+    bench.bill_day()
+    bench.import_file({"ben": [-10_000]})
+    bench.bill_day()
+    assert bench.summarize("ben") == {"purchase shared": (10_000, -10_000 * 180_010)}
 
 
 @pytest.mark.parametrize("in_time", [True, False])
@@ -258,13 +273,14 @@ def test_billing_an_unchanged_day_again_writes_nothing():
 
 def test_a_premium_that_is_paid_after_billing_reaches_the_next_bill_without_a_second_posting():
     bench = bill_example()
-    draft = bench.view
-    postings = SlotPostings(draft, bench.slot().tariff)
-    for name, amount_nano in (("ben", -CENT), ("sun", CENT)):
-        postings.correct(name, [BillLine(SLOT, LineKind.PREMIUM, 0, "", 1, 0, amount_nano)])
-    postings.close()
-    draft.commit()
-    bench.check = lambda: None  # the harness's state tree does not have the write above
+
+    def pay_premium(draft):
+        postings = SlotPostings(draft, bench.slot().tariff)
+        for name, amount_nano in (("ben", -CENT), ("sun", CENT)):
+            postings.correct(name, [BillLine(SLOT, LineKind.PREMIUM, 0, "", 1, 0, amount_nano)])
+        postings.close()
+
+    tamper(bench, pay_premium)
     assert is_due(bench.view, bench.market, DAY)
     bench.bill_day(NEXT_PERIOD)
     assert bench.summarize("ben")["premium premiums-paid"] == (0, -CENT)
@@ -315,6 +331,93 @@ def test_the_state_has_one_record_per_member_until_the_day_ends():
     assert bench.apply(Kind.END_DAY, EndDay(MARKET, DAY, 0)) == Verdict.ACCEPTED
     assert list_keys(bench) == [*bills, days[1]]
     assert bench.bill_day() == Verdict.DAY_ENDED
+
+
+def test_a_day_ends_only_once_its_latest_readings_are_billed():
+    bench = bill_example()
+    bench.import_file({"ben": [-2_000]})
+    before, end = snapshot(bench), EndDay(MARKET, DAY, 0)
+    assert bench.apply(Kind.END_DAY, end) == Verdict.CORRECTION_PENDING
+    assert snapshot(bench) == before
+    bench.bill_day(NEXT_PERIOD)
+    assert bench.apply(Kind.END_DAY, end) == Verdict.ACCEPTED
+
+
+def test_a_billed_day_does_not_end_while_an_added_slot_is_unfinished():
+    bench = bill_example()
+    bench.open(first_s=slot_start(1))
+    bench.walk(Phase.DELIVERED, first_s=slot_start(1))
+    bench.accept(*(bench.batch(*item, first_s=slot_start(1)) for item in METERED.items()))
+    bench.walk(Phase.SETTLED, first_s=slot_start(1))
+    assert bench.apply(Kind.END_DAY, EndDay(MARKET, DAY, 0)) == Verdict.DAY_NOT_FINAL
+
+
+def test_a_seller_without_a_membership_cannot_block_the_day_by_leaving():
+    bench = RealBench("ada")
+    bench.accept(bench.register("sun", AccountMode.POSTPAID), bench.meter("sun", reporter=METERING))
+    bench.open(first_s=slot_start(1))
+    bench.deliver({})
+    bench.walk(Phase.DELIVERED, first_s=slot_start(1))
+    readings = {"ada": [-1_000], "sun": [1_000]}
+    bench.accept(*(bench.batch(*item, first_s=slot_start(1)) for item in readings.items()))
+    bench.walk(Phase.FINAL, first_s=slot_start(1))
+    assert bench.apply(Kind.CLOSE_ACCOUNT, CloseAccount("sun", 0)) == Verdict.ACCOUNT_IN_USE
+    assert bench.bill_day() == Verdict.ACCEPTED
+    bench.apply(Kind.END_DAY, EndDay(MARKET, DAY, 0))
+    assert bench.apply(Kind.CLOSE_ACCOUNT, CloseAccount("sun", 0)) == Verdict.ACCEPTED
+
+
+def tamper(bench, change):
+    """Change the state behind the rules' back, and switch off the checks that would notice."""
+    draft = bench.view
+    change(draft)
+    draft.commit()
+    bench.check = lambda: None
+
+
+def test_a_day_whose_records_contradict_its_slots_is_not_billed():
+    bench = open_example()
+    bench.deliver(METERED)
+    tamper(bench, lambda draft: draft.delete(traded_key("sun", MARKET, DAY)))
+    before = snapshot(bench)
+    assert bench.bill_day() == Verdict.DAY_UNBALANCED
+    assert snapshot(bench) == before
+
+
+def test_a_correction_that_overflows_an_account_changes_nothing():
+    bench = bill_example()
+    bench.import_file({"ben": [-2_000]})
+    account = replace(bench.entry("account/ben").value, available_nano=INT64_MAX)
+    tamper(bench, lambda draft: draft.put("account/ben", account))
+    before = snapshot(bench)
+    assert bench.bill_day(NEXT_PERIOD) == Verdict.OVERFLOW
+    assert (snapshot(bench), bench.result.documents) == (before, [])
+
+
+def test_totals_beyond_the_range_of_one_reading_can_be_read_back():
+    bench = RealBench("ada", "ben")
+    bench.deliver({"ada": [-QUANTITY_MAX], "ben": [-1]})
+    bench.bill_day()
+    assert decode(CommunityDay, bench.entry(day_key(MARKET, DAY)).encoded).taken_wh == [2**31]
+
+
+@pytest.mark.parametrize("day", ["today", "2023-02-30", "20231115", "1969-12-31"])
+def test_the_billing_day_of_a_real_market_is_a_date(day):
+    bench = RealBench("ada")
+    bench.accept(bench.tariff(TERMS.build_tariff(day), first_s=slot_start(1)))
+    bench.pass_barrier()
+    assert list(bench.events.values())[-1] == Verdict.RANGE_WRONG
+
+
+def test_readings_of_an_impossible_day_are_rejected():
+    bench = RealBench("ada")
+    body = ReportDay(MARKET, "ada", "2026-13-45", 1)
+    report = bench.write(METERING, Kind.DAY_ENERGY, body, DayEnergy(1, []))
+    bench.refuse(report, Verdict.RANGE_WRONG)
+
+
+def test_documents_need_an_open_account():
+    assert issue(bill_example(), "eve") == Verdict.UNKNOWN_PARTY
 
 
 def test_a_metering_point_has_one_holder_at_a_time():

@@ -5,13 +5,14 @@ from msgspec.structs import replace
 from tests.support import bargain_harness as bargain
 from tests.support import block_harness as blocks
 from tests.support.bilateral_harness import contract_offer, deal, terms_of
-from tests.support.ledger_harness import LENGTH_S, MARKET, OPERATOR, PRICES, SLOT, TARIFF
+from tests.support.ledger_harness import LENGTH_S, MARKET, OPERATOR, PRICES, SLOT, TARIFF, Bench
 from tests.support.request_harness import request, supply
 from tests.support.timetables import TERMS, TIMETABLE, TimedBench
 
 from gridpact.core.model import AccountMode, CarbonRules, Phase, Verdict
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.timetable import CARBON_WAIT_S, find_next_tariff, has_lapsed
 from gridpact.ledger.rules.transactions import Kind, SetDayTariff
 from gridpact.markets.bilateral.rules import bilateral_market
@@ -218,3 +219,17 @@ def test_tariff_adds_the_next_day_or_reprices_part_of_one(first_s, slots, day, v
     assert bench.events[f"claim/{PRICES}/2"] == verdict
     added = verdict == Verdict.ACCEPTED and first_s == END_S
     assert find_next_tariff(bench.view, MARKET)[0] == END_S + (4 * LENGTH_S if added else 0)
+
+
+def test_day_that_opens_at_the_barrier_of_the_first_terms_enters_the_schedule():
+    bench = Bench()
+    terms = bench.write(OPERATOR, Kind.MARKET_TERMS, SetTerms(TERMS, 0))
+    bench.accept(terms, bench.tariff(slots=4), bench.phase(Phase.OPEN, slots=4), time_s=GATE_S)
+    bench.accept(bench.phase(Phase.CLOSED), time_s=GATE_S)
+
+
+def test_only_an_operator_sends_a_barrier_that_moves_no_slot():
+    bench = open_day(members=())
+    bench.run_until(END_S + TIMETABLE.readings_s)
+    bench.refuse(bench.phase(Phase.FINAL, sender="val-1"), Verdict.PHASE_STEP_WRONG)
+    bench.accept(bench.phase(Phase.FINAL))

@@ -17,8 +17,9 @@ from tests.support.timetables import TIMETABLE, TimedBench
 
 from gridpact.core.model import AccountMode, Phase, Verdict
 from gridpact.ledger.rules.transactions import CancelOrder, Kind
-from gridpact.markets.bilateral.acceptance import ACCEPTANCES_MAX
+from gridpact.markets.bilateral.acceptance import ACCEPTANCES_MAX, draw_lot
 from gridpact.markets.bilateral.rules import DEFAULT_RULES, bilateral_market
+from gridpact.markets.bilateral.terms import ContractBody
 
 STARTS = range(SLOT, SLOT + 3 * LENGTH_S, LENGTH_S)
 
@@ -33,18 +34,24 @@ def list_contracted_wh(bench, member):
 
 
 @pytest.mark.parametrize("order", [1, -1])
-def test_buyers_get_the_overlap_by_signed_time_in_any_order_of_arrival(bench, order):
+@pytest.mark.parametrize("bea_ms", [0, 2])
+def test_buyers_get_the_overlap_by_lot_whenever_they_sign_or_arrive(bench, order, bea_ms):
     transactions = [
         binding_offer(bench, "sol", 0, 1_000, 500),
-        accept_offer(bench, "bea", "sol", 700, 700, 700, at_ms=2),
+        accept_offer(bench, "bea", "sol", 700, 700, 700, at_ms=bea_ms),
         accept_offer(bench, "cem", "sol", 600, 600, at_ms=1),
     ]
     bench.accept(*transactions[::order])
     barrier(bench)
-    assert list_contracted_wh(bench, "cem") == [0, 600, 0]
-    assert list_contracted_wh(bench, "bea") == [0, 400, 500]
+    assert list_contracted_wh(bench, "cem") == [0, 300, 0]
+    assert list_contracted_wh(bench, "bea") == [0, 700, 500]
     assert list_contracted_wh(bench, "sol") == [0, 1_000, 500]
     assert {deal.price_micro_per_kwh for deal in bench.deals("sol", STARTS[1])} == {PRICE}
+
+
+def test_each_buyer_wins_about_half_of_the_days():
+    bodies = [ContractBody(MARKET, SLOT + day * 86_400, 0) for day in range(200)]
+    assert 80 < sum(draw_lot("m1", body) < draw_lot("m2", body) for body in bodies) < 120
 
 
 def withdraw(bench):

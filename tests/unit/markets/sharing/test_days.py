@@ -276,3 +276,8 @@ def test_the_operator_replaces_keys_of_members_that_only_take_part() -> None:
         assert give(name, "own") == Verdict.KEY_FOREIGN
         assert chain.party(name) == before
     assert give("prices", "own") == Verdict.UNKNOWN_PARTY
+
+
+@pytest.mark.parametrize("rules", [5, 6])
+def test_an_impossible_date_is_rejected_at_the_barrier(rules: int) -> None:
+    assert Community(rules=rules).settle("2026-13-45") == Verdict.RANGE_WRONG

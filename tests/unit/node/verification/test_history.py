@@ -9,13 +9,16 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from tests.support.ledger_harness import Signed
+from tests.support.ledger_harness import OPERATOR, SLOT, Signed, genesis_with
+from tests.support.timetables import TERMS, with_terms
 from tests.unit.node.written_ledger import SEED, WrittenBench, written_day
 
-from gridpact.core.model import Verdict
+from gridpact.core.model import AccountMode, Phase, Verdict
 from gridpact.ledger.app.application import Application, Candidate, Unreadable
 from gridpact.ledger.kernel.envelope import Transaction
-from gridpact.node import audit_ledger, forget_participant
+from gridpact.ledger.rules.terms_changes import SetTerms
+from gridpact.ledger.rules.transactions import Barrier, Kind
+from gridpact.node import SimulatedKeys, audit_ledger, forget_participant
 
 
 class FaultyBench(WrittenBench):
@@ -92,3 +95,18 @@ def test_bytes_that_are_no_transaction_are_found(tmp_path: Path) -> None:
     bench.decide((b"\x00", b""))
     bench.store.close()
     assert any("MALFORMED_ENVELOPE" in text for text in complaints(bench.folder))
+
+
+@pytest.mark.parametrize("in_genesis", [True, False])
+def test_a_due_phase_from_one_validator_is_a_barrier(tmp_path: Path, in_genesis: bool) -> None:
+    genesis = genesis_with(SimulatedKeys(SEED))
+    bench = WrittenBench(tmp_path / "ledger", with_terms(genesis, *[TERMS] if in_genesis else []))
+    if not in_genesis:
+        bench.accept(bench.write(OPERATOR, Kind.MARKET_TERMS, SetTerms(TERMS, 0)))
+    bench.accept(bench.register("ann", AccountMode.POSTPAID), bench.tariff())
+    bench.accept(bench.write(OPERATOR, Kind.BARRIER, Barrier(1)))
+    opening = bench.phase(Phase.OPEN, sender="val-1")
+    bench.accept(bench.close_account("ann"), opening, time_s=SLOT)
+    bench.store.close()
+    forget_participant(bench.folder, "ann", SEED)
+    assert audit_ledger(bench.folder).violations == []

@@ -13,7 +13,6 @@ from msgspec import Meta
 
 from gridpact.core.codec import Name, sha256
 from gridpact.core.model import Phase, Role, Side
-from gridpact.core.units import MS_PER_S
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.timetable import DayPlan, list_plans
 from gridpact.ledger.rules.transactions import Kind
@@ -141,11 +140,9 @@ def _accept(context: _Context, plan: DayPlan) -> Iterator[Request]:
     if sum(energy_wh) < CONTRACT_MIN_WH:
         return
     best = min(offers)
-    # The barrier serves buyers by this time and then by id, so without a lot m1 would always win.
-    submitted_ms = context.now_s * MS_PER_S + _draw_lot(plan, context.member) % MS_PER_S
     yield Request(
         Kind.ACCEPT_OFFER,
-        ContractBody(context.market.market, plan.day.start_s, submitted_ms),
+        ContractBody(context.market.market, plan.day.start_s, 0),
         Acceptance(best.seller, best.nonce, best.price_micro_per_kwh, energy_wh),
         f"accept an offer for {plan.day.day}",
     )

@@ -32,6 +32,7 @@ from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.exclusive_billing import is_day_taken
 from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
+from gridpact.ledger.rules.terms import is_date
 from gridpact.markets.sharing.allocation import Community
 from gridpact.markets.sharing.days.participation import is_community, terms_of
 from gridpact.markets.sharing.days.pricing import price_lines
@@ -97,9 +98,11 @@ def settle_timed_day(call: Call, body: SettleTimedDay, _: None) -> Verdict:
 def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
     """Post a day to the period's bills, or only the corrections if it was settled before.
 
-    Rejections: DAY_ENDED, SLOTS_OVERLAP, READINGS_MISSING, RANGE_WRONG if metering points report
-    different numbers of intervals, DAY_UNBALANCED, BILL_ISSUED, OVERFLOW.
+    Rejections: DAY_ENDED, SLOTS_OVERLAP, READINGS_MISSING, RANGE_WRONG if the day does not exist or
+    metering points report different numbers of intervals, DAY_UNBALANCED, BILL_ISSUED, OVERFLOW.
     """
+    if not is_date(body.day):  # checked only here, because stored receipts say ACCEPTED
+        return Verdict.RANGE_WRONG
     draft, market = claimed.draft, claimed.rules.markets[body.market]
     previous = draft.get(day_key(body.market, body.day), CommunityDay)
     if previous is not None and previous.ended:

@@ -1,0 +1,46 @@
+"""The end of a day's correction period, at which its members' records leave the state."""
+
+from __future__ import annotations
+
+import msgspec
+
+from gridpact.core.model import Verdict
+from gridpact.ledger.days.billing import check_billed
+from gridpact.ledger.days.memberships import keeps_days
+from gridpact.ledger.days.trading import day_prices_key
+from gridpact.ledger.days.types import CommunityDay, EndDay, day_key
+from gridpact.ledger.rules.interfaces import Call, Claimed
+from gridpact.ledger.rules.terms import get_terms_on
+
+
+def end_day(call: Call, body: EndDay, _: None) -> Verdict:
+    """Validate a request to make a day final. Rejections: UNKNOWN_MARKET."""
+    return Verdict.ACCEPTED if keeps_days(call, body.market) else Verdict.UNKNOWN_MARKET
+
+
+def apply_end(claimed: Claimed, body: EndDay, _: None) -> Verdict:
+    """Make a day final, and remove its members' readings and results from the state.
+
+    A day before a real market's first day is never billed. Its readings only serve forecasts, and
+    are removed too.
+
+    Rejections: DAY_ENDED, which is also returned for any other day that was never settled; in a
+    real market DAY_NOT_FINAL and CORRECTION_PENDING.
+    """
+    draft, key = claimed.draft, day_key(body.market, body.day)
+    day = draft.get(key, CommunityDay)
+    terms = get_terms_on(draft, body.market, body.day)
+    is_history = terms is not None and body.day < terms.first_day
+    if not is_history and (day is None or day.ended):
+        return Verdict.DAY_ENDED
+    if draft.entry(day_prices_key(body.market, body.day)) is not None:
+        verdict = check_billed(draft, claimed.rules.markets[body.market], body.day)
+        if verdict != Verdict.ACCEPTED:
+            return verdict
+    for what in ("energy", "marks", "member-day", "traded-day"):
+        for state_key in draft.group(f"{what}/{body.market}/{body.day}"):
+            draft.delete(state_key)
+    draft.put_or_delete(day_prices_key(body.market, body.day), None)
+    if day is not None:
+        draft.put(key, msgspec.structs.replace(day, ended=1))
+    return Verdict.ACCEPTED
