@@ -172,6 +172,14 @@ def test_files_belong_to_members_by_name_or_number(tmp_path: Path) -> None:
     assert cents(found) == {"ada": [144], "ben": [], "cyd": [], "sun": [144]}
 
 
+def test_a_column_belongs_to_the_short_id_that_it_equals(tmp_path: Path) -> None:
+    table = "Name;Zählpunkt;Richtung\nada;load_1;Bezug\nada;pv_1;Einspeisung\nben;load_12;Bezug\n"
+    rows = [f"2025-06-01 {hour:02d}:00,1,{4 * (hour == 12)},5" for hour in range(24)]
+    (path := tmp_path / "homes.csv").write_text("\n".join(["start,load_1,pv_1,load_12", *rows]))
+    # Ada uses one of her four kWh herself.
+    assert cents(look(tmp_path, path, table=table)) == {"ada": [36], "ben": [36]}
+
+
 def report(folder: Path, *, point: str = SUN, share: float = 1.0, first: int = 1) -> Path:
     """The operator's split of the same two days, in hours."""
     columns = {}

@@ -220,7 +220,11 @@ class _PointFinder:
         for text in (series.meter, " ".join(series.labels[:2]), " ".join(series.labels)):
             if holdings := self._find_by_id(text):
                 return holdings
-        return self._find_by_name(series.meter) or self._find_by_name(owner_in(series.meter))
+        for name in (series.meter, owner_in(series.meter)):
+            if holdings := self._find_by_name(name):
+                return holdings
+        # The columns `load_1` and `pv_1` form the meter "1", but may each be a short id.
+        return [self._by_key[key] for key in map(key_of, series.labels[:2]) if key in self._by_key]
 
     def identify_column(self, column: str) -> str:
         """Return the metering points that a column's name refers to, or ""."""
