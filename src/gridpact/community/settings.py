@@ -21,6 +21,7 @@ from gridpact.community.tariffs.prices import (
     MICRO_PER_CENT,
     SHARED_CENTS,
     Cents,
+    Comparison,
     Prices,
     Steps,
     steps_of,
@@ -29,6 +30,7 @@ from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX, TimePrice, T
 from gridpact.community.tariffs.validation import ENERGY_PRICES, check_dates, check_tariffs
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, check_language
+from gridpact.core.units import floor_divide
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.toml_file import read_toml
 
@@ -149,6 +151,22 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
             self,
             prices=msgspec.structs.replace(self.prices, **prices),
             correction_days=max(terms.correction_days for terms in history.terms),
+        )
+
+    def get_comparison(self, day: date) -> Comparison:
+        """Return a day's prices without the community; `retail` and `network_fee` include VAT.
+
+        Raises:
+            InputError: the tax profile has no rate for a trading community on that day.
+        """
+        prices = self.prices.get_comparison(day)
+        if not self.is_trading:
+            return prices
+        # A market's terms bound its net prices, so they lack the VAT that the community adds.
+        permille = 1000 + self.general_profile.get_vat(self.vat, day, self.language).rate_permille
+        return prices._replace(
+            retail=floor_divide(prices.retail * permille, 1000),
+            network_fee=floor_divide(prices.network_fee * permille, 1000),
         )
 
     @property

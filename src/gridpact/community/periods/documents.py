@@ -112,7 +112,7 @@ def documents_of(
             messages[:0] = note_market(office, person.id, kind, rows, days)
         notes[:0] = map(translator.render, messages)
         compared = [
-            ComparedEnergy(day, energy_wh, settings.prices.get_comparison(day), get_vat(day))
+            ComparedEnergy(day, energy_wh, settings.get_comparison(day), get_vat(day))
             for day, energy_wh in _sum_days(own_lines).items()
             if energy_wh
         ]

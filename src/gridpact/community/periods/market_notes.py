@@ -42,7 +42,7 @@ def _note_grid_energy(office: Office, kind: Kind, days: Sequence[Day]) -> Iterat
         return
     amount_nano = 0
     for day in days:
-        prices = office.settings.prices.get_comparison(day.day)
+        prices = office.settings.get_comparison(day.day)
         amount_nano += money_nano(
             prices.retail if kind == "invoice" else prices.feed_in, day.grid_wh
         )

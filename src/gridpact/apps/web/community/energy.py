@@ -156,7 +156,7 @@ def gain_nano(lines: Sequence[BillLine], settings: Settings, member_vat: str) ->
             vat = settings.general_profile.get_vat(status, day, settings.language)
             rate_permille = vat.rate_permille
         if item == "energy":
-            price = settings.prices.get_comparison(day).get_price(delivered=sold)
+            price = settings.get_comparison(day).get_price(delivered=sold)
             elsewhere_nano = money_nano(price, get_energy_wh(line))
         # The feed-in tariff is without VAT like the ledger's amounts; retail prices include it.
         net_nano = line.amount_nano - elsewhere_nano if sold else line.amount_nano
