@@ -27,17 +27,21 @@ def at(number, hour=0):
     return compute_day_bounds_s(day(number), "Europe/Vienna")[0] + hour * HOUR_S
 
 
-def advance(folder, until_s, *rosters, away_until_s=0, timeouts=PATIENT):
-    """Run the roles' duties and the rosters on the stepped clock; return the loop's failures."""
+def advance(folder, until_s, *rosters, away_until_s=0, timeouts=PATIENT, set_wall=None):
+    """Run the roles' duties and the rosters on the stepped clock; return the loop's failures.
+
+    On a ledger that is no rehearsal, `set_wall` has to move the system clock instead.
+    """
 
     async def run():
         engine = await open_embedded(folder / LEDGER)
         try:
-            engine.jump_to(away_until_s)
+            if away_until_s:
+                engine.jump_to(away_until_s)
             genesis, state = engine.application.genesis, engine.application.state
             duties = assign_duties(folder, genesis, open_duty_author(folder, state.entries))
             view = nullcontext(StateView(genesis, state))
-            clock = SteppedClock(engine.read_time_s(), engine.jump_to)
+            clock = SteppedClock(engine.read_time_s(), set_wall or engine.jump_to)
             loop = Loop(engine, lambda: view, clock, *rosters, lambda _: duties, timeouts=timeouts)
             await loop.run(until_s)
             return loop.failures

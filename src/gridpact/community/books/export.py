@@ -16,6 +16,7 @@ from gridpact.community.books.statements import (
     compute_producer_statements,
 )
 from gridpact.community.books.tables import Table, write_csv, write_workbook
+from gridpact.community.invoicing.labels import REHEARSAL
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically, written_aside
 from gridpact.core.text.translation import Message, Translator
@@ -79,9 +80,11 @@ def _render_files(
         reports.tabulate_member_balances(accounts),
         *(part for part in summary if isinstance(part, Table)),
     ]
+    if office.is_rehearsal:
+        sheets = list(map(_mark_rehearsal, sheets))
     yield "books.xlsx", write_workbook(sheets, translator)
-    yield "journal.csv", write_csv(journal, translator)
-    yield "invoices.csv", write_csv(invoices, translator)
+    yield "journal.csv", write_csv(sheets[0], translator)
+    yield "invoices.csv", write_csv(sheets[1], translator)
 
     for account in accounts:
         pdf = write_pdf(office, compose_account_statement(records, account, today))
@@ -89,6 +92,13 @@ def _render_files(
     for producer in compute_producer_statements(records, year):
         pdf = write_pdf(office, compose_producer_statement(records, producer, today))
         yield f"producers/{_name_file(year, producer.member, producer.name)}", pdf
+
+
+def _mark_rehearsal(table: Table) -> Table:
+    """Add a last column, which stays with rows that are copied or imported into other books."""
+    header = (*table.header, Message("Rehearsal", context="column"))
+    rows = [(*row, REHEARSAL) for row in table.rows]
+    return Table(table.title, header, rows, table.total and (*table.total, REHEARSAL))
 
 
 def _name_file(year: int, member: str, name: str) -> str:

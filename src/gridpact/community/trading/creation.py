@@ -175,7 +175,7 @@ def _apply_rules(market: Market, rules: Mapping[str, object]) -> Market:
 
 
 def _choose_terms(founding: Founding, market: Market, settings: Settings) -> MarketTerms:
-    today = datetime.now(settings.zone).date()
+    today = datetime.fromtimestamp(time.time(), settings.zone).date()
     first_day = founding.first_day or today + timedelta(days=1)
     if not 2000 <= first_day.year < 2100:
         raise InputError([Problem("--start", f"{first_day} is not in this century; correct it")])

@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 from facturx import get_xml_from_pdf
+from polars import read_csv, read_excel
 from pypdf import PdfReader
 from tests.support.document_rules import broken_rules
 from tests.support.sepa_office import book_entries
@@ -26,6 +27,7 @@ from tests.unit.apps.cli.small_run import call
 from gridpact.community import clock
 from gridpact.community.books.records import read_records
 from gridpact.community.books.result import compute_result
+from gridpact.community.invoicing.labels import REHEARSAL
 from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.ledger_days import member_day
 from gridpact.community.office import LEDGER, Office
@@ -91,7 +93,9 @@ def test_the_invoices_are_as_previewed_and_verify_offline(folder):
     assert {line.vat.category for line in invoice.lines} == {"S"}
     assert {line.vat.category for line in credit_note.lines} == {"O"}
     text = read_text(folder, invoice)
-    assert "Not charged here, for comparison only: 32 kWh from the grid, about €10.24." in text
+    assert "Not charged here, for comparison only: 32 kWh from the grid, about €12.29." in text
+    # The terms' 32 and 5 cents bound the net prices, so the comparison adds the same 20 % VAT.
+    assert invoice.elsewhere_cents == round(16 * (32 - 5) * 1.2)
     assert "Green certificates retired for you: 16 kWh of 48 kWh consumed." in text
     assert "CO2 of your consumption" in text
     for document in (invoice, credit_note):
@@ -132,6 +136,12 @@ def test_nothing_from_a_rehearsal_asks_for_money_but_its_books_balance(folder):
     run("community", "books", folder, 2026, "--out", folder.parent / "books")
     report_text = PdfReader(folder.parent / "books/result.pdf").pages[0].extract_text()
     assert "Rehearsal: Annual accounts" in report_text
+    tables = list(
+        read_excel(folder.parent / "books/books.xlsx", sheet_id=0, raise_if_empty=False).values()
+    )
+    tables += [read_csv(path) for path in folder.parent.glob("books/*.csv")]
+    marks = [set(table["Rehearsal"]) for table in tables]
+    assert (len(marks), set().union(*marks)) == (9, {str(REHEARSAL)})
 
 
 def test_penalties_have_their_own_document_without_vat(tmp_path):
