@@ -24,8 +24,9 @@ COUNTS = {
 
 
 @contextmanager
-def serving(health: Health) -> Iterator[int]:
+def serving(health: Health, *overdue: dict[str, object]) -> Iterator[int]:
     metrics = Metrics(lambda _number: STATUS, lambda: COUNTS, lambda: health)
+    metrics.overdue = lambda: overdue
     (port,) = free_ports("127.0.0.1", 1)
     metrics.start("127.0.0.1", port)
     try:
@@ -64,6 +65,13 @@ def test_health_is_200_or_503_with_the_reason() -> None:
     with serving(Health(is_well=False, reason="no leader is known")) as port:
         status, text = get(port, "/health")
         assert (status, json.loads(text)["reason"]) == (503, "no leader is known")
+
+
+def test_overdue_work_is_listed_but_does_not_change_the_status() -> None:
+    work = {"what": "open 2026-11-01", "since_s": 1, "responsible": "operator"}
+    with serving(Health(is_well=True, reason=""), work) as port:
+        status, text = get(port, "/health")
+    assert (status, json.loads(text)["overdue"]) == (200, [work])
 
 
 def test_anything_else_is_not_found() -> None:

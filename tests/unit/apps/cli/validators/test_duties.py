@@ -15,13 +15,16 @@ from tests.support.node_runs import at, count_verdicts, read_phase, wait_until
 from tests.support.trading_community import admit, day, day_file, found, init, run
 from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import call
+from tests.unit.node.runtime.test_metrics import get
 
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.core.model import Phase, Verdict
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import NEVER_S, Author, Written
+from gridpact.node.replica.settings import NODE
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.ports import free_ports
@@ -107,6 +110,27 @@ def test_a_clock_behind_the_last_block_is_reported(tmp_path, monkeypatch):
         patch.setattr(time, "time", lambda: now + 3600)
         admit(folder)
     assert any(item.what.startswith("correct the clock") for item in read_overdue_work(folder))
+
+
+def test_a_validator_without_a_quorum_lists_the_overdue_work(tmp_path, monkeypatch):
+    now, [port] = time.time(), free_ports("127.0.0.1", 1)
+    with monkeypatch.context() as patch:
+        patch.setattr(time, "time", lambda: now - SECONDS_PER_DAY)
+        options = ("--rehearsal", 1, "--local-validators", 2, "--engine", "raft")
+        folder = init(tmp_path, "auction", *options)
+    fellow = locate_local_validators(folder) / "validator-2"
+    settings = json.loads((fellow / NODE).read_text())
+    (fellow / NODE).write_text(json.dumps(settings | {"metrics_port": port}))
+
+    def fetch_overdue():
+        with suppress(ConnectionRefusedError):
+            return json.loads(get(port, "/health")[1])["overdue"]
+
+    with start("node", fellow):
+        wait_until(fetch_overdue)
+        what = "set the tariff of 2026-11-01"
+        work = {"what": what, "since_s": at(1), "responsible": "price authority"}
+        assert work in fetch_overdue()
 
 
 @pytest.mark.slow
