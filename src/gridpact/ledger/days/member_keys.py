@@ -103,7 +103,9 @@ def may_replace_key(genesis: Genesis, state: StateReader, sender: str, body: Set
     if state.get(member_key_key(member, body.market), MemberKey) == MemberKey(party.public_key, 0):
         return True
     # Any operator can grant the validator role, so only the founding validators are independent.
-    approvers = {member, *(validator.party for validator in genesis.validators)} - {sender}
+    founders = [validator.party for validator in genesis.validators]
+    # The first one is the office's own node, whose key lies in the office's folder.
+    approvers = {member, *(founders if sender in founders else founders[1:])} - {sender}
     closed_s = _closed_s(genesis, state, body.market)
     # Without a timetable the operator could close gates early and so shorten the delay.
     terms = get_terms(state, body.market, closed_s)

@@ -57,7 +57,7 @@ def test_custody_cannot_be_declared_later():
     assert apply(bench, set_key(bench, "ann")) == Verdict.KEY_FOREIGN
 
 
-@pytest.mark.parametrize("approver", ["val-1", "ann"])
+@pytest.mark.parametrize("approver", ["val-2", "ann"])
 def test_own_key_is_replaced_after_a_second_approval_of_the_same_key(approver):
     bench = join(Bench())
     request(bench, OPERATOR)
@@ -66,6 +66,12 @@ def test_own_key_is_replaced_after_a_second_approval_of_the_same_key(approver):
     request(bench, approver)
     assert is_replaced(bench, own=1)
     assert bench.entry(f"key-requests/ann/{MARKET}") is None
+
+
+def test_first_validator_cannot_approve_because_the_office_runs_it():
+    bench = join(Bench())
+    request(bench, "val-1")
+    assert not is_replaced(bench)
 
 
 def test_validator_that_the_operator_appointed_cannot_approve():
