@@ -1,4 +1,4 @@
-"""The issuer's duty to certify the output of members' plants, and members' retirements."""
+"""The issuer's duties to issue and expire certificates, and members' retirements."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from gridpact.core.model.certificates import (
     MeasuredDay,
     Scheme,
     Zone,
+    ZoneDay,
 )
 from gridpact.ledger.certificates.devices import LOAD
 from gridpact.ledger.certificates.issuance import list_uncertified
@@ -27,6 +28,7 @@ from gridpact.ledger.certificates.keys import (
     zone_key,
 )
 from gridpact.ledger.certificates.transactions import (
+    ExpireCertificates,
     IssueCertificates,
     IssuePayload,
     Pick,
@@ -34,6 +36,7 @@ from gridpact.ledger.certificates.transactions import (
     RetirePayload,
 )
 from gridpact.ledger.days.trading import TradedDay, traded_key
+from gridpact.ledger.days.types import CommunityDay, day_key
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
@@ -76,6 +79,28 @@ def issue_certificates(context: Context) -> Iterator[Request]:
             due_s += terms.timetable.readings_s if terms.timetable else 0
             for request in plan_issuance(view, market, zone, day, measured):
                 yield request._replace(due_s=due_s)
+
+
+def expire_certificates(context: Context) -> Iterator[Request]:
+    """Remove the certificates that can no longer be retired, oldest first."""
+    view, market = context.view, context.market.market
+    schedule = view.get(schedule_key(market), Schedule)
+    if schedule is None or not schedule.last_day or view.pending(Kind.EXPIRE_CERTIFICATES):
+        return
+    for key, zone in view.scan(zone_key(market, ""), Zone).items():
+        name = key.rpartition("/")[2]
+        # The ledger counts from a day's last slot; one more day covers a change of the clocks.
+        day, unexpired = _add_days(find_last_final_day(schedule), -zone.scheme.valid_days - 1), []
+        while view.value(final_slots_key(day)) is not None:
+            sources = (view.get(zone_day_key(name, day), ZoneDay) or ZoneDay([])).sources
+            if any(sums.expired for sums in sources):
+                break
+            if any(sums.issued > sums.retired + sums.withdrawn for sums in sources):
+                unexpired.append(day)
+            day = _add_days(day, -1)
+        for day in reversed(unexpired):
+            what = f"remove the expired certificates of {day}"
+            yield Request(Kind.EXPIRE_CERTIFICATES, ExpireCertificates(name, day, 0), what=what)
 
 
 def find_last_final_day(schedule: Schedule) -> str:
@@ -156,7 +181,9 @@ def _list_uncertified_days(
     scheme = cast("Zone", view.value(zone_key(market.market, zone))).scheme
     for back in range(scheme.valid_days):
         day = _add_days(last_day, -back)
-        if view.value(final_slots_key(day)) is None:
+        billed = view.get(day_key(market.market, day), CommunityDay)
+        # An ended day no longer shows which output was estimated, and cannot bill premiums.
+        if view.value(final_slots_key(day)) is None or (billed is not None and billed.ended):
             return
         if view.value(zone_day_key(zone, day)) is None:
             continue

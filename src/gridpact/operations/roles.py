@@ -11,7 +11,7 @@ from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.node.client.submitter import Author
 from gridpact.operations.carbon import allocate_carbon
-from gridpact.operations.certificates import issue_certificates
+from gridpact.operations.certificates import expire_certificates, issue_certificates
 from gridpact.operations.duty import Assignment, Duty
 from gridpact.operations.metering import report_readings
 from gridpact.operations.phases import apply_deferred, move_phases
@@ -42,6 +42,7 @@ def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
     return [
         *duties,
         RoleDuty("certificates", "issuer", Role.ISSUER, issue_certificates),
+        RoleDuty("expiry", "issuer", Role.ISSUER, expire_certificates),
         # Barriers come last, so that they apply what the other duties have just deferred.
         RoleDuty("phases", "operator", Role.OPERATOR | Role.VALIDATOR, move_phases),
         RoleDuty("barriers", "operator", Role.OPERATOR, apply_deferred),

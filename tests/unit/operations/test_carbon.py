@@ -4,13 +4,14 @@ import random
 import shutil
 
 import pytest
+from msgspec.structs import replace
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.node_runs import advance, at, count_verdicts, read_phase, read_value
 from tests.support.trading_community import day, day_file, found, run
 from tests.unit.simulation.runner.small_day import FEEDER
 
 from gridpact.community.agents import office_agents
-from gridpact.community.office import KEY, LEDGER, MARKET
+from gridpact.community.office import KEY, LEDGER, MARKET, Office, Task
 from gridpact.core.model import (
     CarbonRules,
     CarbonStatement,
@@ -19,9 +20,12 @@ from gridpact.core.model import (
     SlotCarbon,
     Verdict,
 )
+from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import DailyUse, ZoneDay
 from gridpact.ledger.certificates.keys import use_key, zone_day_key
+from gridpact.ledger.days.types import BillDay, EndDay
 from gridpact.ledger.rules.keys import carbon_key, slot_carbon_key
+from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.carbon import BUSES, mix_carbon
 from gridpact.operations.overdue import read_overdue_work
@@ -80,6 +84,24 @@ def test_day_with_late_readings_gets_carbon_and_certificates(tmp_path, market):
     assert read_statement(folder, "m1", 2).load_wh == 24_000
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
     run("audit", folder / LEDGER)
+    # Nor is it certified once the day has ended, and its record of estimates is gone.
+    office, second = Office.open(folder), str(day(2))
+    tasks = [Task(Kind.BILL_DAY, BillDay(MARKET, second, "2026-11", 0), None, "billing")]
+    tasks.append(Task(Kind.END_DAY, EndDay(MARKET, second, 0), None, "end"))
+    office.write(tasks, unlock(folder / KEY))
+    assert not operate(folder, at(5, 14))
+    assert read_issued(folder, 2) == (8_000, 0)
+
+
+def test_certificates_that_nobody_retired_are_removed_after_they_expire(tmp_path, monkeypatch):
+    monkeypatch.setitem(SCHEMES, "granular", replace(SCHEMES["granular"], valid_days=2))
+    folder = found(tmp_path, "auction", "--certificates", "granular", "--term", "wait=2h").folder
+    advance(folder, at(2, 1))
+    run("community", "import", folder, day_file(tmp_path))
+    assert not advance(folder, at(5, 4))
+    [sums] = read_value(folder, zone_day_key(MARKET, str(day(1))), ZoneDay).sources
+    assert (sums.issued, sums.expired) == (16_000, 16_000)
+    assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
 
 
 @pytest.fixture(scope="module")
@@ -103,6 +125,9 @@ def test_carbon_follows_the_power_flow_on_a_grid_model(on_feeder, tmp_path):
     # Ben takes all of Sun's output, so Ada draws only from the grid.
     grams = [read_statement(folder, member).load_ug / UG_PER_G for member in ("m1", "m3")]
     assert grams == pytest.approx([24 * 200, 16 * 200], rel=0.01)
+    # Without certificates, market-based carbon follows the bill, which shares Sun's output evenly.
+    statement = read_statement(folder, "m1")
+    assert (statement.bought_wh, statement.supplied_wh) == (4_000, 20_000)
 
 
 def test_node_without_the_buses_waits_and_then_allocates_from_the_registers(on_feeder, tmp_path):
