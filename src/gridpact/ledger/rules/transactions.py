@@ -1,4 +1,4 @@
-"""Transaction types: public bodies, private payloads and integer type tags.
+"""Transaction types: public bodies and private payloads.
 
 A tag never changes its meaning or its schema; a new schema needs a new tag. `tests/golden/ledger`
 pins the encoding of each.
@@ -6,7 +6,6 @@ pins the encoding of each.
 
 from __future__ import annotations
 
-from enum import IntEnum
 from typing import Annotated, Literal
 
 from msgspec import Meta
@@ -35,103 +34,7 @@ from gridpact.core.model import (
 )
 from gridpact.core.model.microgrids import SteppedBid
 from gridpact.core.model.trace_jobs import SUBSTATIONS_MAX, TraceRight, TraceSame, TraceTerms
-
-
-class Kind(IntEnum):
-    """The type tag of a transaction."""
-
-    REGISTER_PARTICIPANT = 1
-    REGISTER_METER = 2
-    GRANT_ROLE = 3
-    ROTATE_KEY = 4
-    CLOSE_ACCOUNT = 5
-    RAISE_RULES = 6
-    BALLOT = 7
-    PARTICIPATION = 8
-    BARRIER = 9
-    DEPOSIT = 10
-    WITHDRAW = 11
-    PAYOUT = 12
-    TARIFF = 20
-    ORDER = 21
-    CANCEL = 22
-    PHASE = 23
-    SEALED_ORDER = 24
-    REVEAL = 25
-    CURTAILMENT = 26
-    BID = 27
-    CLEARING = 28
-    DAY_TARIFF = 29
-    READING = 30
-    READING_BATCH = 31
-    STEPPED_BID = 33
-    REQUEST = 34
-    SUPPLY_OFFER = 35
-    PREFERENCE = 37
-    SLOT_QUOTES = 38
-    MEMBER_CARBON = 39
-    SLOT_CARBON = 40
-    TRACE_REQUEST = 41
-    TRACE_PACKAGE = 42
-    TRACE_RESULT = 43
-    TRACE_JUDGEMENT = 44
-    TRACE_RATES = 45
-    BLOCK_ORDER = 46
-    BLOCK_PROPOSAL = 47
-    OPEN_ZONE = 50
-    REGISTER_DEVICE = 51
-    DEVICE_READINGS = 52
-    ISSUE_CERTIFICATES = 53
-    TRANSFER_CERTIFICATES = 54
-    RETIRE_CERTIFICATES = 55
-    LOCK_CERTIFICATES = 56
-    FREE_CERTIFICATES = 57
-    CORRECT_READING = 58
-    REPORT_OFFICIAL = 59
-    EXPIRE_CERTIFICATES = 60
-    CERTIFICATE_PREMIUM = 63
-    ALLOWANCE_RULES = 80
-    ALLOCATION = 81
-    OPEN_CYCLE = 82
-    EMISSIONS = 83
-    VERIFY_CYCLE = 84
-    SURRENDER = 85
-    ALLOWANCE_CANCEL = 86
-    ALLOWANCE_TRANSFER = 87
-    CLOSE_CYCLE = 88
-    GOODS_ORDER = 90
-    GOODS_CANCEL = 91
-    GOODS_MATCHING = 92
-    CONTRACT = 100
-    CONTRACT_END = 101
-    LINE_FAULT = 102
-    CONTRACT_OFFER = 103
-    BINDING_OFFER = 166
-    ACCEPT_OFFER = 167
-    ROUTES = 110
-    PATHS = 111
-    REGISTER_CHAIN = 115
-    ANCHOR = 116
-    CHAIN_FORK = 117
-    INSTRUCTION = 118
-    NODE_PART = 119
-    CHAIN_PACKAGE = 120
-    CHAIN_SHARE = 121
-    CHAIN_DEPOSIT = 122
-    MEMBERSHIP = 130
-    DAY_ENERGY = 131
-    SETTLE_DAY = 132
-    ISSUE_DOCUMENTS = 133
-    END_DAY = 134
-    MEMBER_KEY = 135
-    SETTLE_TIMED_DAY = 136
-    MARKED_DAY_ENERGY = 137
-    MARKET_TERMS = 140
-    STANDING_INSTRUCTIONS = 165
-    BILL_DAY = 155
-    METER_SERVICE = 145
-    REPLACE_METER = 146
-    REQUEST_KEY = 147
+from gridpact.ledger.rules.kinds import Kind as Kind  # noqa: PLC0414 (a released name)
 
 
 class RegisterParticipant(Wire, frozen=True):
