@@ -91,6 +91,7 @@ EXTRAS = {
     **dict.fromkeys(("clarabel", "piqp", "scipy"), "microgrid"),
     **dict.fromkeys(("facturx", "lxml", "mt940", "pypdf", "segno", "stdnum", "typst"), "community"),
     "distributed": "cluster",
+    "highspy": "agents",
     "hypothesis": "lab",
     **dict.fromkeys(("aiomqtt", "httpx", "serial"), "meter"),
     **dict.fromkeys(("litestar", "uvicorn"), "web"),

@@ -52,6 +52,10 @@ class Listing(NamedTuple):
     """Builder of a new community's `Market` from its id and slot length; none for an order book."""
     rules: str = ""
     """Applies `community init --rule` to that `Market`: `(Market, TableReader) -> Market`."""
+    solver_packages: tuple[str, ...] = ()
+    """Optional packages that the solver duty imports."""
+    members_max: str = ""
+    """Limit on the number of a community's trading members, if there is one: `Market -> int`."""
 
 
 _BOOK_PLAYERS = "gridpact.markets.order_book.agents.households:OrderBookPlayers"
@@ -123,6 +127,8 @@ MARKETS = {
         rules="gridpact.markets.microgrid.io.community:read_community_rules",
         agent="gridpact.markets.microgrid.agents.member:AGENT",
         solver="gridpact.markets.microgrid.agents.solver_duty:propose_clearings",
+        solver_packages=("clarabel", "piqp", "scipy"),
+        members_max="gridpact.markets.microgrid.io.community:compute_members_max",
         playing="gridpact.markets.microgrid.agents.operators:MicrogridPlayers",
         report="gridpact.markets.microgrid.report.page:MicrogridReport",
         settings="gridpact.markets.microgrid.io.settings:MicrogridSettings",
@@ -171,6 +177,7 @@ MARKETS = {
         report="gridpact.markets.blocks.report.page:BlockReport",
         settings="gridpact.markets.blocks.io.settings:BlockSettings",
         solver="gridpact.markets.blocks.agents.solver_duty:propose_blocks",
+        solver_packages=("highspy",),
         scenarios="gridpact.markets.blocks.io.village:village_scenario",
     ),
 }

@@ -18,6 +18,7 @@ from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import Device, DeviceTerms, Support, Zone
+from gridpact.core.registry import MARKETS, load
 from gridpact.core.units import PERMILLE
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.certificates.keys import device_key, zone_key
@@ -61,8 +62,9 @@ def plan_connections(
     Args:
         people: the members in the order of `entries`, followed by those that the table omits.
     Raises:
-        InputError: a member's bus is not in the grid model.
+        InputError: a member's bus is not in the grid model, or the market cannot clear so many.
     """
+    _require_capacity(office, people)
     tasks, warnings = [], []
     active = [pair for pair in zip(people, entries, strict=False) if pair[0].member.holdings]
     operator = office.genesis.validators[0].party
@@ -99,6 +101,24 @@ def plan_connections(
         if person.member.holdings or party_key(name_meter(person.id)) in office.entries:
             tasks += _plan_service(office, person)
     return Connections(tasks, _find_buses(office, active), warnings)
+
+
+def _require_capacity(office: Office, people: Sequence[Person]) -> None:
+    """Raise InputError if more members would trade on a coming day than the market can clear."""
+    market, next_day = office.market, find_first_unopened_day(office)
+    if not (compute_limit := MARKETS[market.mechanism].members_max):
+        return
+    limit = load(compute_limit)(market)
+    holdings = [person.member.holdings for person in people]
+    for day in sorted({max(next_day, holding.first_day) for own in holdings for holding in own}):
+        count = sum(any(h.first_day <= day <= h.last_day for h in own) for own in holdings)
+        if count > limit:
+            text = (
+                f"{count} members would trade on {day}, but {market.mechanism} can clear {limit} "
+                f"with slots of {market.slot_length_s // 60} minutes; admit fewer, or found a "
+                "community with longer slots"
+            )
+            raise InputError([Problem("members", text)])
 
 
 def _misses_opened_days(office: Office, person: Person) -> bool:

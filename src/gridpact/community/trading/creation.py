@@ -7,6 +7,7 @@ import time
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,7 +26,7 @@ from gridpact.community.office import (
 from gridpact.community.settings import CO2_MAX, read_settings
 from gridpact.community.trading.terms import build_first_terms, change_terms
 from gridpact.community.trading.validators import Consortium, locate_local_validators
-from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.errors import EXTRAS, InputError, Problem, closest, install
 from gridpact.core.files import written_aside
 from gridpact.core.model import CarbonRules, Role
 from gridpact.core.registry import MARKETS, load
@@ -84,6 +85,11 @@ class Founding:
             yield Problem(
                 "--market", f"{self.mechanism!r} is not one of: {', '.join(MARKETS)}{hint}"
             )
+        else:
+            missing = [p for p in MARKETS[self.mechanism].solver_packages if find_spec(p) is None]
+            if missing:
+                text = f"{self.mechanism} needs {missing[0]}; {install(EXTRAS[missing[0]])}"
+                yield Problem("--market", text)
         if self.slot_minutes < 1 or 60 % self.slot_minutes:
             text = f"{self.slot_minutes} does not divide an hour; use 1, 5, 15, 30 or 60"
             yield Problem("--slot-minutes", text)

@@ -8,6 +8,10 @@ from gridpact.ledger.rules.genesis import Market
 
 __all__ = ["BargainRules", "BargainWeight", "bargain_rules", "rule_problems"]
 
+LONGEST_DAY_S = 25 * 3600
+PLACES_MAX = 2_500
+"""Limit on members x slots per day: a certificate needs up to 90 of its 250,000 bytes for each."""
+
 
 def microgrid_market(market: str, slot_length_s: int) -> Market:
     """Return the definition of a microgrid market with default rules, for a genesis file."""

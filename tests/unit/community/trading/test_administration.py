@@ -120,3 +120,12 @@ def test_status_says_whose_job_is_overdue(folder):
     assert overdue in run("community", "status", folder)
     run("community", "import", folder, day_file(folder.parent))
     assert "overdue" not in run("community", "status", folder)
+
+
+def test_a_microgrid_admits_no_more_members_than_one_clearing_holds(tmp_path):
+    folder, table = init(tmp_path, "microgrid", "--slot-minutes", 5), tmp_path / "members.csv"
+    header = TABLE.partition("\n")[0]
+    rows = [f"Member {n};{BEN[:-2]}{n};Verbrauch;;;" for n in range(50, 64)]
+    table.write_text("\n".join([header, *rows]), encoding="utf-8")
+    assert "14 members would trade on 2026-11-01" in reject("members", folder, table)
+    admit(folder, "\n".join([header, *rows[:13]]))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import sys
 from importlib import resources
 
 import pytest
@@ -119,3 +120,13 @@ def test_organisations_found_a_network_by_exchanging_public_files(tmp_path):
 def test_a_candidate_cannot_take_the_name_of_another_party(tmp_path, name):
     done = call("community", "candidate", "v", "--name", name, "-o", "v.json", cwd=tmp_path)
     assert (done.code, list(tmp_path.iterdir())) == (2, [])
+
+
+@pytest.mark.parametrize(("market", "extra"), [("microgrid", "microgrid"), ("blocks", "agents")])
+def test_a_market_is_not_founded_without_its_solver(tmp_path, monkeypatch, market, extra):
+    monkeypatch.setitem(sys.modules, MARKETS[market].solver_packages[0], None)
+    done = call(
+        "community", "init", tmp_path / "c", "--name", "S", "--market", market, "--unsealed"
+    )
+    assert (done.code, (tmp_path / "c").exists()) == (2, False)
+    assert f".[{extra}]" in done.err

@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, cast
 
 from msgspec.structs import replace
 
+from gridpact.core.model.microgrids import PERIODS_MAX
 from gridpact.core.units import MICRO_PER_CURRENCY
-from gridpact.markets.microgrid.rules import BargainRules, BargainWeight
+from gridpact.markets.microgrid.rules import LONGEST_DAY_S, PLACES_MAX, BargainRules, BargainWeight
 
 if TYPE_CHECKING:
     from gridpact.energy.tables.toml_table import TableReader
@@ -32,3 +33,8 @@ def read_community_rules(market: Market, table: TableReader) -> Market:
     )
     end = table.integer("end_micro_per_kwh", 0, _PRICE_MAX, default=rules.end_micro_per_kwh)
     return replace(market, rules=BargainRules(rules.gap_ppb, price_max, end, weights))
+
+
+def compute_members_max(market: Market) -> int:
+    """Return the number of bidders whose clearing still fits in one transaction."""
+    return PLACES_MAX // min(PERIODS_MAX, LONGEST_DAY_S // market.slot_length_s)

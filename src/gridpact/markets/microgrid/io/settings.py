@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import Problem
 from gridpact.core.model.microgrids import PERIODS_MAX, STEPS_MAX
 from gridpact.core.units import PERMILLE, PICO_PER_NANO, QUANTITY_MAX
+from gridpact.markets.microgrid.rules import LONGEST_DAY_S, PLACES_MAX
 from gridpact.markets.microgrid.settings import (
     Bargaining,
     Site,
@@ -27,9 +28,6 @@ if TYPE_CHECKING:
 
 SQUARE_MAX = 2**13
 """Micro-currency per kW^2 and hour, so that slots of half a minute still fit a bid."""
-LONGEST_DAY_S = 25 * 3600
-PLACES_MAX = 2_500
-"""Limit on members x slots per day: a certificate needs up to 90 of its 250,000 bytes for each."""
 OF_HOMES = ("forecast", "planning", "quoting", "season_days", "shade_max_percent")
 DEFAULTS = Bargaining()
 
