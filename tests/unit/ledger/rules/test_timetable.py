@@ -233,3 +233,12 @@ def test_only_an_operator_sends_a_barrier_that_moves_no_slot():
     bench.run_until(END_S + TIMETABLE.readings_s)
     bench.refuse(bench.phase(Phase.FINAL, sender="val-1"), Verdict.PHASE_STEP_WRONG)
     bench.accept(bench.phase(Phase.FINAL))
+
+
+def test_longer_last_slot_is_delivered_only_when_the_day_ends():
+    bench = TimedBench()
+    bench.price_day(last_length_s=LENGTH_S + 60)
+    bench.run_until(END_S + 59)
+    assert bench.slot(END_S - LENGTH_S).phase == Phase.CLEARED
+    bench.run_until(END_S + 60)
+    assert bench.slot(END_S - LENGTH_S).phase > Phase.CLEARED
