@@ -1,0 +1,94 @@
+"""Clock changes, outages and awkward files, followed from the import to the invoices."""
+
+from __future__ import annotations
+
+from datetime import date, datetime
+from zoneinfo import ZoneInfo
+
+import pytest
+from tests.support.community_folder import ADA, BEN, SUN
+from tests.support.node_runs import advance, at, count_verdicts, read_value
+from tests.support.trading_community import day, day_file, found, run
+from tests.support.trading_invoices import find_pdf, list_documents
+
+from gridpact.community.agents import office_agents
+from gridpact.community.office import KEY, MARKET
+from gridpact.core.model import SlotOrders, Verdict
+from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.keys import position_key
+from gridpact.node.signer.keyfile import unlock
+from gridpact.operations.tariffs import compute_day_bounds_s
+
+ZONE = "Europe/Vienna"
+
+
+def trade(folder, until_s, **options):
+    agents = office_agents(folder, unlock(folder / KEY))
+    assert advance(folder, until_s, agents, **options) == []
+
+
+def invoice(folder, period):
+    """Close a period, and return the Wh on each member's latest document."""
+    run("community", "close", folder, period)
+    latest = [list_documents(folder, member)[-1] for member in ("m1", "m2", "m3")]
+    assert "proof ok" in run("verify", find_pdf(folder, latest[0]), "--root", latest[0].check_code)
+    return [document.energy_wh for document in latest]
+
+
+@pytest.mark.parametrize(
+    ("last_day", "hours", "slot_minutes", "file_minutes"),
+    [
+        (date(2027, 10, 31), 25, 60, 15),
+        (date(2030, 3, 31), 23, 30, 60),
+        pytest.param(date(2027, 10, 31), 25, 15, 60, marks=pytest.mark.slow),
+        pytest.param(date(2030, 3, 31), 23, 60, 15, marks=pytest.mark.slow),
+    ],
+)
+def test_a_clock_change_is_invoiced_from_files_in_another_interval(
+    tmp_path, last_day, hours, slot_minutes, file_minutes
+):
+    options = ("--start", last_day, "--slot-minutes", slot_minutes, "--term", "wait=2h")
+    folder = found(tmp_path, "auction", *options).folder
+    start_s, end_s = compute_day_bounds_s(last_day, ZONE)
+    assert end_s - start_s == hours * 3600
+    # Ada takes 1 kW all day. Ben takes 2 kW from 18:00, and Sun's 2.4 kW end at 20:00, so a shift
+    # by an hour changes the sums. The file has local times without an offset, as most do.
+    rows = [f"Zeit;{ADA};{SUN};{BEN}"]
+    for time_s in range(start_s, end_s, file_minutes * 60):
+        local = datetime.fromtimestamp(time_s, ZoneInfo(ZONE))
+        powers_kw = (1, 2.4 * (local.hour < 20), 2 * (local.hour >= 18))
+        cells = (f"{kw * file_minutes / 60:.3f}".replace(".", ",") for kw in powers_kw)
+        rows.append(";".join([f"{local:%d.%m.%Y %H:%M}", *cells]))
+    (path := tmp_path / "day.csv").write_text("\n".join(rows) + "\n", "utf-8")
+    trade(folder, end_s + 60)
+    for slot_s in (start_s, end_s - slot_minutes * 60):
+        assert read_value(folder, position_key("orders", "m1", MARKET, slot_s), SlotOrders)
+    run("community", "import", folder, path)
+    assert "nothing new" in run("community", "import", folder, path)
+    advance(folder, end_s + 2 * 3600 + 60)
+    ada_wh, sun_wh, ben_wh = invoice(folder, f"{last_day:%Y-%m}")
+    assert sun_wh == ada_wh + ben_wh == (hours - 6) * 1000 + 2 * 2400
+    assert 2 * 1400 <= ben_wh <= 2 * 2000
+    assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
+
+
+def test_an_outage_a_dead_meter_and_a_debt_lose_no_energy(tmp_path):
+    folder = found(tmp_path, "auction", "--start", day(28), "--term", "wait=1d").folder
+    trade(folder, at(28, 10))
+    # The node is down from the first morning until all three days are past their deadline.
+    trade(folder, at(32, 2), away_until_s=at(32))
+    # Nobody had readings, so all files come late. Ben's meter is dead on the last day.
+    files = [day_file(tmp_path, day(number)) for number in (28, 29, 30)]
+    rows = files[2].read_text("utf-8").splitlines()
+    (partial := tmp_path / "partial.csv").write_text("\n".join(r.rpartition(";")[0] for r in rows))
+    assert "Ben Kern" in run("community", "import", folder, *files[:2], partial)
+    assert invoice(folder, "2026-11") == [24_000, 40_000, 16_000]
+    # Ada has not paid, and still trades.
+    assert read_value(folder, account_key("m1"), Account).available_nano < 0
+    trade(folder, at(32, 13))
+    assert read_value(folder, position_key("orders", "m1", MARKET, at(33, 12)), SlotOrders)
+    # Ben's 8 kWh from Sun are billed later, at 17.5 cents, the middle of the price band.
+    output = run("community", "import", folder, files[2])
+    for party in ("Sun GmbH gets", "Ben Kern pays"):
+        assert f"{party} 1.40 EUR on the next document" in output
+    assert "audit ok" in run("audit", folder / "ledger")
