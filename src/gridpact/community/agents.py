@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
+
+from nacl.exceptions import CryptoError
 
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.types import Person
-from gridpact.community.office import LEDGER, Office
+from gridpact.community.office import Office, send_with_shared_keys
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Party, Verdict
+from gridpact.core.model import Party
 from gridpact.core.registry import MARKETS
+from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.standing_instructions import (
     SetInstructions,
@@ -21,18 +23,19 @@ from gridpact.ledger.rules.standing_instructions import (
     instructions_key,
 )
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.agents.contract import load_agent
-from gridpact.operations.agents.instructions import decode_instructions, encode_instructions
+from gridpact.operations.agents.instructions import (
+    decode_instructions,
+    encode_instructions,
+    parse_instructions,
+)
 from gridpact.operations.agents.member import MemberAgent
 from gridpact.operations.agents.standard_profile import W_PER_KW
-from gridpact.operations.duty import Assignment
+from gridpact.operations.duty import Assignment, Context
 from gridpact.operations.planner import Roster
 from gridpact.operations.view import LedgerView
-
-_SEND_ATTEMPTS = 3
 
 
 def office_agents(folder: Path, key: SigningKey) -> Roster:
@@ -50,29 +53,46 @@ class _OfficeAgents:
     def __init__(self, folder: Path, key: SigningKey) -> None:
         self._folder, self._key = folder, key
         self._public_keys: dict[str, bytes] = {}
-        self._assignments: list[Assignment] = []
+        self._assignments: dict[tuple[str, bytes], Assignment] = {}
+        """By member and public key, so that an agent keeps its state when others join or leave."""
 
     def __call__(self, view: LedgerView) -> Sequence[Assignment]:
-        market = view.genesis.markets[0]
         names = [key.partition("/")[2] for key in view.keys("metering/")]
         public_keys = {name: party.public_key for name in names if (party := view.party(name))}
         if public_keys != self._public_keys:
-            self._assignments = [
-                Assignment(f"agent of {person.id}", author, market, MemberAgent(author))
+            known = self._assignments
+            self._assignments = {
+                identity: known.get(identity) or self._assign(person, view.genesis.markets[0])
                 for person in read_people(self._folder)
-                if (author := _open_author(person, public_keys.get(person.id), self._key))
-            ]
+                if _is_in_custody(person, public_keys.get(person.id))
+                for identity in [(person.id, public_keys[person.id])]
+            }
             self._public_keys = public_keys
-        return self._assignments
+        return list(self._assignments.values())
+
+    def _assign(self, person: Person, market: Market) -> Assignment:
+        name = f"agent of {person.id}"
+        try:
+            author = _open_author(person, self._key)
+        except CryptoError:
+            return Assignment(name, Author(person.id, self._key.sign), market, _demand_restart)
+        return Assignment(name, author, market, MemberAgent(author))
 
 
-def _open_author(person: Person, ledger_key: bytes | None, office_key: SigningKey) -> Author | None:
-    """Return the member as an author, or None if the office does not hold its key on the ledger.
+def _demand_restart(_: Context) -> NoReturn:
+    text = "was replaced, so the member's key cannot be opened; restart the node"
+    raise InputError([Problem("the office's key", text)])
+
+
+def _is_in_custody(person: Person, ledger_key: bytes | None) -> bool:
+    """Return whether the office holds the private half of the member's key on the ledger.
 
     The office never hands out a key that it holds, so an agent runs in only one place.
     """
-    if not person.sealed_key or bytes.fromhex(person.public_key) != ledger_key:
-        return None
+    return bool(person.sealed_key) and bytes.fromhex(person.public_key) == ledger_key
+
+
+def _open_author(person: Person, office_key: SigningKey) -> Author:
     return Author(person.id, SigningKey(office_key.open(base64.b64decode(person.sealed_key))).sign)
 
 
@@ -92,61 +112,56 @@ def replace_instructions(
     name = person.member.name
     if party_key(person.id) not in office.entries:
         raise InputError([Problem(name, "is not on the ledger yet; import the member table again")])
-    written = _write_instructions(office, person, table, key)
-    if written is None:
+    if not _may_sign_for(office, person):
         text = "holds their own key, and gives instructions with `gridpact meter instruct`"
         raise InputError([Problem(name, text)])
-    _send_instructions(office, [written])
+    send_instructions(office, [(person, table)], key)
 
 
-def describe_connections(
-    office: Office, people: Sequence[Person], plants_w: Mapping[str, int], key: SigningKey
-) -> None:
-    """Add what the member table says about each connection to the instructions that lack it.
+def plan_site_instructions(office: Office, person: Person, plant_w: int) -> dict[str, Any] | None:
+    """Return a member's instructions with the member table's values, or None if nothing changes.
 
     Agents forecast from these values until the first readings arrive.
     """
-    if not MARKETS[office.market.mechanism].agent:
-        return
-    updates = []
-    for person in (person for person in people if person.sealed_key and person.member.holdings):
-        known = {"plant_kw": plants_w[person.id] / W_PER_KW} if plants_w.get(person.id) else {}
-        if not any(holding.takes for holding in person.member.holdings):
-            known["annual_kwh"] = 0
-        with suppress(InputError):  # The agent reports invalid instructions; they block no import.
-            given = read_instructions(office, person)
-            if known.keys() - given.keys():
-                updates.append(_write_instructions(office, person, known | given, key))
-    _send_instructions(office, [written for written in updates if written is not None])
-
-
-def _write_instructions(
-    office: Office, person: Person, table: Mapping[str, Any], key: SigningKey
-) -> Written | None:
-    stored = encode_instructions(load_agent(office.market.mechanism).instructions, table)
-    party = office.value(party_key(person.id), Party)
-    author = _open_author(person, party.public_key if party else None, key)
-    if author is None:
+    has_agents = MARKETS[office.market.mechanism].agent
+    if not (has_agents and person.sealed_key and person.member.holdings):
         return None
-    return Written(author, Kind.STANDING_INSTRUCTIONS, SetInstructions(), stored)
+    try:
+        given = read_instructions(office, person)
+        parse_instructions(load_agent(office.market.mechanism).instructions, given)
+    except InputError:
+        return None  # The agent reports invalid instructions; they must not block the table.
+    wanted = dict(given)
+    if plant_w:
+        wanted["plant_kw"] = plant_w / W_PER_KW
+    if not any(holding.takes for holding in person.member.holdings):
+        wanted.setdefault("annual_kwh", 0)
+    return None if wanted == given else wanted
 
 
-def _send_instructions(office: Office, pending: Sequence[Written]) -> None:
-    for attempt in range(1, _SEND_ATTEMPTS + 1):
-        if not pending:
-            return
-        results = list(zip(pending, send(office.folder / LEDGER, pending), strict=True))
-        office.read()
-        # A member's running agent signs with the same key, and may have taken the nonce.
-        passable = (
-            {Verdict.ACCEPTED, Verdict.NONCE_USED}
-            if attempt < _SEND_ATTEMPTS
-            else {Verdict.ACCEPTED}
+def send_instructions(
+    office: Office, tables: Iterable[tuple[Person, Mapping[str, Any]]], key: SigningKey
+) -> None:
+    """Store the instructions of those members for whom the office can sign.
+
+    Raises:
+        InputError: instructions are invalid, or the ledger rejected them.
+    """
+    written = [
+        Written(
+            _open_author(person, key),
+            Kind.STANDING_INSTRUCTIONS,
+            SetInstructions(),
+            encode_instructions(load_agent(office.market.mechanism).instructions, table),
         )
-        if problems := [
-            Problem(written.author.party, f"the ledger rejected the instructions: {verdict.name}")
-            for written, verdict in results
-            if verdict not in passable
-        ]:
-            raise InputError(problems)
-        pending = [written for written, verdict in results if verdict != Verdict.ACCEPTED]
+        for person, table in tables
+        if _may_sign_for(office, person)
+    ]
+    if written:
+        send_with_shared_keys(office.folder, written)
+        office.read()
+
+
+def _may_sign_for(office: Office, person: Person) -> bool:
+    party = office.value(party_key(person.id), Party)
+    return party is not None and _is_in_custody(person, party.public_key)

@@ -14,13 +14,16 @@ import msgspec
 
 from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
 from gridpact.community.json_lists import read_list, write_list
-from gridpact.community.office import LEDGER, SETTINGS, Office
+from gridpact.community.membership.directory import seal_for_office
+from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.periods.mail import SENT, Sent
 from gridpact.community.restore import mark_as_backup
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
 from gridpact.core.text.translation import Message
+from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
+from gridpact.node.signer.keyfile import public_key
 from gridpact.node.storage.backup import copy_database, copy_ledger
 from gridpact.node.storage.store import GENESIS
 from gridpact.operations.overdue import FAILURES
@@ -118,7 +121,11 @@ def _copy(folder: Path, copy: Path) -> int:
     for path in _list_files(folder):
         place = copy / path.relative_to(folder)
         place.parent.mkdir(parents=True, exist_ok=True)
-        write_durably(place, path.read_bytes(), OWNER_ONLY)
+        content = path.read_bytes()
+        if path == folder / DUTY_KEY:  # it has no passphrase, and its holder can run the market
+            place = copy / SEALED_DUTY_KEY
+            content = seal_for_office(content, public_key(folder / KEY)).encode()
+        write_durably(place, content, OWNER_ONLY)
     for path in folder.glob(f"*{DATABASE}"):
         if path.name != OFFICE_DATABASE:
             copy_database(path, copy / path.name)

@@ -56,6 +56,7 @@ OFFICE, MARKET = "office", "community"
 INTERVAL_S = 900
 AT_ONCE = 5_000
 """Maximum number of transactions per write, so that they fit one block with their barrier."""
+_SEND_ATTEMPTS = 3
 _ROLES = Role.OPERATOR | Role.METERING_OPERATOR | Role.VALIDATOR
 LIMITS = Limits(
     envelope_bytes=4096, payload_bytes=250_000, block_transactions=10_000, slots_per_phase=4096
@@ -84,6 +85,30 @@ def node_command(folder: Path, genesis: Genesis) -> str:
     return shlex.join(["gridpact", "node", str(folder)])
 
 
+def send_with_shared_keys(folder: Path, written: Sequence[Written]) -> None:
+    """Submit repeatable transactions whose keys a running node also signs with.
+
+    Raises:
+        InputError: the ledger rejected one of them.
+    """
+    problems = []
+    for attempts_left in reversed(range(_SEND_ATTEMPTS)):
+        results, written = zip(written, send(folder / LEDGER, written), strict=True), []
+        for transaction, verdict in results:
+            if verdict == Verdict.NONCE_USED and attempts_left:  # the node was faster
+                written = [*written, transaction]
+            elif verdict != Verdict.ACCEPTED:
+                problems.append(_describe_rejection(transaction.author.party, verdict))
+        if not written:
+            break
+    if problems:
+        raise InputError(problems)
+
+
+def _describe_rejection(what: str, verdict: Verdict) -> Problem:
+    return Problem(what, f"the ledger refused it: {verdict.name.replace('_', ' ').lower()}")
+
+
 def create(
     folder: Path,
     settings: str,
@@ -96,12 +121,12 @@ def create(
 
     Args:
         settings: text of its `community.toml`.
-        key: by which energy is shared; it stays.
-        passphrase: seals the office's key; None leaves it open to whoever reads the folder.
-        finish: does the rest in the new folder before it takes its place.
+        key: the permanent key by which energy is shared.
+        passphrase: encrypts the office's key; with None, anyone who can read the folder can sign.
+        finish: called with the temporary folder just before it is renamed.
         profile: the community's own tax profile, which is copied into the folder.
     Raises:
-        InputError: the folder is there and not empty, or the passphrase is.
+        InputError: the folder is not empty, or the passphrase is empty.
     """
     with create_folder(folder, settings, passphrase, profile) as aside:
         market = Market(MARKET, INTERVAL_S, SHARING, SharingRules(key, MIDDLE, [], []))
@@ -177,7 +202,7 @@ def alone(folder: Path) -> Iterator[None]:
     """Lock a community against other commands. The lock ends with the process that holds it.
 
     Raises:
-        InputError: another command is at work.
+        InputError: another command holds the lock.
     """
     with (folder / LOCK).open("ab") as file:
         if not take_lock(file.fileno()):
@@ -209,8 +234,8 @@ class Office:
         """Read a community.
 
         Raises:
-            InputError: no community there, or its settings are wrong.
-            StoreError: the disk refused, or has damaged the ledger.
+            InputError: the folder has no community, or its settings are invalid.
+            StoreError: the ledger cannot be read or is damaged.
         """
         if not (folder / SETTINGS).is_file():
             text = f"has no {SETTINGS}; `{command_line('init', folder)}` makes a community"
@@ -273,8 +298,8 @@ class Office:
 
     def issued_periods(self) -> set[str]:
         """Return the billing periods that are closed."""
-        found = {key.split("/")[2] for key in self.entries if key.startswith("issued/")}
-        return set(filter(self.settings.calendar.__contains__, found))
+        names = {key.split("/")[2] for key in self.entries if key.startswith("issued/")}
+        return set(filter(self.settings.calendar.__contains__, names))
 
     def ledger(self) -> closing[LedgerStore]:
         """Open the ledger for reading; to be used in `with`."""
@@ -296,7 +321,7 @@ class Office:
             self.settings = self.settings.apply_terms(self.terms)
         else:
             key = sharing_rules(self.market).key
-            self.sharing_key = next(name for name, each in KEYS.items() if each == key)
+            self.sharing_key = next(name for name, known in KEYS.items() if known == key)
 
     def value(self, key: str, wire_type: type[WireType]) -> WireType | None:
         """Return a value of the state, or None."""
@@ -312,13 +337,13 @@ class Office:
         """Submit transactions and a barrier at which they take effect.
 
         Args:
-            tasks: in order. Those that do not fit one block go in several, each whole; then a crash
-                leaves the first ones, and the same command goes on.
-            key: of the office.
-            progress: told (transactions done, transactions in all).
+            tasks: the transactions in order. A crash may leave only the first ones, so the caller
+                must be able to plan the rest again.
+            key: the office's key.
+            progress: called with the number of written transactions and their total.
         Raises:
-            InputError: another key, or a transaction was refused; earlier ones stay.
-            StoreError: the disk refused, or another program writes.
+            InputError: the key is wrong, or a transaction was rejected; earlier ones stay.
+            StoreError: the ledger cannot be written, or another program has it open.
         """
         if tasks:
             self.upgrade_rules(key)
@@ -366,7 +391,6 @@ class Office:
         for task, sent, later in zip(tasks, verdicts, claimed, strict=False):
             verdict = Verdict(later) if sent == Verdict.ACCEPTED and later is not None else sent
             if verdict != Verdict.ACCEPTED:
-                text = f"the ledger refused it: {verdict.name.replace('_', ' ').lower()}"
-                problems.append(Problem(task.what, text))
+                problems.append(_describe_rejection(task.what, verdict))
         if problems:
             raise InputError(problems)

@@ -14,9 +14,11 @@ from nacl.utils import random
 from gridpact.community.membership.directory import read_people, sealed_anew, write_people
 from gridpact.community.office import KEY, OFFICE, Task, command_line
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.model import Party
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, RotateKey
+from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
 from gridpact.node.signer.keyfile import change_passphrase, new_key, public_key, unlock
 
 if TYPE_CHECKING:
@@ -35,6 +37,15 @@ def check_key(office: Office) -> None:
     if (office.folder / NEXT).exists():
         text = f"replacing the key was interrupted; run `{command_line('key', office.folder)}`"
         raise InputError([Problem(NEXT, f"{text} again, with the same new passphrase")])
+
+
+def unseal_duty_key(folder: Path, key: SigningKey) -> None:
+    """Decrypt the node's key in a restored backup; do nothing in any other folder."""
+    if (sealed := folder / SEALED_DUTY_KEY).is_file():
+        write_atomically(
+            folder / DUTY_KEY, key.open(base64.b64decode(sealed.read_bytes())), OWNER_ONLY
+        )
+        sealed.unlink()
 
 
 def new_code(path: Path, passphrase: bytes) -> str:
@@ -59,6 +70,7 @@ def replace_key(office: Office, old: SigningKey, passphrase: bytes) -> str:
         InputError: the passphrase is empty, or the ledger refused.
     """
     folder = office.folder
+    unseal_duty_key(folder, old)
     party = office.value(party_key(OFFICE), Party)
     if party is None or party.public_key == old.public:
         (folder / NEXT).unlink(missing_ok=True)

@@ -220,7 +220,7 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
     """Read the file, and the tax profile that it names in `folder`, by default beside it.
 
     Raises:
-        InputError: all that is wrong with it.
+        InputError: with all problems in the file.
     """
     table = read_toml(path)
     if "tax_profile" in table:
@@ -234,28 +234,32 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
         # `Settings.apply_terms` fills in the prices that the ledger has.
         table["prices"] = dict.fromkeys(ENERGY_PRICES, 0.0) | table.get("prices", {})
     try:
-        found = msgspec.convert(table, Settings, strict=True)
+        settings = msgspec.convert(table, Settings, strict=True)
     except msgspec.ValidationError as error:
-        said = str(error).replace("float | object", "float")  # who errs there meant a number
-        text = f"{said}; correct it, `gridpact community init` writes an example"
+        reason = str(error).replace("float | object", "float")  # a number was probably meant
+        text = f"{reason}; correct it, `gridpact community init` writes an example"
         raise InputError([Problem(path.name, text)]) from error
-    problems = [Problem(path.name, text) for text in found.calendar.check_changes()]
+    problems = [Problem(path.name, text) for text in settings.calendar.check_changes()]
     try:
-        check_language(found.language, path.name)
+        check_language(settings.language, path.name)
     except InputError as error:
         problems += error.problems
     try:
-        parse_zone(found.time_zone)
+        parse_zone(settings.time_zone)
     except ValueError as error:
         problems.append(Problem(path.name, str(error)))
     tariff_errors = check_tariffs(
-        found.prices, found.tariffs, found.time_of_day, found.fees, found.general_profile
+        settings.prices,
+        settings.tariffs,
+        settings.time_of_day,
+        settings.fees,
+        settings.general_profile,
     )
-    for key, message in (*_check_profile(found), *tariff_errors):
+    for key, message in (*_check_profile(settings), *tariff_errors):
         problems.append(Problem(f"{path.name}, {key}" if key else path.name, message))
     if problems:
         raise InputError(problems)
-    return found
+    return settings
 
 
 def _check_market_keys(table: dict[str, Any]) -> Iterator[tuple[str, Message]]:
@@ -395,8 +399,7 @@ def example(
     texts = {"name": name, "time_zone": time_zone, "language": language}
     keys, prices = _SHARING_KEYS, _SHARING_PRICES
     if market != SHARING:
-        quoted = (msgspec.json.encode(text).decode() for text in (market, certificates))
-        keys = _TRADING_KEYS.format(**dict(zip(("market", "certificates"), quoted, strict=True)))
+        keys = _TRADING_KEYS.format(market=f'"{market}"', certificates=f'"{certificates}"')
         prices = _TRADING_PRICES
     return TEMPLATE.format(
         market=keys,

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from gridpact.ledger.kernel import Entry
 
 DUTY_KEY = "duty-key.json"
+SEALED_DUTY_KEY = "duty-key.sealed"
+"""The duty key in a backup, encrypted with the office's key until that is used in the copy."""
 DUTY_ROLES = (
     Role.VALIDATOR
     | Role.OPERATOR
@@ -33,7 +35,7 @@ DUTY_ROLES = (
 
 def has_duties(folder: Path) -> bool:
     """Return whether a node's folder has a key for duties."""
-    return (folder / DUTY_KEY).is_file()
+    return (folder / DUTY_KEY).is_file() or (folder / SEALED_DUTY_KEY).is_file()
 
 
 def open_duty_author(folder: Path, entries: Mapping[str, Entry]) -> Author:
@@ -42,6 +44,9 @@ def open_duty_author(folder: Path, entries: Mapping[str, Entry]) -> Author:
     Raises:
         InputError: the key cannot be read, or no party has it.
     """
+    if (folder / SEALED_DUTY_KEY).is_file() and not (folder / DUTY_KEY).is_file():
+        text = "is encrypted, as in every backup; start the node once with the office's passphrase"
+        raise InputError([Problem(str(folder / SEALED_DUTY_KEY), text)])
     key = unlock_with(folder / DUTY_KEY)
     for name, entry in entries.items():
         party = entry.value

@@ -104,6 +104,12 @@ def allocate_carbon(folder: Path, context: Context) -> Iterator[Step]:
                 yield Overdue(_describe(plan), due_s, "node with the grid model")
 
 
+def read_buses(folder: Path) -> dict[str, str]:
+    """Return the bus of each member by its id; empty if the folder has none."""
+    path = folder / BUSES
+    return msgspec.json.decode(path.read_bytes(), type=dict[str, str]) if path.exists() else {}
+
+
 def build_allotment(
     market: str,
     first_start_s: int,
@@ -202,7 +208,7 @@ def _allocate_traced(
     from gridpact.energy.grid import GridModel, load_network
     from gridpact.operations.carbon_tracing import Connections, SlotTracer
 
-    buses = msgspec.json.decode((folder / BUSES).read_bytes(), type=dict[str, str])
+    buses = read_buses(folder)
     model, requests = GridModel(load_network(reference, folder)), []
     for readings in runs:
         plan, rules, members = readings.plan, readings.rules, readings.members

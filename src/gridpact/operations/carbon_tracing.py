@@ -175,9 +175,9 @@ class SlotTracer:
             for index, (length_s, members) in enumerate(zip(lengths_s, energies, strict=True))
         ]
 
-    def mix(self, found: TracedSlot) -> Mix:
+    def mix(self, traced: TracedSlot) -> Mix:
         """Trace each member's supply shares by giving one source type an intensity of 1."""
-        homes = found.homes
+        homes = traced.homes
         tracer = self._tracer = self._tracer or Tracer(homes.flow.network)
         at_homes = homes.flow.network.load_bus[homes.load]
         shares = []
@@ -185,7 +185,7 @@ class SlotTracer:
             ones = np.zeros((1, len(homes.flow.network.source_ids)))
             ones[0, sources] = 1.0
             shares.append(tracer.bus_intensity(homes.flow, ones)[0, at_homes])
-        return Mix(shares[0], shares[1], found.trace.bus_t_per_mwh[0, at_homes])
+        return Mix(shares[0], shares[1], traced.trace.bus_t_per_mwh[0, at_homes])
 
     def _t_per_mwh(
         self, homes: HomeFlow, mg_per_kwh: int, members: Sequence[MemberCarbon]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import date, timedelta
+from itertools import pairwise
 
 from gridpact.core.model import Quality
 from gridpact.ledger.days.intervals import slot_wh
@@ -18,9 +19,7 @@ from gridpact.ledger.days.types import (
     membership_key,
     midnight_s,
 )
-from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.ledger.rules.transactions import SlotReading
-from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import LedgerView
 
 REFERENCE_DAYS = (7, 14, 1, 2, 3, 4, 5, 6)
@@ -78,10 +77,14 @@ def find_reference_points(
     return [references[name] for name in names if name in references]
 
 
-def sum_by_slot(points: list[MarkedPoint], plan: DayPlan, time_zone: str) -> list[SlotReading]:
-    """Return the total of metering points in each slot; only unmarked values count as measured."""
-    day_start_s, day_end_s = compute_day_bounds_s(date.fromisoformat(plan.day.day), time_zone)
-    length_s = day_end_s - day_start_s
+def sum_points(points: list[MarkedPoint], day: range, starts: range) -> list[SlotReading]:
+    """Return the total of metering points in each slot; only unmarked values count as measured.
+
+    Args:
+        day: the Unix seconds of the local day.
+        starts: the starts of the slots, of which the last ends with the day.
+    """
+    length_s = len(day)
     marked_s = []
     for point in points:
         intervals = max(len(point.taken_wh), len(point.given_wh))
@@ -90,8 +93,8 @@ def sum_by_slot(points: list[MarkedPoint], plan: DayPlan, time_zone: str) -> lis
             for index in {*point.estimated, *point.substitute, *point.provisional}
         ]
     readings = []
-    for start_s, end_s in zip(plan.starts, [*plan.starts[1:], plan.day.end_s], strict=True):
-        from_s, until_s = start_s - day_start_s, end_s - day_start_s
+    for start_s, end_s in pairwise([*starts, day.stop]):
+        from_s, until_s = start_s - day.start, end_s - day.start
         is_marked = any(first_s < until_s and from_s < last_s for first_s, last_s in marked_s)
         readings.append(
             SlotReading(

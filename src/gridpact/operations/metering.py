@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from datetime import date
 from itertools import groupby
 from typing import NamedTuple, cast
 
 from gridpact.core.model import Phase, Quality, Reading, SlotCarbon, SlotReadings, SlotState
-from gridpact.ledger.days.types import energy_key
+from gridpact.ledger.days.types import MarkedPoint, energy_key
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_carbon_key, slot_key
 from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, get_terms
 from gridpact.ledger.rules.timetable import DayPlan, list_plans
 from gridpact.ledger.rules.transactions import BatchPayload, Kind, ReportBatch, SlotReading
-from gridpact.operations.day_files import DayFile, find_reference_points, read_day_file, sum_by_slot
+from gridpact.operations.day_files import DayFile, find_reference_points, read_day_file, sum_points
 from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
+from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import LedgerView
 
 _BILLED, _UNBILLED = "readings", "unbilled"
@@ -55,6 +57,11 @@ class MeterDay(NamedTuple):
         if file is None or self.is_main:
             return file
         return _EMPTY if self.terms.readings == ReadingSource.METERING_OPERATOR else None
+
+    def sum_by_slot(self, points: list[MarkedPoint]) -> list[SlotReading]:
+        """Return the total of metering points in each slot of the day."""
+        bounds_s = compute_day_bounds_s(date.fromisoformat(self.plan.day.day), self.terms.time_zone)
+        return sum_points(points, range(*bounds_s), self.plan.starts)
 
     def report(self, first_s: int, payload: BatchPayload, verb: str, due_s: int | None) -> Request:
         """Return the request that reports consecutive slots."""
@@ -147,7 +154,7 @@ def _report_file(meter: MeterDay, file: DayFile) -> Iterator[Request]:
         for reading in meter.list_readings(namespace, plan.starts[-1]):
             if reading.sender != meter.meter and reading.version >= version:
                 return
-    payload = BatchPayload(version, sum_by_slot(file.points, plan, meter.terms.time_zone))
+    payload = BatchPayload(version, meter.sum_by_slot(file.points))
     yield meter.report(plan.day.start_s, payload, "report", None)
 
 
@@ -164,15 +171,15 @@ def _estimate_day(meter: MeterDay, file: DayFile | None) -> list[SlotReading]:
     In order of preference: the file's own values, the member's device, an earlier day's file, and
     zero, with which the member neither buys nor sells until its readings arrive.
     """
-    plan, zone = meter.plan, meter.terms.time_zone
+    plan = meter.plan
     if file is not None and not file.missing:
-        return sum_by_slot(file.points, plan, zone)
+        return meter.sum_by_slot(file.points)
     points = []
     if file is not None:
         member = (meter.terms.market, meter.owner, plan.day.day)
         points = [*file.points, *find_reference_points(meter.view, *member, file.missing)]
     estimates = []
-    for start_s, fallback in zip(plan.starts, sum_by_slot(points, plan, zone), strict=True):
+    for start_s, fallback in zip(plan.starts, meter.sum_by_slot(points), strict=True):
         of_device = [r for r in meter.list_readings(_UNBILLED, start_s) if r.sender == meter.meter]
         source: Reading | SlotReading = of_device[0] if of_device else fallback
         estimates.append(SlotReading(Quality.SUBSTITUTED, source.import_wh, source.export_wh))

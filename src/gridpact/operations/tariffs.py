@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from datetime import date, datetime, time, timedelta
+from datetime import date, datetime
 from itertools import groupby
 
 from gridpact.core.model import SlotTariff
-from gridpact.energy.tables.calendar import parse_zone
+from gridpact.energy.tables.calendar import day_bounds, parse_zone
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import find_next_tariff
 from gridpact.ledger.rules.transactions import Kind, SetDayTariff
@@ -16,9 +16,7 @@ from gridpact.operations.duty import Context, Request, Step, Wake
 
 def compute_day_bounds_s(day: date, time_zone: str) -> tuple[int, int]:
     """Return the start and the end of a local day, in Unix seconds."""
-    zone = parse_zone(time_zone)
-    start, end = (datetime.combine(day + timedelta(days), time(), zone) for days in (0, 1))
-    return int(start.timestamp()), int(end.timestamp())
+    return day_bounds(day, 1, parse_zone(time_zone))[0]
 
 
 def set_tariffs(context: Context) -> Iterator[Step]:

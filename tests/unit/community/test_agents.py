@@ -6,12 +6,14 @@ import json
 import shutil
 
 import pytest
+from tests.support import community_folder
 from tests.support.node_runs import advance, at, count_verdicts, read_value
-from tests.support.trading_community import day, day_file, found, run
+from tests.support.trading_community import TABLE, admit, day, day_file, found, run
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, MARKET, Office
+from gridpact.community.office_key import replace_key
 from gridpact.core.model import Side, SlotContracts, SlotOrders, Verdict
 from gridpact.core.model.certificates import DatedPremium, Premiums
 from gridpact.core.model.preferences import Preference
@@ -21,11 +23,13 @@ from gridpact.ledger.rules.keys import position_key, preference_key
 from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import send
-from gridpact.node.client.submitter import Written
+from gridpact.node.client.submitter import Submitter, Written
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.view import read_ledger
 
 ADA, SUN, BEN = "m1", "m2", "m3"
+NEW_POINT = community_folder.BEN[:-1] + "4"
+"""A metering point that the prepared community does not have."""
 
 
 @pytest.fixture(scope="module")
@@ -162,3 +166,56 @@ def test_the_office_stops_trading_for_a_member_with_its_own_key(folder, tmp_path
     assert (
         "holds their own key" in call("community", "instruct", folder, ADA, "--set", "buy=true").err
     )
+
+
+def test_agents_outlive_a_change_of_the_office_key(folder, monkeypatch):
+    agents = office_agents(folder, unlock(folder / KEY))
+    with read_ledger(folder / LEDGER) as view:
+        agents(view)
+    replace_key(Office.open(folder), unlock(folder / KEY), b"a new passphrase")
+    monkeypatch.setenv("GRIDPACT_PASSPHRASE", "a new passphrase")
+    admit(folder, f"{TABLE}Eva Lang;{NEW_POINT};Verbrauch;;;\n")
+    (failure,) = advance(folder, at(1, -11), agents)
+    assert failure.what.startswith("agent of m4: ")
+    assert "restart the node" in failure.what
+    assert list_orders(folder, ADA, at(1, 12))
+
+
+def test_an_instruction_whose_nonce_the_agent_took_is_sent_again(folder, monkeypatch):
+    read_position, outdated = Submitter._read_position, [True]
+
+    async def read_before_the_agent_sends(self, written):
+        position = await read_position(self, written)
+        if outdated and outdated.pop():
+            position.nonces[SUN] -= 1
+        return position
+
+    monkeypatch.setattr(Submitter, "_read_position", read_before_the_agent_sends)
+    assert instruct(folder, SUN, "sell_above=9")["sell_above"] == 9
+    assert not outdated
+
+
+def test_a_corrected_plant_size_reaches_the_agent(folder):
+    assert "changes: Sun GmbH; plant of 8 kW" in admit(folder, TABLE.replace(";5\n", ";8\n"))
+    assert instruct(folder, SUN)["plant_kw"] == 8
+
+
+def test_a_member_who_has_left_gets_no_new_orders_on_an_open_day(folder):
+    instruct(folder, BEN, "trade=false")
+    trade(folder, at(1, -11))
+    row = f"{community_folder.BEN};Verbrauch;;"
+    output = admit(folder, TABLE.replace(row, f"{row}31.10.2026"))
+    assert "! Ben Kern no longer takes part on 2026-11-01" in output
+    instruct(folder, BEN, "trade=")
+    trade(folder, at(1, -10))
+    assert list_orders(folder, BEN, at(1, 12)) == []
+
+
+def test_a_day_with_readings_of_only_one_metering_point_is_no_basis_for_a_forecast(folder):
+    # Sun gets a consumption point, which is the only one in the file.
+    admit(folder, f"{TABLE}Sun GmbH;{NEW_POINT};Verbrauch;;;\n")
+    path = day_file(folder.parent, day(-1))
+    path.write_text(path.read_text("utf-8").replace(community_folder.SUN, NEW_POINT), "utf-8")
+    run("community", "import", folder, path)
+    trade(folder, at(1, -11))
+    assert [side for side, *_ in list_orders(folder, SUN, at(1, 12))] == [Side.OFFER]

@@ -68,7 +68,7 @@ def person_named(people: Sequence[Person], name: str, where: str) -> Person:
 def with_new_key(person: Person, office: bytes) -> Person:
     """Make a member's key from the operating system's randomness, for the office to hold."""
     seed = random(SEED_BYTES)
-    public_key, sealed_key = SigningKey(seed).public.hex(), _seal(seed, office)
+    public_key, sealed_key = SigningKey(seed).public.hex(), seal_for_office(seed, office)
     return msgspec.structs.replace(person, public_key=public_key, sealed_key=sealed_key)
 
 
@@ -77,9 +77,9 @@ def with_own_key(person: Person, public_key: bytes) -> Person:
     return msgspec.structs.replace(person, public_key=public_key.hex(), sealed_key="")
 
 
-def _seal(seed: bytes, office: bytes) -> str:
-    """Seal a member's key for the office's public key."""
-    box = SealedBox(VerifyKey(office).to_curve25519_public_key()).encrypt(seed)
+def seal_for_office(secret: bytes, office: bytes) -> str:
+    """Encrypt a secret for the office's public key, and return it in Base64."""
+    box = SealedBox(VerifyKey(office).to_curve25519_public_key()).encrypt(secret)
     return base64.b64encode(box).decode()
 
 
@@ -89,6 +89,6 @@ def sealed_anew(people: Sequence[Person], old: SigningKey, office: bytes) -> lis
     for person in people:
         sealed = person.sealed_key
         with suppress(CryptoError):
-            sealed = _seal(old.open(base64.b64decode(sealed)), office)
+            sealed = seal_for_office(old.open(base64.b64decode(sealed)), office)
         resealed.append(msgspec.structs.replace(person, sealed_key=sealed))
     return resealed

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from nacl.utils import random
 
-from gridpact.community.membership.keys import plan_key_change
 from gridpact.community.membership.terms import terms_of
 from gridpact.community.office import MARKET, Task, command_line
 from gridpact.core.errors import InputError, Problem
@@ -50,9 +49,6 @@ def plan_enrolment(office: Office, people: Sequence[Person]) -> list[Task]:
             account = RegisterParticipant(person.id, bytes.fromhex(person.public_key), 0)
             payload = ParticipantPayload(random(SECRET_BYTES), AccountMode.POSTPAID, 0)
             tasks.append(Task(Kind.REGISTER_PARTICIPANT, account, payload, name))
-            if office.is_trading:
-                # Once the member has a meter, a key without recorded custody counts as its own.
-                tasks.append(plan_key_change(person))
         old = _read_terms(office, person)
         if old is not None and _ignore_order(old) == _ignore_order(new):
             continue

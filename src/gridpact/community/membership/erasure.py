@@ -14,12 +14,15 @@ from gridpact.community.office import LEDGER, MARKET, Task
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.trading.connections import remove_bus
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Phase, SlotState
 from gridpact.core.text.translation import Message, Money
 from gridpact.ledger.days.types import issued_key
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.keys import closure_key
+from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.node.client.submission import erase_closed, runs_by_itself
+from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -81,6 +84,18 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
 
 def _check(office: Office, person: Person) -> Iterator[Message]:
     """Yield the reasons why a member cannot be erased yet."""
+    view = EntriesView(office.genesis, office.entries)
+    slots = view.scan("slot/", SlotState).values()
+    if open_days := [
+        slot.tariff.billing_day
+        for slot in slots
+        if slot.phase < Phase.FINAL and active_meters(view, person.id, slot)
+    ]:
+        yield Message(
+            "The member takes part on {day}, which is not final yet. Enter its last day in the "
+            "member table, and wait until that day has been invoiced.",
+            day=date.fromisoformat(max(open_days)),
+        )
     prefixes = tuple(
         f"{what}/{person.id}/{MARKET}/" for what in ("energy", "member-day", "traded-day")
     )

@@ -15,7 +15,15 @@ from gridpact.community.membership.directory import (
     with_own_key,
     write_people,
 )
-from gridpact.community.office import MARKET, OFFICE, Task, command_line
+from gridpact.community.office import (
+    LEDGER,
+    MARKET,
+    OFFICE,
+    SETTINGS,
+    Task,
+    command_line,
+    send_with_shared_keys,
+)
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Metering, Party
 from gridpact.ledger.days.member_keys import RequestKey, key_requests, may_replace_key
@@ -26,10 +34,13 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.rules.keys import metering_key, party_key
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.operations.view import EntriesView
+from gridpact.node.client.submitter import Written
+from gridpact.node.duty_key import has_duties, open_duty_author
+from gridpact.operations.view import EntriesView, read_ledger
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
+    from pathlib import Path
 
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
@@ -76,20 +87,60 @@ def key_changes(office: Office, people: Sequence[Person]) -> list[Task]:
 
     A key that a member has rotated by itself since the last one stays.
     """
-    tasks: list[Task] = []
+    return [
+        task
+        for person in people
+        if not person.is_forgotten and is_key_pending(office, person)
+        for task in _plan_replacement(office, person, renew=False)
+    ]
+
+
+def describe_pending_keys(office: Office, people: Sequence[Person]) -> Iterator[str]:
+    """Yield a line for each key in the database that the ledger does not have yet."""
+    view = EntriesView(office.genesis, office.entries)
     for person in people:
-        party = office.value(party_key(person.id), Party)
-        if party is None or person.is_forgotten:
+        if person.is_forgotten or not is_key_pending(office, person):
             continue
-        stored = office.value(member_key_key(person.id, MARKET), MemberKey)
-        if _get_target_key(person) != (stored or MemberKey(party.public_key, 0)):
-            tasks += _plan_replacement(office, person, renew=False)
-    return tasks
+        name, current = person.member.name, cast("Party", view.party(person.id)).public_key
+        requests = key_requests(view, person.id, MARKET)
+        if any(_plan_replacement(office, person, renew=False)):
+            command = command_line("members", office.folder, "FILE")
+            yield f"! the new key of {name} needs another step; run `{command}`"
+        elif any(request.sender == OFFICE and request.old_key != current for request in requests):
+            yield f"! {name} has objected to the new key, so it needs a validator's approval"
+        else:
+            yield f"the new key of {name} ({person.id}) waits for its delay or an approval"
+
+
+def approve_key(home: Path, member_id: str, public_key: bytes) -> None:
+    """Approve the replacement of a member's own key, with the duty key of a fellow validator.
+
+    Raises:
+        InputError: the folder is not a fellow validator's, or the office has not announced the key.
+    """
+    if (home / SETTINGS).is_file() or not has_duties(home):
+        text = "is not the folder of a fellow validator; the office cannot approve its own request"
+        raise InputError([Problem(str(home), text)])
+    with read_ledger(home / LEDGER) as view:
+        author = open_duty_author(home, dict(view.store.entries()))
+        requests = key_requests(view, member_id, MARKET)
+    if not any(request.public_key == public_key for request in requests):
+        text = (
+            f"the office has not announced the key {public_key.hex()} for this member; compare id "
+            "and key with the member, and do not approve a key that only the office gave you"
+        )
+        raise InputError([Problem(member_id, text)])
+    approval = RequestKey(MARKET, member_id, public_key, 0)
+    send_with_shared_keys(home, [Written(author, Kind.REQUEST_KEY, approval, None)])
 
 
 def is_key_pending(office: Office, person: Person) -> bool:
-    """Check whether the key in the database still waits for an approval or the end of its delay."""
-    return office.value(member_key_key(person.id, MARKET), MemberKey) != _get_target_key(person)
+    """Return whether the ledger was never given the key that the database has for a member."""
+    party = office.value(party_key(person.id), Party)
+    stored = office.value(member_key_key(person.id, MARKET), MemberKey)
+    return party is not None and _get_target_key(person) != (
+        stored or MemberKey(party.public_key, 0)
+    )
 
 
 def _plan_replacement(office: Office, person: Person, *, renew: bool) -> Iterator[Task]:

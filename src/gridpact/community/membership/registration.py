@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from functools import cache
 from itertools import groupby
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from gridpact.community.agents import describe_connections
+from gridpact.community.agents import plan_site_instructions, read_instructions, send_instructions
 from gridpact.community.membership.changes import (
     describe_differences,
     warn_about_billing,
@@ -57,8 +57,8 @@ class Update(NamedTuple):
     tasks: list[Task]
     buses: dict[str, str]
     """Bus of the grid model by member id; empty without a model."""
-    plants_w: dict[str, int]
-    """Power of each member's plants by member id; empty unless the community trades."""
+    instructions: list[tuple[Person, dict[str, Any]]]
+    """Standing instructions that change with the table; empty unless the community trades."""
 
     @property
     def corrections(self) -> list[str]:
@@ -97,7 +97,13 @@ def update_of(office: Office, path: Path) -> Update:
         days -= open_days - find_stale_days(office, people).keys()
     remarks = _warn_about_table(office, table, people)
     buses: dict[str, str] = {}
+    instructions: list[tuple[Person, dict[str, Any]]] = []
     if office.is_trading:
+        instructions = [
+            (person, wanted)
+            for person, entry in zip(people, table.entries, strict=False)
+            if (wanted := plan_site_instructions(office, person, entry.site.plant_w))
+        ]
         connecting, buses, warnings = plan_connections(office, people, table.entries)
         tasks += connecting
         remarks += warnings
@@ -113,6 +119,11 @@ def update_of(office: Office, path: Path) -> Update:
     tasks += settlement.tasks
     tasks += plan_day_billing(office, tasks)
     before = {person.id: person.member for person in known}
+    plants = {
+        person.id: f"; plant of {wanted['plant_kw']:g} kW"
+        for person, wanted in instructions
+        if wanted.get("plant_kw") != read_instructions(office, person).get("plant_kw")
+    }
     waiting = {day: names for day, names in settlement.waiting.items() if day in open_days}
     return Update(
         people=people,
@@ -122,7 +133,10 @@ def update_of(office: Office, path: Path) -> Update:
             for person in people
             if person.id in before
             and (
-                (differences := describe_differences(before[person.id], person.member))
+                (
+                    differences := describe_differences(before[person.id], person.member)
+                    + plants.get(person.id, "")
+                )
                 or person.id in with_new_terms
             )
         ],
@@ -134,11 +148,7 @@ def update_of(office: Office, path: Path) -> Update:
         changes=list(corrections(office, people, tasks)),
         tasks=tasks,
         buses=buses,
-        plants_w={
-            person.id: entry.site.plant_w
-            for person, entry in zip(people, table.entries, strict=False)
-            if entry.site.plant_w
-        },
+        instructions=instructions,
     )
 
 
@@ -191,7 +201,7 @@ def apply_update(office: Office, update: Update, key: SigningKey) -> None:
     for _, group in groupby(tasks, lambda task: isinstance(task.body, ReportDay | SettleDay)):
         office.write(list(group), key)
     office.write(key_changes(office, update.people), key)  # completes a killed `key --member`
-    describe_connections(office, update.people, update.plants_w, key)
+    send_instructions(office, update.instructions, key)
 
 
 def _is_registered(office: Office, task: Task) -> bool:

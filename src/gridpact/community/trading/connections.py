@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 from nacl.utils import random
 
+from gridpact.community.membership.keys import plan_key_change
 from gridpact.community.office import MARKET, Task
 from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.core.errors import InputError, Problem, closest
@@ -23,11 +24,12 @@ from gridpact.core.units import PERMILLE
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.certificates.keys import device_key, zone_key
 from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
+from gridpact.ledger.days.types import member_key_key
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.meters import DaySpan, ServiceDays, SetMeterService, service_days
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
-from gridpact.operations.carbon import BUSES
+from gridpact.operations.carbon import BUSES, read_buses
 from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
@@ -65,7 +67,7 @@ def plan_connections(
         InputError: a member's bus is not in the grid model, or the market cannot clear so many.
     """
     _require_capacity(office, people)
-    tasks, warnings = [], []
+    results: list[Task | str] = []
     active = [pair for pair in zip(people, entries, strict=False) if pair[0].member.holdings]
     operator = office.genesis.validators[0].party
     zone = office.value(zone_key(MARKET, MARKET), Zone)
@@ -73,33 +75,33 @@ def plan_connections(
     if zone is None and wanted:
         zone = Zone(operator, SCHEMES[wanted], 0)
         opening = OpenZone(MARKET, MARKET, operator, zone.scheme, 0)
-        tasks.append(Task(Kind.OPEN_ZONE, opening, None, "certificates"))
+        results.append(Task(Kind.OPEN_ZONE, opening, None, "certificates"))
     elif zone is not None and zone.scheme.scheme != wanted:
-        warnings.append(f"certificates stay under the scheme {zone.scheme.scheme}")
+        results.append(f"certificates stay under the scheme {zone.scheme.scheme}")
     if any(
         holding.tariff or holding.share_ppm or holding.price_micro_per_kwh is not None
         for person, _ in active
         for holding in person.member.holdings
     ):
-        warnings.append("the table's tariffs, prices and shares have no effect in a market")
+        results.append("the table's tariffs, prices and shares have no effect in a market")
     for person, entry in active:
         meter = name_meter(person.id)
         if party_key(meter) not in office.entries:
+            # Once the member has a meter, a key without recorded custody counts as its own.
+            if member_key_key(person.id, MARKET) not in office.entries:
+                results.append(plan_key_change(person))
             # Nobody holds this key, so only metering operators report until a device gets one.
             key = SigningKey(random(SEED_BYTES)).public
             body = RegisterMeter(meter, key, person.id, operator, 0)
-            tasks.append(Task(Kind.REGISTER_METER, body, None, f"meter of {person.member.name}"))
-        if _misses_opened_days(office, person):
-            first_day = find_first_unopened_day(office)
-            name = person.member.name
-            warnings.append(f"{name} trades from {first_day}; the days before have already opened")
+            results.append(Task(Kind.REGISTER_METER, body, None, f"meter of {person.member.name}"))
         if zone is not None:
-            results = list(_plan_plant(office, zone, person, entry.site))
-            tasks += [result for result in results if isinstance(result, Task)]
-            warnings += [result for result in results if isinstance(result, str)]
+            results += _plan_plant(office, zone, person, entry.site)
     for person in people:
-        if person.member.holdings or party_key(name_meter(person.id)) in office.entries:
-            tasks += _plan_service(office, person)
+        has_meter = person.member.holdings or party_key(name_meter(person.id)) in office.entries
+        if has_meter and not person.is_forgotten:
+            results += _plan_service(office, person)
+    tasks = [result for result in results if isinstance(result, Task)]
+    warnings = [result for result in results if isinstance(result, str)]
     return Connections(tasks, _find_buses(office, active), warnings)
 
 
@@ -121,31 +123,29 @@ def _require_capacity(office: Office, people: Sequence[Person]) -> None:
             raise InputError([Problem("members", text)])
 
 
-def _misses_opened_days(office: Office, person: Person) -> bool:
-    """Return whether the table adds days to a member that the market has already opened."""
-    known = service_days(
-        EntriesView(office.genesis, office.entries), person.id, name_meter(person.id)
-    )
-    first_day = date.fromisoformat(office.terms.terms[0].first_day)
-    opened = days_between(first_day, find_first_unopened_day(office))[:-1]
-    return any(
-        holding.first_day <= day <= holding.last_day
-        for day in opened
-        if known is None or not known.includes(day.isoformat())
-        for holding in person.member.holdings
-    )
-
-
-def _plan_service(office: Office, person: Person) -> Iterator[Task]:
-    """Yield the change that keeps a meter in service on exactly the member's days."""
-    if person.is_forgotten:
-        return
+def _plan_service(office: Office, person: Person) -> Iterator[Task | str]:
+    """Yield the change that keeps a meter in service on the member's days, with its warnings."""
+    name, meter = person.member.name, name_meter(person.id)
     days = {(holding.first_day, holding.last_day) for holding in person.member.holdings}
     wanted = ServiceDays([DaySpan(str(first), str(last)) for first, last in sorted(days)])
-    meter = name_meter(person.id)
-    if wanted != service_days(EntriesView(office.genesis, office.entries), person.id, meter):
-        body = SetMeterService(person.id, meter, 0)
-        yield Task(Kind.METER_SERVICE, body, wanted, f"days of {person.member.name}")
+    known = service_days(EntriesView(office.genesis, office.entries), person.id, meter)
+    if wanted == known:
+        return
+    yield Task(Kind.METER_SERVICE, SetMeterService(person.id, meter, 0), wanted, f"days of {name}")
+    # The change does not reach the days that have opened.
+    first_unopened = find_first_unopened_day(office)
+    first_day = date.fromisoformat(office.terms.terms[0].first_day)
+    opened = list(map(str, days_between(first_day, first_unopened)[:-1]))
+    before = set(filter(known.includes, opened)) if known is not None else set()
+    after = set(filter(wanted.includes, opened))
+    if after - before:
+        yield f"{name} trades from {first_unopened}; the days before have already opened"
+    if lost := sorted(before - after):
+        span = lost[0] if len(lost) == 1 else f"{lost[0]} to {lost[-1]}"
+        yield (
+            f"{name} no longer takes part on {span}; orders and contracts that were already placed "
+            "stay in force, with any penalties"
+        )
 
 
 def _plan_plant(office: Office, zone: Zone, person: Person, site: Site) -> Iterator[Task | str]:
@@ -156,7 +156,8 @@ def _plan_plant(office: Office, zone: Zone, person: Person, site: Site) -> Itera
         if (known.terms.capacity_w, known.terms.technology) != (site.plant_w, site.technology):
             yield (
                 f"{name}'s plant stays registered with {known.terms.capacity_w / 1000:g} kW of "
-                f"{known.terms.technology}; a registered plant cannot be changed"
+                f"{known.terms.technology}, which limits its offers and certificates. It cannot be "
+                "changed; enter an extension that has its own metering point as another member"
             )
     elif not site.plant_w:
         if any(holding.gives for holding in person.member.holdings):
@@ -206,12 +207,19 @@ def _find_buses(office: Office, active: Sequence[tuple[Person, TableEntry]]) -> 
 
 
 def write_buses(folder: Path, buses: Mapping[str, str]) -> None:
-    """Store each member's bus for the node that traces carbon."""
-    write_atomically(folder / BUSES, msgspec.json.encode(buses) + b"\n", OWNER_ONLY)
+    """Store members' buses for the node that traces carbon.
+
+    Other members keep theirs, because the days that have opened may still need them.
+    """
+    _store_buses(folder, {**read_buses(folder), **buses})
 
 
 def remove_bus(folder: Path, member_id: str) -> None:
     """Remove the bus of an erased member."""
-    if (folder / BUSES).exists():
-        buses = msgspec.json.decode((folder / BUSES).read_bytes(), type=dict[str, str])
-        write_buses(folder, {member: bus for member, bus in buses.items() if member != member_id})
+    buses = read_buses(folder)
+    if buses.pop(member_id, None) is not None:
+        _store_buses(folder, buses)
+
+
+def _store_buses(folder: Path, buses: Mapping[str, str]) -> None:
+    write_atomically(folder / BUSES, msgspec.json.encode(buses) + b"\n", OWNER_ONLY)

@@ -6,6 +6,7 @@ import re
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from gridpact.community.membership.keys import describe_pending_keys
 from gridpact.community.office import MARKET, node_command
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.node.engine.clock import is_stepped
@@ -40,6 +41,7 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
             yield f"the clock stands still; `{command}` moves it"
         else:
             yield f"! the node is not running; start it: {command}"
+    yield from describe_pending_keys(office, people)
     names = {person.id: person.member.name for person in people if not person.is_forgotten}
     for what, since_s, responsible in read_overdue_work(office.folder):
         since = f" since {format_time(since_s)}" if since_s else ""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from datetime import date, datetime, time
+from datetime import date
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from gridpact.community.tariffs.prices import MICRO_PER_CENT, cents_text
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
-from gridpact.energy.tables.calendar import parse_zone
+from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.rules.terms import MarketTerms, ReadingSource
 from gridpact.ledger.rules.terms_changes import build_default_timetable, list_terms_problems
@@ -40,7 +40,7 @@ def build_first_terms(market: Market, first_day: date, time_zone: str) -> Market
     return MarketTerms(
         market=market.market,
         first_day=first_day.isoformat(),
-        start_s=compute_day_start_s(first_day, time_zone),
+        start_s=midnight_s(first_day, parse_zone(time_zone)),
         time_zone=time_zone,
         timetable=build_default_timetable(market, MECHANISMS[market.mechanism]),
         correction_days=90,
@@ -51,11 +51,6 @@ def build_first_terms(market: Market, first_day: date, time_zone: str) -> Market
         own_supplier=1,
         readings=ReadingSource.METERING_OPERATOR,
     )
-
-
-def compute_day_start_s(day: date, time_zone: str) -> int:
-    """Return the start of a local day, in Unix seconds."""
-    return int(datetime.combine(day, time(), parse_zone(time_zone)).timestamp())
 
 
 def change_terms(

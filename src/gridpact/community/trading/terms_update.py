@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from gridpact.community.office import MARKET, Task
-from gridpact.community.trading.terms import change_terms, compute_day_start_s, format_terms
+from gridpact.community.trading.terms import change_terms, format_terms
 from gridpact.core.errors import InputError, Problem
+from gridpact.energy.tables.calendar import midnight_s
 from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.ledger.rules.transactions import Kind
@@ -41,7 +42,7 @@ def plan_terms(office: Office, changes: Mapping[str, str], first_day: date | Non
     if day < earliest:
         text = f"{day} has already opened or precedes the market; choose {earliest} or a later day"
         raise InputError([Problem("--from", text)])
-    start_s = compute_day_start_s(day, office.settings.time_zone)
+    start_s = midnight_s(day, office.settings.zone)
     before = office.terms.at(start_s)
     later = [terms for terms in office.terms.terms if terms.start_s > start_s]
     max_price = office.settings.general_profile.max_price

@@ -25,7 +25,7 @@ from gridpact.node.duty_key import DUTY_KEY, DUTY_ROLES
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.replica import make_founder, write_member
 from gridpact.node.replica.folders import GENESIS
-from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey, new_key
+from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey, new_key, public_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -49,10 +49,11 @@ class Candidate(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 def create_candidate(home: Path, name: str, output: Path) -> None:
     """Create a fellow validator's folder with its duty key, and write its candidate file.
 
+    A folder that has a duty key keeps it, so a lost candidate file can be written again.
+
     Raises:
-        InputError: the folder is not empty, or the name is not allowed.
+        InputError: the folder has other content, or the name is not allowed.
     """
-    require_empty(home)
     try:
         msgspec.convert(name, Name)
     except msgspec.ValidationError as error:
@@ -60,8 +61,11 @@ def create_candidate(home: Path, name: str, output: Path) -> None:
         raise InputError([Problem("--name", text)]) from error
     if problems := list(_check_names([name])):
         raise InputError(problems)
-    with written_aside(home) as aside:
-        candidate = Candidate(name, new_key(aside / DUTY_KEY, None).hex())
+    if not (home / DUTY_KEY).is_file():
+        require_empty(home)
+        with written_aside(home) as aside:
+            new_key(aside / DUTY_KEY, None)
+    candidate = Candidate(name, public_key(home / DUTY_KEY).hex())
     write_atomically(output, msgspec.json.format(msgspec.json.encode(candidate)) + b"\n")
 
 

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta, tzinfo
 
 from gridpact.core.model import Quality
-from gridpact.ledger.days.intervals import slot_wh
 from gridpact.ledger.days.trading import TradedDay, traded_key
 from gridpact.ledger.days.types import DayEnergy, energy_key
 from gridpact.operations.agents.forecast import HISTORY_DAYS
 from gridpact.operations.agents.history import SlotEnergy
+from gridpact.operations.day_files import read_day_file, sum_points
 from gridpact.operations.duty import Context
 
 
@@ -33,23 +33,20 @@ class LedgerHistory:
             self._versions[day] = imported.version if imported else 0, len(settled)
             if self._versions[day] == known.get(day):
                 continue
-            if imported is not None:
-                yield from _split_day(imported, day, zone, market.slot_length_s)
+            file = imported and read_day_file(view, market.market, member, day.isoformat())
+            # A metering point without values would look like one without energy.
+            if file and file.points and not file.missing:
+                start_s, end_s = (
+                    int(datetime.combine(day + timedelta(days), time(), zone).timestamp())
+                    for days in (0, 1)
+                )
+                starts = range(start_s, end_s, market.slot_length_s)
+                readings = sum_points(file.points, range(start_s, end_s), starts)
+                for start_s, reading in zip(starts, readings, strict=True):
+                    yield SlotEnergy(
+                        start_s, reading.import_wh, reading.export_wh, Quality.MEASURED
+                    )
             else:
                 # Estimates would teach the agent that a dead meter means a quiet household.
                 for slot in (slot for slot in settled if not slot.estimated):
                     yield SlotEnergy(slot.start_s, slot.import_wh, slot.export_wh, Quality.MEASURED)
-
-
-def _split_day(energy: DayEnergy, day: date, zone: tzinfo, length_s: int) -> Iterator[SlotEnergy]:
-    """Sum a day's metering points for each slot."""
-    start_s, end_s = (
-        int(datetime.combine(midnight, time(), zone).timestamp())
-        for midnight in (day, day + timedelta(days=1))
-    )
-    day_s = end_s - start_s
-    for from_s in range(0, day_s, length_s):
-        span = day_s, from_s, min(from_s + length_s, day_s)
-        import_wh = sum(slot_wh(point.taken_wh, *span) for point in energy.points)
-        export_wh = sum(slot_wh(point.given_wh, *span) for point in energy.points)
-        yield SlotEnergy(start_s + from_s, import_wh, export_wh, Quality.MEASURED)

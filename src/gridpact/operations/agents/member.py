@@ -15,7 +15,7 @@ from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.certificates.keys import holding_key
 from gridpact.ledger.kernel.envelope import countersign_digest
 from gridpact.ledger.rules.keys import power_key, slot_key
-from gridpact.ledger.rules.meters import active_meters
+from gridpact.ledger.rules.meters import active_meters, service_days
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import DayPlan, Schedule, list_plans, schedule_key
@@ -207,5 +207,9 @@ def _list_tradable_slots(
         open_ = (s for s in plan.list_waiting(Phase.CLOSED) if now_s < plan.compute_gate_s(s))
         for start_s in (*closed, *open_):
             slot = cast("SlotState", view.value(slot_key(market.market, start_s)))
-            if active_meters(view, member, slot):
+            # A member that has left since the day opened still has its meter there.
+            services = (
+                service_days(view, member, m.meter) for m in active_meters(view, member, slot)
+            )
+            if any(days is None or days.includes(plan.day.day) for days in services):
                 yield start_s, slot

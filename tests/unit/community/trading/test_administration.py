@@ -12,12 +12,16 @@ from tests.support.trading_community import TABLE, admit, day, day_file, found, 
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.meter.settings import read_device
+from gridpact.community import office as office_module
 from gridpact.community.office import Office
+from gridpact.community.office_key import replace_key
+from gridpact.core.errors import StoreError
 from gridpact.core.model import Party, SlotState
 from gridpact.core.model.certificates import Device
 from gridpact.energy.grid.reference import BUILT_IN, load_network
 from gridpact.ledger.rules.meters import active_meters
-from gridpact.node.signer.keyfile import SigningKey
+from gridpact.node.client.submission import send
+from gridpact.node.signer.keyfile import SigningKey, unlock
 from gridpact.operations.view import EntriesView
 
 
@@ -77,10 +81,16 @@ def test_plants_and_buses_come_from_the_table(tmp_path):
     wrong.write_text(table.replace(";5;", ";fünf;"), "utf-8")
     assert "0 to 100000 kW" in reject("members", folder, wrong)
     assert "Sun GmbH earns no certificates" in admit(folder, table.replace(";5;", ";;"))
-    admit(folder, table.replace(";5;", ";5,25;"))
+    assert "plant of 5.25 kW" in admit(folder, table.replace(";5;", ";5,25;"))
     assert Office.open(folder).value("device/m2/m2-plant", Device).terms.capacity_w == 5250
     assert json.loads((folder / "buses.json").read_text()) == dict.fromkeys(("m1", "m2", "m3"), bus)
     assert "stays registered with 5.25 kW" in admit(folder, table)
+    # Days that have opened still need the bus of a member who no longer takes part.
+    rejected = table.replace(";von;", ";Status;").replace(
+        f"{BEN};Verbrauch;", f"{BEN};Verbrauch;refused"
+    )
+    admit(folder, rejected)
+    assert "m3" in json.loads((folder / "buses.json").read_text())
 
 
 def test_terms_change_from_a_day_that_has_not_opened(folder):
@@ -129,3 +139,38 @@ def test_a_microgrid_admits_no_more_members_than_one_clearing_holds(tmp_path):
     table.write_text("\n".join([header, *rows]), encoding="utf-8")
     assert "14 members would trade on 2026-11-01" in reject("members", folder, table)
     admit(folder, "\n".join([header, *rows[:13]]))
+
+
+@pytest.mark.parametrize("sent", [1, *(pytest.param(n, marks=pytest.mark.slow) for n in (2, 3, 4))])
+def test_an_interrupted_admission_is_completed_by_repeating_it(folder, monkeypatch, sent):
+    def send_some(ledger, written):
+        send(ledger, written[:sent])
+        raise StoreError("killed")
+
+    table = f"{TABLE}Eva Lang;{BEN[:-1]}4;Verbrauch;;;\n"
+    (path := folder.parent / "members.csv").write_text(table, "utf-8")
+    with monkeypatch.context() as patch:
+        patch.setattr(office_module, "send", send_some)
+        assert "killed" in call("community", "members", folder, path).err
+    run("community", "advance", folder, "2026-10-31T12:01")  # the node applies what was sent
+    assert "settles 0 days" not in admit(folder, table)
+    assert admit(folder, table).endswith("nothing has changed\n")
+    # Without a record that the office holds the key, replacing it would take seven days.
+    assert "the office holds" in run("community", "key", folder, "--member", "Eva Lang")
+
+
+def test_a_member_with_an_open_day_is_told_to_leave_before_it_is_erased(folder):
+    run("community", "advance", folder, "2026-10-31T12:01")
+    assert "Enter its last day" in reject("forget", folder, "Ben Kern")
+
+
+def test_a_backup_has_no_usable_key_and_its_node_starts_with_the_office_key(folder, tmp_path):
+    duty_key = (folder / "duty-key.json").read_bytes()
+    run("community", "backup", folder, tmp_path / "backups")
+    [backup] = (tmp_path / "backups").iterdir()
+    assert not [p for p in backup.rglob("*") if p.is_file() and duty_key in p.read_bytes()]
+    rotated = Office.open(shutil.copytree(backup, tmp_path / "rotated"))
+    replace_key(rotated, unlock(rotated.folder / "office-key.json"), b"a new passphrase")
+    run("community", "advance", backup, "2026-10-31T12:01")
+    for copy in (backup, rotated.folder):
+        assert [path.read_bytes() for path in copy.glob("duty-key.*")] == [duty_key]

@@ -56,6 +56,11 @@ def test_keys_are_random(tmp_path):
         ("--market auktion", "'auction'"),
         ("--carbon 0", "add --market"),
         ("--market auction --key static", "only to sharing"),
+        ("--market auction --key dynamic", "only to sharing"),
+        ("--readings files", "add --market"),
+        ("--market auction --host 10.0.0.1", "only with --validator"),
+        ("--market auction --local-validators 4 --port 7200", "only with --validator"),
+        ("--market auction --readings devices --term readings=files", "contradicts"),
         ("--market auction --slot-minutes 7", "does not divide an hour"),
         ("--market auction --start 2020-01-01", "has passed"),
         ("--market auction --rehearsal fast", "neither stepped nor a speed"),
@@ -130,3 +135,9 @@ def test_a_market_is_not_founded_without_its_solver(tmp_path, monkeypatch, marke
     )
     assert (done.code, (tmp_path / "c").exists()) == (2, False)
     assert f".[{extra}]" in done.err
+
+
+def test_a_lost_candidate_file_is_written_again_with_the_same_key(tmp_path):
+    for name in ("a.json", "b.json"):
+        run("community", "candidate", tmp_path / "v", "--name", "werk", "-o", tmp_path / name)
+    assert (tmp_path / "a.json").read_bytes() == (tmp_path / "b.json").read_bytes()

@@ -25,7 +25,7 @@ Folder = Annotated[Path, typer.Argument(help="Folder of the community.")]
 
 
 def _check_passphrase_file(path: Path | None) -> Path | None:
-    """Refuse a passphrase file that cannot be used before a command says or does anything."""
+    """Reject an unusable passphrase file before the command prints or changes anything."""
     from gridpact.node.signer.keyfile import find_passphrase
 
     if path is not None and (path.is_file() or not path.exists()):  # a pipe is read only once
@@ -89,8 +89,12 @@ def members(
     for line in (*(f"! {remark}" for remark in update.remarks), *update.corrections):
         typer.echo(line)
     if not (update.joined or update.changed):
-        days = counted(update.settled_days, "day")
-        typer.echo(f"settles {days} again" if update.tasks else "nothing has changed")
+        if update.settled_days:
+            typer.echo(f"settles {counted(update.settled_days, 'day')} again")
+        elif update.tasks:
+            typer.echo(f"updates: {', '.join(dict.fromkeys(task.what for task in update.tasks))}")
+        else:
+            typer.echo("nothing has changed")
     if dry_run:
         typer.echo(DRY_RUN)
     else:
@@ -404,7 +408,7 @@ def ask(text: str) -> str:
     """Ask a person for a secret.
 
     Raises:
-        InputError: nobody is there, as when a timer starts the command.
+        InputError: there is no terminal, as when a timer starts the command.
     """
     try:
         return str(typer.prompt(text, hide_input=True, prompt_suffix=""))

@@ -28,7 +28,7 @@ from gridpact.apps.cli.office.inbox import formats, inbox
 from gridpact.apps.cli.office.init import candidate, init
 from gridpact.apps.cli.office.instruct import instruct
 from gridpact.apps.cli.office.invite import invite
-from gridpact.apps.cli.office.keys import key
+from gridpact.apps.cli.office.keys import approve, key
 from gridpact.apps.cli.office.meters import meter
 from gridpact.apps.cli.office.pay import pay
 from gridpact.apps.cli.office.remind import remind
@@ -82,6 +82,7 @@ community.command()(advance)
 community.command()(terms)
 community.command()(meter)
 community.command()(candidate)
+community.command()(approve)
 
 
 @community.command(name="try")
@@ -144,7 +145,7 @@ def try_(
     _check(out)
     zone_from(time_zone)
     profile = read_profile(tax_profile) if tax_profile else get_shipped_profile("AT")
-    parts = (each.rpartition("=") for each in price or ())
+    parts = (text.rpartition("=") for text in price or ())
     tariffs = {tariff: _price("--price", text, profile) for tariff, _, text in parts}
     read = partial(
         preview,
@@ -217,8 +218,8 @@ def _print(result: Preview, out: Path, names: list[str]) -> None:
     print_amounts(result.comparison)
     for remark in result.remarks:
         typer.echo(f"! {remark}")
-    gains, kept = [one.gain_cents for one in result.outcomes], result.kept_cents
-    owed = map(sum, zip(*(one.owed_cents for one in result.outcomes), strict=True))
+    gains, kept = [outcome.gain_cents for outcome in result.outcomes], result.kept_cents
+    owed = map(sum, zip(*(outcome.owed_cents for outcome in result.outcomes), strict=True))
     gained, more, pays, gets = (
         money_with_code(cents * NANO_PER_CENT, result.translator.currency)
         for cents in (sum(gains), abs(kept), *owed)
@@ -240,21 +241,21 @@ def _summary(result: Preview, out: Path, names: list[str]) -> dict[str, Any]:
         "pages": names,
         "first_day": str(result.days[0]),
         "last_day": str(result.days[-1]),
-        "gain_nano": sum(one.gain_nano for one in result.outcomes),
+        "gain_nano": sum(outcome.gain_nano for outcome in result.outcomes),
         "differences": len(result.differences),
         "remarks": result.remarks,
         "amounts": [amount._asdict() for amount in result.comparison.amounts],
         "members": [
             {
-                "member": one.member.name,
-                "taken_wh": one.taken.whole_wh,
-                "allocated_wh": one.taken.shared_wh,
-                "fed_in_wh": one.fed_in.whole_wh,
-                "shared_wh": one.fed_in.shared_wh,
-                "pays_cents": one.owed_cents[0],
-                "gets_cents": one.owed_cents[1],
-                "gain_nano": one.gain_nano,
+                "member": outcome.member.name,
+                "taken_wh": outcome.taken.whole_wh,
+                "allocated_wh": outcome.taken.shared_wh,
+                "fed_in_wh": outcome.fed_in.whole_wh,
+                "shared_wh": outcome.fed_in.shared_wh,
+                "pays_cents": outcome.owed_cents[0],
+                "gets_cents": outcome.owed_cents[1],
+                "gain_nano": outcome.gain_nano,
             }
-            for one in result.outcomes
+            for outcome in result.outcomes
         ],
     }

@@ -147,7 +147,10 @@ def init(
         typer.Option(help="Address at which fellows reach this node.", rich_help_panel=_VALIDATORS),
     ] = "127.0.0.1",
     port: Annotated[
-        int, typer.Option(help="Port on which they connect.", rich_help_panel=_VALIDATORS)
+        int,
+        typer.Option(
+            min=1, max=65_535, help="Port on which they connect.", rich_help_panel=_VALIDATORS
+        ),
     ] = 7101,
 ) -> None:
     """Create a community's folder with a settings file, signing keys and an empty ledger.
@@ -199,6 +202,8 @@ def init(
     passphrase = None
     if not unsealed:
         passphrase = find_passphrase("the office's new key", passphrase_file, ask_twice)
+    elif passphrase_file is not None:
+        typer.echo("! --unsealed stores the key without a passphrase; --passphrase-file is ignored")
 
     def finish(aside: Path) -> None:
         if passphrase is not None:
@@ -227,14 +232,24 @@ def init(
 
 
 def _find_unused_options(command: typer.Context, *, is_trading: bool) -> Iterator[Problem]:
-    """Report options that the chosen market would ignore."""
+    """Report options that were given and would have no effect."""
     for option in command.command.params:
-        if command.params[option.name or ""] in (option.default, None, (), []):
+        source = command.get_parameter_source(option.name or "")
+        if source is None or source.name == "DEFAULT":
             continue
         if option.name == "key" and is_trading:
             yield Problem("--key", "applies only to sharing; leave it out")
         elif getattr(option, "rich_help_panel", None) in {_TRADING, _VALIDATORS} and not is_trading:
             yield Problem(option.opts[0], "applies only if members trade; add --market auction")
+        elif option.name in {"host", "port"} and not command.params["validator"]:
+            yield Problem(option.opts[0], "applies only with --validator; leave it out")
+        elif option.name == "readings":
+            readings = command.params["readings"]
+            if (
+                parse_assignments(command.params["term"] or ()).get("readings", readings)
+                != readings
+            ):
+                yield Problem("--readings", "contradicts --term readings; give only one of them")
 
 
 def parse_assignments(texts: Sequence[str]) -> dict[str, str]:

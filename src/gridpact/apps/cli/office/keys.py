@@ -1,4 +1,4 @@
-"""`community key`: another key for a community's office, or for one of its members."""
+"""`community key` and `community approve`: replace the key of the office or of a member."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def key(
     if lost and member is not None:
         text = "applies only to the office's key; run it without --member first"
         raise InputError([Problem("--recover", text)])
-    member_key = None if public_key is None else _read_key(public_key)
+    member_key = None if public_key is None else _read_key(public_key, "--public-key")
     office = open_office(folder, command)
     if member is not None:
         person = replace_member_key(office, member, member_key, open_key(office, passphrase_file))
@@ -69,6 +69,11 @@ def key(
                 f"After {KEY_DELAY_DAYS} trading days, put it in force with: "
                 f"{command_line('members', folder, 'FILE')}"
             )
+            if len(office.genesis.validators) > 1:
+                typer.echo(
+                    "A fellow validator can end the wait with: "
+                    f"gridpact community approve FOLDER {person.id} KEY"
+                )
             return
         holder = "the office" if member_key is None else "the member alone"
         typer.echo(f"the ledger has the new key of {person.member.name}, {person.public_key}")
@@ -81,15 +86,36 @@ def key(
     code = replace_key(office, old, ask_twice("New passphrase: ").encode())
     typer.echo(f"the ledger has the office's new key {office.public_key.hex()}")
     tell_code(folder, code)
+    if office.is_trading:
+        typer.echo("restart the node with the new passphrase, or new members get no agent")
 
 
-def _read_key(text: str) -> bytes:
+def approve(
+    folder: Annotated[Path, typer.Argument(help="Folder of your running validator.")],
+    member: Annotated[str, typer.Argument(help="Id of the member on the ledger, such as m7.")],
+    public_key: Annotated[
+        str, typer.Argument(metavar="KEY", help="The new public key, as the member confirmed it.")
+    ],
+) -> None:
+    """Approve, as a fellow validator, the key that the office announced for a member.
+
+    The office can then replace the member's lost key without waiting.
+
+    Example: `gridpact community approve node m7 ada.key`
+    """
+    from gridpact.community.membership.keys import approve_key
+
+    approve_key(folder, member, _read_key(public_key, "KEY"))
+    typer.echo("approved; the office puts the key in force with `gridpact community members`")
+
+
+def _read_key(text: str, where: str) -> bytes:
     """Read a public key from its hexadecimal digits, or from the file that has the key."""
     from nacl.bindings import crypto_core_ed25519_is_valid_point
 
     from gridpact.node.signer.keyfile import public_key
 
-    hint = Problem("--public-key", "give 64 hexadecimal digits, or the file that has the key")
+    hint = Problem(where, "give 64 hexadecimal digits, or the file that has the key")
     try:
         key_bytes = bytes.fromhex(text)
     except ValueError:

@@ -9,6 +9,7 @@ from pathlib import Path
 from gridpact.apps.cli.office.commands import open_key, open_office
 from gridpact.community.agents import office_agents
 from gridpact.community.office import LEDGER, SETTINGS, Office, node_command
+from gridpact.community.office_key import unseal_duty_key
 from gridpact.core.errors import InputError, Problem
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.rules.terms import get_terms
@@ -28,6 +29,7 @@ def build_service(folder: Path, office_key: SigningKey | None) -> NodeService:
     """Return the service of a folder; with the office's key, it also runs the members' agents."""
     if office_key is None:
         return NodeService(folder)
+    unseal_duty_key(folder, office_key)
     return NodeService(folder, office_agents(folder, office_key))
 
 
