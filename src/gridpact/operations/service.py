@@ -17,6 +17,7 @@ import structlog
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Role
 from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.keys import CLOCK
 from gridpact.node.client.submission import open_embedded, runs_by_itself
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
@@ -132,7 +133,10 @@ class NodeService:
         # This waits for the validator, which creates the ledger at its first start.
         engine = await RemoteEngine.connect([door_path(self.folder)])
         try:
-            # Reads come from the store, because a read over RPC takes a round of consensus.
+            # This read waits until a restarted replica has caught up. Before that, the duties would
+            # repeat work that the others have done.
+            await engine.values([CLOCK])
+            # Later reads come from the store, because a read over RPC takes a round of consensus.
             read = partial(read_ledger, self.folder / LEDGER)
             with read() as view:
                 genesis = view.genesis

@@ -5,6 +5,9 @@ from __future__ import annotations
 import zlib
 from collections.abc import Collection
 
+from gridpact.ledger.rules.transactions import MovePhase
+from gridpact.operations.duty import Request
+
 STANDBY_S = 2.0
 """Minimum real time for which work must stay undone before a standby operator takes over."""
 
@@ -22,18 +25,25 @@ class Standby:
         spread = zlib.crc32(party.encode()) % 100 / 100
         self._delay_s = STANDBY_S * ((1 if is_operator else 3) + spread)
         self._is_operator = self._is_active = is_operator
-        self._seen: dict[str, float] = {}
+        self._seen: dict[tuple[str, int], float] = {}
         """The monotonic time since which each piece of work has been outstanding."""
 
     def stand_by(self) -> None:
         """Note that another node was faster."""
         self._is_active, self._seen = False, {}
 
-    def compute_wait_s(self, work: Collection[str], now: float) -> float:
+    def compute_wait_s(self, work: Collection[Request], now: float) -> float:
         """Return how long to leave the outstanding work to another node; 0 to do it now."""
-        self._seen = {what: self._seen.get(what, now) for what in work}
+        self._seen = {key: self._seen.get(key, now) for key in map(_identify, work)}
         if self._is_active or not work:
             return 0
         wait_s = max(0, min(self._seen.values()) + self._delay_s - now)
         self._is_active = self._is_operator and wait_s == 0
         return wait_s
+
+
+def _identify(request: Request) -> tuple[str, int]:
+    """Return a key that stays the same until somebody does the work."""
+    # All slots of a day share a description. Without the slot, an operator that works through a
+    # backlog would look absent. The rest of the body changes as more slots become due.
+    return request.what, request.body.first_start_s if isinstance(request.body, MovePhase) else 0

@@ -188,18 +188,29 @@ def test_the_submitter_repeats_a_barrier_but_nothing_planned_on_an_old_state(fol
     with_engine(folder, work)
 
 
+def build_phase(what, first_s=0, slots=1):
+    return Request(Kind.PHASE, MovePhase(MARKET, 0, Phase.CLOSED, first_s, slots, 0), what=what)
+
+
+def test_a_standby_leaves_a_backlog_to_an_operator_that_makes_progress():
+    standby = Standby("a", is_operator=False)
+    for slot in range(10):
+        assert standby.compute_wait_s([build_phase("close", slot * 900)], slot * STANDBY_S) > 0
+    assert standby.compute_wait_s([build_phase("close", 9 * 900, slots=5)], 100) == 0
+
+
 def test_a_standby_takes_over_only_work_that_stays_undone():
     standby, late = Standby("a", is_operator=True), 2 * STANDBY_S
-    assert standby.compute_wait_s(["open"], 0) == 0
+    assert standby.compute_wait_s([build_phase("open")], 0) == 0
     standby.stand_by()
-    assert standby.compute_wait_s(["open"], 0) >= STANDBY_S
-    assert standby.compute_wait_s(["close"], late) >= STANDBY_S
-    assert standby.compute_wait_s(["close", "clear"], 2 * late) == 0
-    assert standby.compute_wait_s(["settle"], 2 * late) == 0
+    assert standby.compute_wait_s([build_phase("open")], 0) >= STANDBY_S
+    assert standby.compute_wait_s([build_phase("close")], late) >= STANDBY_S
+    assert standby.compute_wait_s([build_phase("close"), build_phase("clear")], 2 * late) == 0
+    assert standby.compute_wait_s([build_phase("settle")], 2 * late) == 0
 
 
 def test_a_validator_without_the_operator_role_always_waits():
     standby = Standby("a", is_operator=False)
-    assert standby.compute_wait_s(["open"], 0) > 2 * STANDBY_S
-    assert standby.compute_wait_s(["open"], 100) == 0
-    assert standby.compute_wait_s(["close"], 100) > 0
+    assert standby.compute_wait_s([build_phase("open")], 0) > 2 * STANDBY_S
+    assert standby.compute_wait_s([build_phase("open")], 100) == 0
+    assert standby.compute_wait_s([build_phase("close")], 100) > 0
