@@ -230,9 +230,11 @@ class Office:
     """Time of the last block, which a stepped rehearsal clock shows."""
 
     @classmethod
-    def open(cls, folder: Path) -> Office:
+    def open(cls, folder: Path, *, may_lack_members: bool = False) -> Office:
         """Read a community.
 
+        Args:
+            may_lack_members: as for `check_against_ledger`.
         Raises:
             InputError: the folder has no community, or its settings are invalid.
             StoreError: the ledger cannot be read or is damaged.
@@ -241,7 +243,7 @@ class Office:
             text = f"has no {SETTINGS}; `{command_line('init', folder)}` makes a community"
             raise InputError([Problem(str(folder), text)])
         office = cls(folder, read_settings(folder / SETTINGS), {})
-        office.read()
+        office.read(may_lack_members=may_lack_members)
         with read_database(folder) as db:
             errors = office.settings.calendar.check_closed(select_closed_periods(db))
         if problems := [Problem(SETTINGS, text) for text in errors]:
@@ -305,12 +307,14 @@ class Office:
         """Open the ledger for reading; to be used in `with`."""
         return closing(LedgerStore.open(self.folder / LEDGER, writable=False))
 
-    def read(self) -> None:
+    def read(self, *, may_lack_members: bool = False) -> None:
         """Read the state of the ledger, and check the database against it."""
         with self.ledger() as store:
             check_currency(self.settings, store.genesis.currency)
             self.entries = dict(store.entries())
-            check_against_ledger(self.folder, store, self.entries)
+            check_against_ledger(
+                self.folder, store, self.entries, may_lack_members=may_lack_members
+            )
             self.genesis_hash = genesis_hash(store.genesis)
             self.genesis_rules = store.genesis.app_version
             self.genesis = store.genesis

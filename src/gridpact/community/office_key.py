@@ -32,10 +32,10 @@ NEXT = "next-key.json"  # the new key until it has replaced the old one
 CODE_BYTES = 15  # 24 letters and digits in Base32
 
 
-def check_key(office: Office) -> None:
+def check_key(folder: Path) -> None:
     """Raise InputError if replacing the office's key was interrupted."""
-    if (office.folder / NEXT).exists():
-        text = f"replacing the key was interrupted; run `{command_line('key', office.folder)}`"
+    if (folder / NEXT).exists():
+        text = f"replacing the key was interrupted; run `{command_line('key', folder)}`"
         raise InputError([Problem(NEXT, f"{text} again, with the same new passphrase")])
 
 

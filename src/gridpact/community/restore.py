@@ -46,6 +46,11 @@ def mark_as_backup(copy: Path, now: datetime) -> None:
         write_list(copy / MARK, [_Mark(now, last_entry)])
 
 
+def is_restored(folder: Path) -> bool:
+    """Return whether a folder is a restored backup, confirmed or not."""
+    return (folder / MARK).exists() or (folder / RESTORED).exists()
+
+
 def require_confirmed_restore(office: Office) -> None:
     """Stop if the folder is a restored backup that nobody has confirmed.
 

@@ -38,24 +38,34 @@ def record_ledger_position(folder: Path, store: LedgerStore) -> None:
         )
 
 
-def check_against_ledger(folder: Path, store: LedgerStore, entries: Mapping[str, Entry]) -> None:
+def check_against_ledger(
+    folder: Path,
+    store: LedgerStore,
+    entries: Mapping[str, Entry],
+    *,
+    may_lack_members: bool = False,
+) -> None:
     """Compare the database with the ledger.
 
     Args:
         entries: the ledger's state. It is read before this call, so that a command which runs
             meanwhile can only have moved the database ahead of it.
+        may_lack_members: whether the caller is about to recover members that the database lacks.
     Raises:
         InputError: one of the two is outdated, or belongs to another community.
     """
     if not any((folder / name).exists() for name in (DATABASE, REVISION)):
         check_issued_files(folder, entries)
     with read_database(folder) as db:
-        problems = [Problem(str(folder), text) for text in _compare(db, store, entries)]
+        texts = _compare(db, store, entries, may_lack_members=may_lack_members)
+        problems = [Problem(str(folder), text) for text in texts]
     if problems:
         raise InputError(problems)
 
 
-def _compare(db: Connection, store: LedgerStore, entries: Mapping[str, Entry]) -> Iterator[Message]:
+def _compare(
+    db: Connection, store: LedgerStore, entries: Mapping[str, Entry], *, may_lack_members: bool
+) -> Iterator[Message]:
     height, record_hash = db.execute("SELECT ledger_height, record_hash FROM office").fetchone()
     if height and _hash_record(store, height) != record_hash:
         yield Message(
@@ -74,10 +84,11 @@ def _compare(db: Connection, store: LedgerStore, entries: Mapping[str, Entry]) -
             totals = [document.total_nano for document in issued.documents]
             if bills.get(key) != (issued.first_number, totals):
                 unknown_bills.add(key.split("/")[2].partition(".")[0])
-    if unknown_members:
+    if unknown_members and not may_lack_members:
         yield Message(
             "The office's records lack members that the ledger has: {members}. "
-            "Put the missing files back, or restore the whole folder from a backup.",
+            "Put the missing files back, or restore the whole folder from a backup. If they "
+            "joined after the restored backup, import the latest member table again.",
             members=_list_names(unknown_members),
         )
     if unknown_bills:

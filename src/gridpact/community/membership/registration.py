@@ -16,6 +16,7 @@ from gridpact.community.membership.directory import read_people, write_people
 from gridpact.community.membership.enrolment import plan_enrolment
 from gridpact.community.membership.identity import identify_members
 from gridpact.community.membership.keys import key_changes
+from gridpact.community.membership.recovery import recover_members
 from gridpact.community.membership.table import read_members
 from gridpact.community.periods.corrections import Correction, corrections
 from gridpact.community.periods.issue_log import plans, require_issued
@@ -161,7 +162,8 @@ def _identify(office: Office, known: list[Person], table: MemberTable) -> list[P
     def is_number_fixed(person: Person) -> bool:
         return (person.id, person.member.party.id) in list_printed_numbers()
 
-    return identify_members(known, table.entries, office.public_key, is_number_fixed)
+    people = identify_members(known, table.entries, office.public_key, is_number_fixed)
+    return recover_members(office, {person.id for person in known}, people)
 
 
 def _describe_new(member: Member) -> str:

@@ -78,10 +78,11 @@ def members(
     Example: `gridpact community members sonnfeld members.xlsx`
     """
     from gridpact.community.membership.registration import apply_update, update_of
+    from gridpact.community.restore import is_restored
     from gridpact.core.text.amounts import counted
 
     output = JsonOutput(command, as_json)
-    office = open_office(folder, command)
+    office = open_office(folder, command, may_lack_members=is_restored(folder))
     update = update_of(office, table)
     for word, names in (("joins", update.joined), ("changes", update.changed)):
         for name in names:
@@ -223,9 +224,11 @@ def close(
     Example: `gridpact community close sonnfeld 2026-11`
     """
     from gridpact.community.membership.directory import read_people
+    from gridpact.community.office import LEDGER
     from gridpact.community.periods.close import close as close_period
     from gridpact.community.readings.quality import find_period_marks
     from gridpact.core.text.amounts import counted
+    from gridpact.node.client.submission import runs_by_itself
 
     output = JsonOutput(command, as_json)
     office = open_office(folder, command)
@@ -237,6 +240,8 @@ def close(
         pages = close_period(office, period, key, today, show, issue_date=day and day.date())
     for line in quality:
         typer.echo(f"! {line}")
+    if runs_by_itself(folder / LEDGER):
+        typer.echo("! Make a backup now: older ones lack invoices that the validators now have.")
     where = f" in {pages[0].parent}" if pages else ""
     new = [page.stem for page in pages if page.name not in before]
     listed = f"; new: {', '.join(new) or 'none'}" if before else ""
@@ -357,26 +362,33 @@ def forget(
     )
 
 
-def open_office(folder: Path, command: typer.Context | None = None) -> Office:
+def open_office(
+    folder: Path, command: typer.Context | None = None, *, may_lack_members: bool = False
+) -> Office:
     """Read a community, and lock it until `command` has ended."""
     from gridpact.community.office import SETTINGS, Office, alone
 
     if command is not None and (folder / SETTINGS).is_file():
         command.with_resource(alone(folder))
-    return Office.open(folder)
+    return Office.open(folder, may_lack_members=may_lack_members)
 
 
 def open_key(office: Office, passphrase_file: Path | None) -> SigningKey:
     """Open the office's key with its passphrase, which is asked for unless a file has it."""
+    return unlock_office_key(office.folder, passphrase_file)
+
+
+def unlock_office_key(folder: Path, passphrase_file: Path | None) -> SigningKey:
+    """Open the office's key as `open_key` does, without reading the community's records."""
     from gridpact.community.office import KEY, command_line
     from gridpact.community.office_key import check_key
     from gridpact.node.signer.keyfile import unlock_with
 
-    check_key(office)
+    check_key(folder)
     try:
-        return unlock_with(office.folder / KEY, passphrase_file=passphrase_file, prompt=ask)
+        return unlock_with(folder / KEY, passphrase_file=passphrase_file, prompt=ask)
     except InputError as error:
-        text = f"if it is lost: {command_line('key', office.folder, '--recover')}"
+        text = f"if it is lost: {command_line('key', folder, '--recover')}"
         raise InputError([*error.problems, Problem("passphrase", text)]) from error
 
 

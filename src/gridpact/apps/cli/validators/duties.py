@@ -6,7 +6,7 @@ import asyncio
 from datetime import datetime
 from pathlib import Path
 
-from gridpact.apps.cli.office.commands import open_key, open_office
+from gridpact.apps.cli.office.commands import open_key, open_office, unlock_office_key
 from gridpact.community.agents import office_agents
 from gridpact.community.office import LEDGER, SETTINGS, Office, node_command
 from gridpact.community.office_key import unseal_duty_key
@@ -41,12 +41,14 @@ def run_node(folder: Path) -> None:
     """
     _check_no_node_runs(folder)
     is_validator = runs_by_itself(folder / LEDGER)
-    office = Office.open(folder) if (folder / SETTINGS).is_file() else None
-    if office is not None and is_stepped(office.genesis):
-        command = node_command(folder, office.genesis)
+    has_office = (folder / SETTINGS).is_file()
+    # A validator must start even if its ledger and the office's records disagree: it may first
+    # have to fetch the ledger, and the commands that repair the records need it.
+    if has_office and not is_validator and is_stepped(genesis := Office.open(folder).genesis):
+        command = node_command(folder, genesis)
         text = f"the clock of this rehearsal stands still; move it with `{command}`"
         raise InputError([Problem(str(folder), text)])
-    service = build_service(folder, None if office is None else open_key(office, None))
+    service = build_service(folder, unlock_office_key(folder, None) if has_office else None)
     log_as_json()
     if is_validator:
         with service.in_background():

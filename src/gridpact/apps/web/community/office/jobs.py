@@ -112,7 +112,7 @@ class Jobs:
             raise NoKeyError(self._folder.name)
         with self._turn, alone(self._folder):
             office = Office.open(self._folder)
-            check_key(office)
+            check_key(office.folder)
             if self._key.public != office.public_key:
                 text = "was replaced since this server was started; start it again"
                 raise InputError([Problem("the office's key", text)])

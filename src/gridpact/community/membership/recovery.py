@@ -1,0 +1,80 @@
+"""Recovery of members who joined after the backup from which the office was restored.
+
+Validators bring a restored ledger up to date, but names and sealed keys were only in the office's
+database. The member table supplies the names again, and the metering points on the ledger say
+which id belongs to whom.
+"""
+
+from __future__ import annotations
+
+from itertools import count
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from gridpact.community.membership.directory import with_own_key
+from gridpact.community.membership.terms import terms_of
+from gridpact.community.office import MARKET
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.ledger.days.types import MemberKey, Membership, member_key_key
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from gridpact.community.membership.types import Person
+    from gridpact.community.office import Office
+
+
+def recover_members(
+    office: Office, known: Collection[str], people: Sequence[Person]
+) -> list[Person]:
+    """Return the people, with the ledger's ids for those whom the database has lost.
+
+    Args:
+        known: the ids in the database.
+        people: the result of `identify_members`, which takes lost members for new ones.
+    Raises:
+        InputError: a lost member has no row, or several.
+    """
+    lost = {
+        owner: entry.value
+        for key, entry in sorted(office.entries.items())
+        if isinstance(entry.value, Membership) and (owner := key.split("/")[1]) not in known
+    }
+    if not lost:
+        return list(people)
+    new = {p.id: _list_starts(terms_of(p, office.settings)) for p in people if p.id not in known}
+    ids, problems = {}, []
+    for member_id, membership in lost.items():
+        starts = _list_starts(membership)
+        # Members who have no metering point yet differ in nothing that the ledger stores.
+        matches = [key for key, own in new.items() if own & starts or own == starts]
+        if len(matches) == 1 or (matches and not starts):
+            ids[matches[0]] = member_id
+            del new[matches[0]]
+        else:
+            text = Message(
+                "The ledger has this member with the metering points {points}, but no single new "
+                "member of the table has them from the same day. Use the table that was imported "
+                "last.",
+                points=", ".join(sorted(point for point, _ in starts)) or "-",
+            )
+            problems.append(Problem(member_id, text))
+    if problems:
+        raise InputError(problems)
+    unused = count(max(int(member_id[1:]) for member_id in (*known, *lost)) + 1)
+    ids |= {key: f"m{next(unused)}" for key in new}
+    return [_assign_id(office, p, ids[p.id]) if p.id in ids else p for p in people]
+
+
+def _list_starts(membership: Membership) -> set[tuple[str, int]]:
+    """Return the metering points with their first days, which tell successive holders apart."""
+    return {(term.meter, term.since_s) for term in membership.participations}
+
+
+def _assign_id(office: Office, person: Person, member_id: str) -> Person:
+    person = replace(person, id=member_id)
+    key = office.value(member_key_key(member_id, MARKET), MemberKey)
+    # A key in the office's custody is lost, so the person's new one will replace it.
+    return with_own_key(person, key.public_key) if key is not None and key.own else person
