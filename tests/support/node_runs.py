@@ -75,12 +75,12 @@ def count_verdicts(folder):
         return Counter(Verdict(entry.verdict) for block in blocks for entry in block)
 
 
-def wait_until(condition):
+def wait_until(condition, pause_s=0.05):
     """Poll until a condition holds that another process brings about."""
 
     async def poll():
         async with asyncio.timeout(HANG_S):
             while not condition():  # noqa: ASYNC110 - another process has no event to offer
-                await asyncio.sleep(0.05)
+                await asyncio.sleep(pause_s)
 
     asyncio.run(poll())

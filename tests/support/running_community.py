@@ -1,0 +1,112 @@
+"""A trading community on four validators, run by the processes that its users would start."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+from contextlib import contextmanager, suppress
+
+from tests.support.node_runs import wait_until
+from tests.support.trading_community import run
+
+METER_SETTINGS = """
+device = "device.toml"
+slot_minutes = 60
+[mqtt]
+publish = false
+[source]
+kind = "file"
+path = "{path}"
+every_s = 0.1
+"""
+
+
+class Processes:
+    """Named `gridpact` commands that run in the background, with their logs in one folder."""
+
+    def __init__(self, logs):
+        self._logs = logs
+        self._commands, self._running, self._groups = {}, {}, []
+
+    def start(self, name, *arguments):
+        """Start a command; without arguments, the one that had this name before."""
+        self._commands[name] = arguments = arguments or self._commands[name]
+        command = [sys.executable, "-m", "gridpact", *map(str, arguments)]
+        with (self._logs / f"{name}.log").open("ab") as log:
+            process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)
+        self._running[name] = process
+        self._groups.append(process.pid)
+
+    def kill(self, name):
+        """Send SIGKILL to the command alone, so that its children must end by themselves."""
+        self.stop(name, signal.SIGKILL)
+
+    def stop(self, name, number=signal.SIGTERM):
+        process = self._running.pop(name)
+        process.send_signal(number)
+        process.wait()
+
+    def wait_until(self, condition):
+        """Wait for a condition, and fail as soon as a command ends by itself."""
+
+        def check():
+            for name, process in self._running.items():
+                assert process.poll() is None, (self._logs / f"{name}.log").read_text()[-3000:]
+            return condition()
+
+        wait_until(check, pause_s=0.25)
+
+    def close(self):
+        """Kill all commands and whatever they have started."""
+        for group in self._groups:
+            with suppress(ProcessLookupError):
+                os.killpg(group, signal.SIGKILL)
+        for process in self._running.values():
+            process.wait()
+        self._running, self._groups = {}, []
+
+
+def set_up_meter(folder, member, port, *, has_own_key):
+    """Give a member a meter program, and return the folder of its files."""
+    home = folder.parent / member
+    home.mkdir()
+    address = f"http://127.0.0.1:{port}"
+    run("community", "meter", folder, member, "--server", address, "-o", home / "device.toml")
+    settings = METER_SETTINGS.format(path=home / "registers.log")
+    if has_own_key:
+        run("meter", "key", home / "member.key")
+        run("community", "key", folder, "--member", member, "--public-key", home / "member.key")
+        settings += '[orders]\nkey = "member.key"\n'
+    (home / "meter.toml").write_text(settings)
+    (home / "registers.log").touch()
+    return home
+
+
+@contextmanager
+def count_energy(powers_kw, speed):
+    """Append rising registers to each meter's file, as long as the block runs.
+
+    Args:
+        powers_kw: the constant import and export by the meter's folder.
+        speed: market seconds per second.
+    """
+    stop, started = threading.Event(), time.monotonic()
+
+    def write():
+        while not stop.wait(0.1):
+            hours = (time.monotonic() - started) * speed / 3600
+            for home, powers in powers_kw.items():
+                import_kwh, export_kwh = (round(1000 + power * hours, 3) for power in powers)
+                with (home / "registers.log").open("a") as file:
+                    print(json.dumps({"E_in": import_kwh, "E_out": export_kwh}), file=file)
+
+    thread = threading.Thread(target=write)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
