@@ -23,6 +23,10 @@ from gridpact.operations.duty import Context, Request, Step, Wake
 from gridpact.operations.metering import has_all_readings
 from gridpact.operations.view import LedgerView
 
+SETTLED_SLOTS_MAX = 100
+"""Maximum number of slots that are settled at once: the longest day in quarter-hours."""
+
+_SETTLEMENT = {Phase.METERED, Phase.SETTLED}
 _DESCRIPTIONS = {
     Phase.OPEN: "open {day}",
     Phase.CLOSED: "close the gate for {day}",
@@ -36,15 +40,24 @@ _DESCRIPTIONS = {
 
 def move_phases(context: Context) -> Iterator[Step]:
     """Send every phase that is due by the ledger's timetable."""
-    return advance_days(context, list_plans(context.view, context.market))
+    # No gate can close while a block executes. Settling a day of short slots in one block can take
+    # longer than the time between gate and delivery, and a slot would lapse.
+    return advance_days(context, list_plans(context.view, context.market), SETTLED_SLOTS_MAX)
 
 
-def advance_days(context: Context, plans: Iterable[DayPlan]) -> Iterator[Step]:
-    """Send every phase of the given days that is due."""
+def advance_days(
+    context: Context, plans: Iterable[DayPlan], settled_slots_max: int | None = None
+) -> Iterator[Step]:
+    """Send every phase of the given days that is due; settle a limited number of slots of each."""
     view, now_s = context.view, context.now_s
     has_readings = partial(has_all_readings, view, context.market.market)
     for plan in plans:
-        phases = list_day_phases(view, plan, now_s, has_readings)
+        phases = [
+            replace(phase, starts=phase.starts[:settled_slots_max])
+            if phase.phase in _SETTLEMENT
+            else phase
+            for phase in list_day_phases(view, plan, now_s, has_readings)
+        ]
         # In the order of the slots, so that closing a gate cannot postpone an earlier clearing.
         for phase in sorted(phases, key=lambda phase: phase.starts[0]):
             if phase.due_s > now_s:
@@ -75,7 +88,7 @@ def _request_phase(view: LedgerView, plan: DayPlan, phase: DuePhase) -> Request:
     not_before_s = 0 if view.value(schedule_key(phase.market)) is None else max(0, phase.due_s)
     body = MovePhase(phase.market, 0, phase.phase, first_s, slots, not_before_s)
     # A range is overdue from its first slot on, unless its time depends on the readings.
-    is_timed = phase.phase not in {Phase.METERED, Phase.SETTLED}
+    is_timed = phase.phase not in _SETTLEMENT
     due_s = compute_phase_due_s(view, plan, phase.phase, first_s) if is_timed else None
     what = _DESCRIPTIONS[phase.phase].format(day=phase.day)
     return Request(Kind.PHASE, body, what=what, due_s=due_s)

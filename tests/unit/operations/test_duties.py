@@ -18,16 +18,19 @@ from tests.support.node_runs import (
 from tests.support.trading_community import day, found
 
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE
+from gridpact.core.codec import decode
 from gridpact.core.model import Phase, Quality, SlotState, Verdict
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, ReportDay
+from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.timetable import Lapse, Schedule, lapse_key, schedule_key
-from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.rules.transactions import Kind, MovePhase
 from gridpact.node.client.submission import open_embedded, send
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.signer.keyfile import unlock_with
 from gridpact.operations import metering, roles
 from gridpact.operations.overdue import read_overdue_work
+from gridpact.operations.view import read_ledger
 
 ONLY_ACCEPTED = {Verdict.ACCEPTED}
 
@@ -173,3 +176,22 @@ def test_a_broken_duty_is_listed_and_the_gates_go_on(folder, monkeypatch):
     assert failure.what == "readings of community: ZeroDivisionError: division by zero"
     assert read_phase(folder, at(2, 3)) == Phase.CLEARED
     assert any("ZeroDivisionError" in item.what for item in read_overdue_work(folder))
+
+
+def test_a_day_of_short_slots_is_settled_in_several_blocks(tmp_path):
+    folder = found(tmp_path, "auction", "--slot-minutes", 10, "--term", "wait=10min").folder
+    advance(folder, at(2))
+    assert advance(folder, at(2) + 600) == []
+    with read_ledger(folder / LEDGER) as view:
+        store = view.store
+        blocks = [store.transactions(height) for height in range(1, store.height() + 1)]
+    moves = [
+        (height, decode(MovePhase, envelope.public))
+        for height, block in enumerate(blocks)
+        for envelope in (decode(Envelope, entry.envelope) for entry in block)
+        if envelope.kind == Kind.PHASE
+    ]
+    settled = {height: move.slots for height, move in moves if move.phase == Phase.SETTLED}
+    assert list(settled.values()) == [100, 44]
+    assert read_phase(folder, at(1)) == Phase.FINAL
+    assert set(count_verdicts(folder)) == ONLY_ACCEPTED
