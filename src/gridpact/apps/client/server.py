@@ -133,7 +133,7 @@ class Server:
         if response.status_code != 200:
             retry_after = response.headers.get("Retry-After", "")
             wait_s = float(retry_after) if retry_after.isdecimal() else 0.0
-            detail = " ".join(response.text.split())[:200]
+            detail = _describe_failure(response.text)
             raise ServerError(
                 f"{self.address} returned status {response.status_code}: {detail}", wait_s
             )
@@ -141,3 +141,14 @@ class Server:
             return msgspec.json.decode(response.content, type=kind)
         except msgspec.MsgspecError as error:
             raise ServerError(f"{self.address} returned an invalid response: {error}") from error
+
+
+def _describe_failure(body: str) -> str:
+    """Return the messages of an error response on one line, or the start of any other body."""
+    try:
+        problems = msgspec.json.decode(body)["problems"]
+        text = "; ".join(f"{problem['where']}: {problem['message']}" for problem in problems)
+    except (msgspec.DecodeError, RecursionError, LookupError, TypeError):
+        text = body[:200]  # such as a proxy's error page
+    # Control characters would reach the terminal and the log.
+    return "".join(filter(str.isprintable, " ".join(text.split())))[:500]

@@ -88,7 +88,7 @@ def test_reading_of_an_undelivered_slot_stays_pending(store):
 def test_readings_stay_pending_while_the_server_is_unavailable(store):
     with serving(delivered=4) as server:
         server.away = True
-        with pytest.raises(ServerError, match=r"returned status 503: .*starts; try again"):
+        with pytest.raises(ServerError, match=r"returned status 503: server: starts; try again$"):
             submit(server, store)
         assert len(store.waiting(9)) == 4
 

@@ -120,10 +120,9 @@ class TimelyEngine:
         await asyncio.wait({task}, timeout=PATIENCE_S)
         if not task.done():
             raise ServiceUnavailableException(
-                f"{self._home.name} has no answer after {PATIENCE_S:g} s: too few validators run, "
-                "or reach each other, to decide anything, or an earlier transaction of the sender "
-                "is missing. What was handed in is kept: send the same again later to learn what "
-                "became of it"
+                f"{self._home.name} did not respond within {PATIENCE_S:g} s: the node is busy, "
+                "too few validators are connected, or an earlier transaction of the sender is "
+                "missing. Submitted transactions stay pending; send them again to learn the result"
             )
         try:
             return task.result()
