@@ -38,6 +38,7 @@ from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.energy.metering.folders import describe_skipped, listed
 from gridpact.energy.metering.types import FileFormat, ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
+from gridpact.ledger.days.intervals import slot_wh
 from gridpact.ledger.days.types import DayEnergy
 
 if TYPE_CHECKING:
@@ -279,12 +280,14 @@ def _matches_settled_sums(
     """Return whether these readings match the ledger's sums for a day that has ended."""
     settled = settled_day(office, day)
     points = [point for (_, at), energy in energies.items() if at == day for point in energy.points]
+    # The ledger's sums are by slot, and the files may have another interval.
     return settled is not None and all(
-        sums == [sum(wh) for wh in zip([0] * len(sums), *filter(None, columns), strict=False)]
+        total_wh == sum(slot_wh(column, len(sums), slot, slot + 1) for column in columns)
         for sums, columns in (
             (settled.taken_wh, [point.taken_wh for point in points]),
             (settled.given_wh, [point.given_wh for point in points]),
         )
+        for slot, total_wh in enumerate(sums)
     )
 
 

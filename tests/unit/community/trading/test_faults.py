@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 import pytest
 from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.node_runs import advance, at, count_verdicts, read_value
-from tests.support.trading_community import day, day_file, found, run
+from tests.support.trading_community import TABLE, admit, day, day_file, found, run
 from tests.support.trading_invoices import find_pdf, list_documents
 
 from gridpact.community.agents import office_agents
@@ -92,3 +92,35 @@ def test_an_outage_a_dead_meter_and_a_debt_lose_no_energy(tmp_path):
     for party in ("Sun GmbH gets", "Ben Kern owes"):
         assert f"{party} 1.40 EUR on the next document" in output
     assert "audit ok" in run("audit", folder / "ledger")
+
+
+def test_a_pause_a_new_key_and_a_second_metering_point_are_invoiced(tmp_path):
+    heat_pump = f"{ADA[:-1]}4"
+    table = TABLE.replace(f"{BEN};Verbrauch;;", f"{BEN};Verbrauch;;28.11.2026")
+    table += f"Ada Moser;{heat_pump};Verbrauch;;;\n"
+    options = ("--start", day(28), "--term", "wait=1h", "--term", "correction_days=1")
+    folder = found(tmp_path, "auction", *options, table=table).folder
+    trade(folder, at(28, 13))
+    admit(folder, f"{table}Ben Kern;{BEN};Verbrauch;30.11.2026;;\n")
+    run("community", "key", folder, "--member", "Ada Moser")  # while her orders are open
+    trade(folder, at(29, 13))
+    keys = (position_key("orders", "m3", MARKET, at(number, 20)) for number in (29, 30))
+    assert [bool(read_value(folder, key, SlotOrders)) for key in keys] == [False, True]
+    orders = read_value(folder, position_key("orders", "m1", MARKET, at(29, 20)), SlotOrders)
+    assert len(orders.orders) == 1
+    # Every point takes 1 kW, and Sun's 4 kW cover them all from 8:00 to 16:00.
+    rows = [
+        f"{day(number):%d.%m.%Y} {hour:02}:{minute:02};0,5;0,5;0,5;{2 * (8 <= hour < 16)}"
+        for number in (28, 29, 30)
+        for hour in range(24)
+        for minute in (0, 30)
+    ]
+    path = tmp_path / "days.csv"
+    path.write_text("\n".join([f"Zeit;{ADA};{heat_pump};{BEN};{SUN}", *rows]), "utf-8")
+    advance(folder, at(33, 1), away_until_s=at(33))
+    run("community", "import", folder, path)
+    assert invoice(folder, "2026-11") == [48_000, 64_000, 16_000]
+    # Closing has ended the days. The same file again is no correction that comes too late.
+    assert "too late" not in run("community", "import", folder, path)
+    path.write_text(path.read_text("utf-8").replace(";2\n", ";1\n"), "utf-8")
+    assert "too late" in run("community", "import", folder, path)
