@@ -19,6 +19,7 @@ from gridpact.community.readings.amounts import Comparison, compare_amounts, sum
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.gaps import days_with_readings, in_spans, silent_days
+from gridpact.community.readings.gross_values import warn_of_gross_values
 from gridpact.community.readings.import_log import hash_file, record_imported
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.meter_files import read_member_readings
@@ -35,6 +36,7 @@ from gridpact.community.readings.settlement import settling
 from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
+from gridpact.core.text.translation import Message
 from gridpact.energy.metering.folders import describe_skipped, listed
 from gridpact.energy.metering.types import FileFormat, ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
@@ -48,7 +50,6 @@ if TYPE_CHECKING:
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
-    from gridpact.core.text.translation import Message
     from gridpact.ledger.days.types import MarkedEnergy
 
 
@@ -77,6 +78,8 @@ class Import(NamedTuple):
     """Names of members whose readings are skipped because they are incomplete, by day."""
     doubts: list[str | Message]
     """Warnings about other skipped readings and about questionable metering points."""
+    gross_values: list[Message]
+    """Warnings about values that may need netting. They can be right, so the inbox accepts them."""
     differences: list[Difference]
     """Intervals in which the grid operator's allocation differs from the sharing key's."""
     tasks: list[Task]
@@ -97,7 +100,7 @@ class Import(NamedTuple):
         """Warnings about skipped or questionable readings."""
         gaps = in_spans(self.gaps, ("lacks some", "lack some"))
         skipped = (f"{text}: not taken; add --estimate to fill gaps" for text in gaps)
-        return [*map(str, (*self.doubts, *self.comparison.outliers)), *skipped]
+        return [*map(str, (*self.doubts, *self.gross_values, *self.comparison.outliers)), *skipped]
 
     @property
     def estimates(self) -> list[str]:
@@ -148,7 +151,7 @@ def import_of(
     members = [item.member for item in people]
     digests = [hash_file(path) for path in files if path.is_file()]
     confirmed = list(load_formats(office.folder).values())
-    options = ReadOptions(office.settings.time_zone, form, confirmed)
+    options = ReadOptions(office.settings.time_zone, form, confirmed, fill_whole_days=False)
     readings, formats, about_files, skipped = read_member_readings(files, members, options)
     warnings: list[str | Message] = [*skipped_files, *skipped]
     differing: list[Difference] = []
@@ -169,6 +172,8 @@ def import_of(
     aligned = align_intervals(office, people, energies, unsettled)
     energies = aligned.imported
     notes: list[str | Message] = [*about_files]
+    if any(file_format.overrides_unit for file_format in formats):
+        notes.append(Message("The unit contradicts the file, so it applies to this import only."))
     if aligned.days:
         # If other members' stored readings lose detail, the inbox leaves the file to a person.
         (warnings if aligned.stored else notes).append(aligned.describe())
@@ -201,6 +206,7 @@ def import_of(
         about_files=notes,
         gaps={} if estimates else _find_gaps(people, readings),
         doubts=warnings,
+        gross_values=list(warn_of_gross_values(readings, members)),
         differences=differing,
         tasks=tasks,
         operator_points=reported,

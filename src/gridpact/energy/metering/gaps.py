@@ -85,6 +85,9 @@ def fill_gaps(data: MeterData, options: ReadOptions) -> MeterData:
         missing = series.flags == Flag.MISSING
         gaps = missing.copy()
         gaps[: missing.argmin()] = gaps[len(gaps) - missing[::-1].argmin() :] = False
+        if policy.leave_gaps and not options.fill_whole_days:
+            is_absent = np.logical_and.reduceat(missing, data.first_slots)
+            gaps &= ~np.repeat(is_absent, np.diff([*data.first_slots, len(gaps)]))
         if missing.all() or not gaps.any():
             continue
         unfilled = gaps

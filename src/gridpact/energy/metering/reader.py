@@ -17,6 +17,7 @@ from gridpact.energy.metering.catalogue import recognise
 from gridpact.energy.metering.channels import UNIT_NAMES
 from gridpact.energy.metering.detection.proposal import SENDER, propose
 from gridpact.energy.metering.detection.repetition import join_tables, names_its_meters
+from gridpact.energy.metering.detection.units import contradicts_stated_unit
 from gridpact.energy.metering.gaps import check_span, fill_gaps
 from gridpact.energy.metering.merging import Part, SeriesMerger
 from gridpact.energy.metering.meter_file import MeterFile
@@ -182,7 +183,9 @@ def _place(table: Table, choice: _Choice, options: ReadOptions, policy: DataPoli
     if not files:
         fault = Problem(problems.file, "has no complete interval; export a longer period")
         raise InputError(problems.problems() or [fault])
-    file_format = FileFormat(table.path, profile, basis, _describe(table, choice, layouts, files))
+    description = _describe(table, choice, layouts, files)
+    overrides_unit = "unit" in options.settings and contradicts_stated_unit(table, profile)
+    file_format = FileFormat(table.path, profile, basis, description, overrides_unit)
     return _PlacedTable(table, choice, file_format, problems, layouts, files)
 
 

@@ -54,6 +54,8 @@ class ReadOptions:
     slot_length_s: int | None = None
     """Length of the result's slots. The default is the shortest multiple of a quarter-hour that
     holds whole intervals of every file."""
+    fill_whole_days: bool = True
+    """Whether a day without any reading is a gap to fill and report, or stays flagged missing."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -87,6 +89,8 @@ class FileFormat:
     user's settings, or the only plausible interpretation of an unknown format."""
     description: str
     """One line for the user, with the columns that were not used."""
+    overrides_unit: bool = False
+    """Whether the setting `unit` contradicts a unit that the file states."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -8,17 +8,20 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.energy.metering.catalogue import matches
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.channels import daily_amount
 from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.detection.roles import OUTGOING, in_use, list_names
 from gridpact.energy.metering.detection.time_axis import sample_cells
 from gridpact.energy.metering.plausibility import LEAST_WH_A_DAY
+from gridpact.energy.metering.profile import Role
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from gridpact.energy.metering.detection.channels import Channel
+    from gridpact.energy.metering.profile import FormatProfile
     from gridpact.energy.tables.table import Table
 
 HOUSEHOLD_WH_A_DAY = (1_000, 100_000)
@@ -43,6 +46,21 @@ def read_units(table: Table, channels: Sequence[Channel], settings: Mapping[str,
         channel.unit = next(iter(units)) if len(units) == 1 else None
         if channel.unit in {"w", "kw"} and channel.trend != "constant":
             channel.trend = "varying"  # Power cannot be a register, however steadily it rises.
+
+
+def contradicts_stated_unit(table: Table, profile: FormatProfile) -> bool:
+    """Return whether a profile reads a column in another unit than the table states for it."""
+    above = words.units_in(*table.preamble)
+    for column in table.header:
+        for rule in (rule for rule in profile.columns if matches(rule.name, column)):
+            if rule.role is not Role.UNUSED:
+                sources = (rule.where.values(), [column], sample_cells(table, column)[:3])
+                stated = next(filter(None, (words.units_in(*texts) for texts in sources)), above)
+                if stated and rule.unit not in stated:
+                    return True
+            if not rule.where:
+                break  # This rule takes all remaining rows of the column.
+    return False
 
 
 def infer_units(

@@ -261,7 +261,7 @@ def _render_preview(visit: Visit, plan: Import, summary: Html, target: _Target) 
         words("office.preview"),
         summary,
         tag("div", outliers, class_="problem", role="alert") if outliers else Html(),
-        render_messages(words, "office.remarks", plan.doubts),
+        render_messages(words, "office.remarks", [*plan.doubts, *plan.gross_values]),
         _render_amounts(words, plan.comparison),
         apply_button,
         other,

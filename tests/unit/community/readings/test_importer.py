@@ -1,0 +1,60 @@
+"""Gross values, overridden units and days between files."""
+
+from __future__ import annotations
+
+import pytest
+from tests.support.community_folder import ADA, SUN, day_file, new_office, take
+from tests.support.trading_community import day, found, run
+
+from gridpact.community.office import Office
+from gridpact.community.readings.importer import import_of, keep_findings
+from gridpact.core.model import Bill
+
+PROSUMER = f"Name;Zählpunkt;Richtung\nAda Moser;{ADA};Verbrauch\nAda Moser;{SUN};Erzeugung\n"
+
+
+def plan(office, *files, estimates=False, **settings):
+    return import_of(office, files, settings, estimates=estimates)
+
+
+def test_two_points_are_not_netted_and_the_warning_names_columns_that_are(tmp_path):
+    office, path = new_office(tmp_path, PROSUMER), day_file(tmp_path, day(1))
+    gross = plan(office, path)
+    assert (gross.taken_wh, gross.fed_in_wh, gross.doubts) == (24_000, 16_000, [])
+    (warning,) = gross.left_out
+    assert "Ada Moser also draws from the grid in 8 of 8 intervals" in warning
+    assert "'Ada Moser load' and 'Ada Moser PV'" in warning
+    path.write_text(path.read_text().replace(ADA, "Ada Moser load").replace(SUN, "Ada Moser PV"))
+    net = plan(office, path)
+    assert (net.taken_wh, net.fed_in_wh, net.left_out) == (16_000, 8_000, [])
+
+
+def test_a_member_pays_for_its_own_energy_what_it_receives_for_it(tmp_path):
+    folder = found(tmp_path, "auction", "--term", "wait=2h", table=PROSUMER).folder
+    run("community", "advance", folder, day(2))
+    run("community", "import", folder, day_file(tmp_path, day(1)))
+    run("community", "advance", folder, f"{day(2)}T03:00")
+    bill = Office.open(folder).value(f"bill/m1/{day(1)}", Bill)
+    assert (bill.bought_wh, bill.sold_wh, bill.total_nano) == (8_000, 8_000, 0)
+    assert (bill.grid_import_wh, bill.grid_export_wh) == (16_000, 8_000)
+
+
+def test_a_unit_that_contradicts_the_header_is_not_remembered(tmp_path):
+    office, wrong, right = new_office(tmp_path), *(day_file(tmp_path, day(n)) for n in (1, 2))
+    for path in (wrong, right):
+        path.write_text(path.read_text().replace(ADA, f"{ADA} kWh").replace(SUN, f"{SUN} kWh"))
+    wrong.write_text(wrong.read_text().replace(",", ""))
+    overridden = plan(office, wrong, unit="wh")
+    assert (overridden.taken_wh, keep_findings(office, overridden)) == (24_000, [])
+    assert "this import only" in str(overridden.about_files[-1])
+    assert plan(office, right).taken_wh == 24_000
+    assert keep_findings(office, plan(office, right, unit="kwh"))
+
+
+@pytest.mark.parametrize("estimates", [False, True])
+def test_stored_days_between_the_files_are_neither_changed_nor_reported(tmp_path, estimates):
+    office = new_office(tmp_path)
+    take(office, day_file(tmp_path, day(2), sun=3))
+    result = plan(office, *(day_file(tmp_path, day(n)) for n in (1, 3)), estimates=estimates)
+    assert (result.days, result.replaces) == ([day(1), day(3)], False)
+    assert not any("no reading" in str(note) for note in result.about_files)
