@@ -19,6 +19,7 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.node import SimulatedKeys, audit_ledger, forget_participant
+from gridpact.node.storage.snapshot import restore_ledger, snapshot_ledger
 
 
 class FaultyBench(WrittenBench):
@@ -97,14 +98,19 @@ def test_bytes_that_are_no_transaction_are_found(tmp_path: Path) -> None:
     assert any("MALFORMED_ENVELOPE" in text for text in complaints(bench.folder))
 
 
-@pytest.mark.parametrize("in_genesis", [True, False])
-def test_a_due_phase_from_one_validator_is_a_barrier(tmp_path: Path, in_genesis: bool) -> None:
-    genesis = genesis_with(SimulatedKeys(SEED))
+@pytest.mark.parametrize("source", ["genesis", "transaction", "snapshot"])
+def test_a_due_phase_from_one_validator_is_a_barrier(tmp_path: Path, source: str) -> None:
+    genesis, in_genesis = genesis_with(SimulatedKeys(SEED)), source == "genesis"
     bench = WrittenBench(tmp_path / "ledger", with_terms(genesis, *[TERMS] if in_genesis else []))
     if not in_genesis:
         bench.accept(bench.write(OPERATOR, Kind.MARKET_TERMS, SetTerms(TERMS, 0)))
     bench.accept(bench.register("ann", AccountMode.POSTPAID), bench.tariff())
     bench.accept(bench.write(OPERATOR, Kind.BARRIER, Barrier(1)))
+    if source == "snapshot":
+        bench.store.close()
+        data, _ = snapshot_ledger(bench.folder)
+        restore_ledger(data, tmp_path / "restored", where="snapshot")
+        bench = WrittenBench.going_on(tmp_path / "restored")
     opening = bench.phase(Phase.OPEN, sender="val-1")
     bench.accept(bench.close_account("ann"), opening, time_s=SLOT)
     bench.store.close()
