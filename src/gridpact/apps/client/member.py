@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from gridpact.apps.client.messages import ACCOUNT_PATH, Account, Order, SideName
+from gridpact.apps.client.rejections import advise_on_order
 from gridpact.apps.client.server import Server
 from gridpact.apps.client.signer import Signer
 from gridpact.core.codec import Wire
@@ -149,4 +150,6 @@ async def _send(
         if verdict != Verdict.NONCE_USED:  # The member's running agent signs with the same key.
             break
     text = f"the market rejected it: {verdict.name.lower().replace('_', ' ')}"
+    if isinstance(body, PlaceOrder | CancelOrder):
+        text += await advise_on_order(server, signer, verdict, body.slot_start_s)
     raise InputError([Problem(kind.name.lower().replace("_", " "), text)])

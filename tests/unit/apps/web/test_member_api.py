@@ -134,20 +134,27 @@ def test_the_state_has_no_private_entry_of_others(market):
 def test_the_example_of_the_manual(market, tmp_path, capsys):
     code = MANUAL.read_text().partition("```python\n")[2].partition("```")[0]
     (tmp_path / "member.key").symlink_to(market.parent / "m1.key")
+    connect(market).replace_instructions({"buy_below": 20})
     with chdir(tmp_path):
         exec(code.replace("https://sonnfeld.example", market.address), {})  # noqa: S102
     assert capsys.readouterr().out == "[500]\n"
-    assert connect(market).fetch_account().instructions == {"trade": False}
+    assert connect(market).fetch_account().instructions == {"buy_below": 20, "trade": False}
 
 
 @pytest.mark.parametrize(
     ("hour", "energy_wh", "price", "message"),
-    [(2, 1, 150_000, "gate closed"), (20, 1, 1, "price out of band"), (20, 0.5, 1, "0.5 is not")],
+    [
+        (2, 1, 150_000, "gate closed"),
+        (20, 1, 1, "price out of band. Give price_micro_per_kwh from 80_000 to 270_000"),
+        (20.5, 1, 150_000, "unknown slot. Slots begin every 60 minutes"),
+        (21, 1, 150_000, "too many orders.*cancel_order"),
+        (20, 0.5, 1, "0.5 is not"),
+    ],
 )
 def test_the_client_explains_a_rejected_order(market, hour, energy_wh, price, message):
     with pytest.raises(InputError, match=message):
         connect(market).place_order(
-            datetime.fromtimestamp(at(1, hour), UTC), "bid", energy_wh, price
+            datetime.fromtimestamp(at(1, 0) + 3600 * hour, UTC), "bid", energy_wh, price
         )
 
 
