@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, NoReturn
 
 from nacl.exceptions import CryptoError
 
-from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.membership.types import Person
 from gridpact.community.office import Office, send_with_shared_keys
+from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party
 from gridpact.core.registry import MARKETS
@@ -29,6 +31,7 @@ from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.instructions import (
     decode_instructions,
     encode_instructions,
+    list_keys_of_type,
     parse_instructions,
 )
 from gridpact.operations.agents.member import MemberAgent
@@ -115,7 +118,22 @@ def replace_instructions(
     if not _may_sign_for(office, person):
         text = "holds their own key, and gives instructions with `gridpact meter instruct`"
         raise InputError([Problem(name, text)])
-    send_instructions(office, [(person, table)], key)
+    send_instructions(office, [(person, _resolve_members(office, person, table))], key)
+
+
+def _resolve_members(office: Office, person: Person, table: Mapping[str, Any]) -> dict[str, Any]:
+    """Replace the names in lists of members by ids; raise InputError for an unknown one."""
+    resolved, stored, people = dict(table), {}, read_people(office.folder)
+    with suppress(InputError):  # Unreadable instructions must stay replaceable.
+        stored = read_instructions(office, person)
+    schema = load_agent(office.market.mechanism).instructions
+    for key in list_keys_of_type(schema, tuple[Name, ...]):
+        names = table.get(key)
+        # An unchanged list may name an erased member, which must not block other changes.
+        if isinstance(names, str | list) and names != stored.get(key):
+            names = [names] if isinstance(names, str) else names
+            resolved[key] = [person_named(people, str(name), key).id for name in names]
+    return resolved
 
 
 def plan_site_instructions(office: Office, person: Person, plant_w: int) -> dict[str, Any] | None:

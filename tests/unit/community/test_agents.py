@@ -132,7 +132,7 @@ def test_instructions_are_changed_removed_and_replaced(folder, tmp_path):
     [
         ("sel_above=9", "sell_above"),
         ("sell_above=900", "900 is not allowed"),
-        ("sell_above=12,5", "'12,5' is not allowed"),
+        ("sell_above=12,5", "'12,5' is not allowed. Give a number"),
         ("sell_above=nan", "nan is not allowed"),
         ("sell_above", "has no value"),
         ("buy=", "is not set"),

@@ -64,14 +64,23 @@ def print_instructions(mechanism: str, given: Mapping[str, Any], *, as_json: boo
     from rich.text import Text
 
     from gridpact.operations.agents.contract import load_agent
+    from gridpact.operations.agents.instructions import Cents, list_keys_of_type
 
-    defaults = msgspec.to_builtins(load_agent(mechanism).instructions())
+    schema = load_agent(mechanism).instructions
+    defaults, prices = msgspec.to_builtins(schema()), list_keys_of_type(schema, Cents)
+    for key in prices:
+        # A premium is a small surcharge, so a fraction of a cent is plausible there.
+        if "premium" not in key and isinstance(cents := given.get(key), float) and 0 < cents < 1:
+            meant = f"for {100 * cents:g} cents, set {key}={100 * cents:g}"
+            typer.echo(f"! {key}={cents:g} is less than one cent per kWh; {meant}", err=True)
     if as_json:
         print_json({"given": dict(given), "defaults": defaults})
         return
     table = Table.grid(padding=(0, 2))
     for key, value in (defaults | dict(given)).items():
         shown = "automatic" if value is None else msgspec.json.encode(value).decode()
+        if key in prices and value is not None:
+            shown += " cents per kWh"
         # Keys come from the member, who could put control characters into them.
         name = ascii(key)[1:-1]
         table.add_row(

@@ -100,6 +100,9 @@ class Founding:
         if not 0 <= (self.grid_g_per_kwh or 0) <= CO2_MAX:
             text = f"{self.grid_g_per_kwh} is not allowed; give 0 to {CO2_MAX} g of CO2 per kWh"
             yield Problem("--carbon", text)
+        if 0 < (self.grid_g_per_kwh or 0) < 1:  # No grid is so clean, and the factor is permanent.
+            text = f"{self.grid_g_per_kwh} looks like kg; give g of CO2 per kWh, such as 200"
+            yield Problem("--carbon", text)
         if self.grid and self.grid_g_per_kwh is None:
             yield Problem("--grid", "is used only to trace carbon; add --carbon")
 

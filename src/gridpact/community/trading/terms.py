@@ -14,11 +14,12 @@ from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.markets import MECHANISMS
+from gridpact.ledger.rules.tariffs import leaves_room
 from gridpact.ledger.rules.terms import MarketTerms, ReadingSource
 from gridpact.ledger.rules.terms_changes import build_default_timetable, list_terms_problems
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterator, Mapping
 
     from gridpact.ledger.rules.genesis import Market
 
@@ -67,12 +68,35 @@ def change_terms(
             terms = _change(terms, key, text, max_price_cents)
         except ValueError as error:
             problems.append(Problem(f"{key}={text}", str(error)))
+    if not problems and _PRICES.keys() & changes.keys():
+        problems += _check_price_band(terms)
     if not problems:
         texts = list_terms_problems(terms, market, MECHANISMS[market.mechanism])
         problems = [Problem("terms", _use_own_names(text)) for text in texts]
     if problems:
         raise InputError(problems)
     return terms
+
+
+def _check_price_band(terms: MarketTerms) -> Iterator[Problem]:
+    if not leaves_room(terms.build_tariff(terms.first_day)):
+        values = format_terms(terms)
+        text = (
+            f"retail={values['retail']} does not exceed feed_in={values['feed_in']} plus "
+            f"network_fee={values['network_fee']}, so nobody could trade; give all three in cents "
+            "per kWh, such as retail=32"
+        )
+        yield Problem(f"terms from {terms.first_day}", text)
+
+
+def warn_of_low_prices(terms: MarketTerms) -> Iterator[str]:
+    """Name the prices below one cent, which were probably meant as euros or dollars."""
+    for key, field in _PRICES.items():
+        if 0 < (price_micro := getattr(terms, field)) < MICRO_PER_CENT:
+            yield (
+                f"{key}={cents_text(price_micro)} is less than one cent per kWh; for "
+                f"{cents_text(100 * price_micro)} cents, set {key}={cents_text(100 * price_micro)}"
+            )
 
 
 def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> MarketTerms:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any, TypeVar, get_args, get_type_hints
 
 import msgspec
 from msgspec import Meta
@@ -61,6 +61,12 @@ def convert_cents(cents: float) -> int:
     return round(cents * _MICRO_PER_CENT)
 
 
+def list_keys_of_type(schema: type[Instructions], wanted: object) -> list[str]:
+    """Return the keys that have a type such as `Cents`, also if they are optional."""
+    hints = get_type_hints(schema, include_extras=True)
+    return [key for key, hint in hints.items() if wanted in (hint, *get_args(hint))]
+
+
 def parse_instructions(
     schema: type[InstructionsType], table: Mapping[str, Any]
 ) -> InstructionsType:
@@ -87,6 +93,8 @@ def parse_instructions(
         value: Any = table
         for part in re.findall(r"\w+", key):  # a path such as blocks[0].power_kw
             value = value[int(part) if part.isdigit() else part]
+        if re.match(r"Expected `float[^`]*`, got", reason):
+            reason = "Give a number without a unit or commas, such as 12.5"
         if not isinstance(value, Mapping) or (key in table and reason.startswith("Expected")):
             reason = f"{value!r} is not allowed. {reason}"
         raise InputError([Problem(key or "instructions", reason)]) from error

@@ -99,7 +99,7 @@ def test_terms_change_from_a_day_that_has_not_opened(folder):
     assert "choose 2026-11-02" in reject("terms", folder, "retail=1", "--from", day(1))
     assert "such as 3d" in reject("terms", folder, "retail=1", "wait=soon")
     lines = run("community", "terms", folder, "retail=31", "feed_in=7").splitlines()
-    assert lines[1:] == ["from 2026-11-02: retail=31 feed_in=7", "from 2026-11-05: retail=29"]
+    assert lines[1:-1] == ["from 2026-11-02: retail=31 feed_in=7", "from 2026-11-05: retail=29"]
     run("community", "advance", folder, day(2))
     office = Office.open(folder)
     slots = (entry.value for entry in office.entries.values() if isinstance(entry.value, SlotState))
@@ -174,3 +174,21 @@ def test_a_backup_has_no_usable_key_and_its_node_starts_with_the_office_key(fold
     run("community", "advance", backup, "2026-10-31T12:01")
     for copy in (backup, rotated.folder):
         assert [path.read_bytes() for path in copy.glob("duty-key.*")] == [duty_key]
+
+
+def test_euros_in_place_of_cents_are_rejected_or_reported(folder, tmp_path):
+    assert "nobody could trade" in reject("terms", folder, "retail=0.29")
+    shown = run("community", "terms", folder, "feed_in=0.08")
+    assert "cents per kWh\n! feed_in=0.08 is less than one cent per kWh; for 8 cents" in shown
+    founding = ("community", "init", tmp_path / "new", "--name", "N", "--market", "auction")
+    for option, text in (("--term=retail=0.32", "nobody could"), ("--carbon=0.2", "like kg")):
+        assert text in call(*founding, "--unsealed", option).err
+    assert not (tmp_path / "new").exists()
+    done = call("community", "instruct", folder, "m1", "--set", "buy_below=0.20")
+    assert "0.2 cents per kWh" in " ".join(done.out.split())
+    assert "for 20 cents, set buy_below=20" in done.err
+
+
+def test_advance_says_that_the_clock_does_not_run_backwards(folder):
+    assert "did not move" not in run("community", "advance", folder, "2026-10-31T13:00")
+    assert "did not move" in run("community", "advance", folder, "2026-10-01")

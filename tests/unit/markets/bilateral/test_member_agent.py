@@ -8,12 +8,18 @@ from tests.support.node_runs import at, count_verdicts, read_value
 from tests.support.trading_community import day, found, run
 from tests.unit.apps.cli.small_run import call
 
-from gridpact.community.office import MARKET, Office
+from gridpact.community.agents import office_agents
+from gridpact.community.office import KEY, LEDGER, MARKET, Office
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.keys import position_key
+from gridpact.ledger.rules.standing_instructions import SetInstructions, StoredInstructions
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.bilateral.rules import FineMode, JointDefault
 from gridpact.markets.bilateral.terms import SlotDeals
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Written
+from gridpact.node.signer.keyfile import unlock
+from gridpact.operations.view import read_ledger
 
 TWO_SELLERS = (
     "Name;Zählpunkt;Richtung;von;bis;Anlage (kWp)\n"
@@ -73,7 +79,15 @@ def test_instructions_choose_the_counterparty(tmp_path, member, change, deals):
 
 def test_an_unknown_member_in_the_instructions_is_reported(tmp_path):
     folder = found_market(tmp_path, "bilateral")
-    instruct(folder, "m1", "buy_from=['m9']")
+    rejected = call("community", "instruct", folder, "m1", "--set", "buy_from=['m9']")
+    assert "no member is called 'm9'" in rejected.err
+    named = call("community", "instruct", folder, "m1", "--set", "buy_from=['Sun GmbH', 'm3']")
+    assert '["m2","m3"]' in named.out
+    # A member who holds its own key can store any id.
+    with read_ledger(folder / LEDGER) as view:
+        ada = office_agents(folder, unlock(folder / KEY))(view)[0].author
+    stored = StoredInstructions(b'{"buy_from":["m9"]}')
+    send(folder / LEDGER, [Written(ada, Kind.STANDING_INSTRUCTIONS, SetInstructions(), stored)])
     done = call("community", "advance", folder, f"{day(DAY - 1)}T14:00")
     assert "find the member m9, whom the instructions of m1 name" in done.out + done.err
 

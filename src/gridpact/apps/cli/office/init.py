@@ -271,7 +271,7 @@ def _parse_speed(text: str | None) -> int | None:
 def _describe(folder: Path, founding: Founding, genesis: Genesis) -> Iterator[str]:
     """Describe the new market, and the commands that start its nodes."""
     from gridpact.community.office import node_command
-    from gridpact.community.trading.terms import format_terms
+    from gridpact.community.trading.terms import format_terms, warn_of_low_prices
     from gridpact.community.trading.validators import INTRODUCTION, locate_local_validators
 
     terms, consortium = genesis.terms[0], founding.consortium
@@ -281,6 +281,10 @@ def _describe(folder: Path, founding: Founding, genesis: Genesis) -> Iterator[st
         f"in slots of {founding.slot_minutes} min"
     )
     yield "terms: " + " ".join(f"{key}={value}" for key, value in format_terms(terms).items())
+    yield "prices are in cents per kWh"
+    yield from (f"! {warning}" for warning in warn_of_low_prices(terms))
+    if founding.grid_g_per_kwh is not None:
+        yield f"carbon: {founding.grid_g_per_kwh:g} g of CO2 per kWh from the grid"
     node = node_command(folder, genesis)
     if consortium.candidates:
         yield f"send {folder / 'genesis.json'} and {folder / INTRODUCTION} to the fellow validators"

@@ -37,7 +37,7 @@ def terms(
 
     Example: `gridpact community terms sonnfeld retail=29 --from 2027-01-01`
     """
-    from gridpact.community.trading.terms import format_terms
+    from gridpact.community.trading.terms import format_terms, warn_of_low_prices
     from gridpact.community.trading.terms_update import plan_terms
 
     if first_day is not None and not changes:
@@ -55,3 +55,8 @@ def terms(
         if changed:
             typer.echo(f"from {dated.first_day}: {' '.join(changed)}")
         previous = values
+    typer.echo("prices are in cents per kWh")
+    current_s = office.terms.at(office.now_s()).start_s
+    coming = (dated for dated in office.terms.terms if dated.start_s >= current_s)
+    for warning in dict.fromkeys(text for dated in coming for text in warn_of_low_prices(dated)):
+        typer.echo(f"! {warning}")

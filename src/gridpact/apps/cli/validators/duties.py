@@ -70,15 +70,19 @@ def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | Non
     _check_no_node_runs(folder)
     service = build_service(folder, open_key(office, passphrase_file))
     with read_ledger(folder / LEDGER) as view:
-        terms = get_terms(view, view.genesis.markets[0].market, read_market_time_s(view))
+        before_s = read_market_time_s(view)
+        terms = get_terms(view, view.genesis.markets[0].market, before_s)
     zone = parse_zone("UTC" if terms is None else terms.time_zone)
-    asyncio.run(run_until_signal(service.run_until(int(until.replace(tzinfo=zone).timestamp()))))
+    until_s = int(until.replace(tzinfo=zone).timestamp())
+    asyncio.run(run_until_signal(service.run_until(until_s)))
 
     def format_time(time_s: int) -> str:
         return f"{datetime.fromtimestamp(time_s, zone):%Y-%m-%d %H:%M}"
 
     with read_ledger(folder / LEDGER) as view:
         lines = [f"The market time is {format_time(read_market_time_s(view))}."]
+    if until_s < before_s:
+        lines.append(f"The clock did not move, because {format_time(until_s)} has already passed.")
     return lines + [
         f"Overdue since {format_time(item.since_s)}: {item.what} ({item.responsible})"
         for item in read_overdue_work(folder)
