@@ -51,6 +51,7 @@ class InvoiceRow:
     open_cents: int
     """Documents that replace each other share a reference; the last one carries its balance."""
     state: State
+    bills_penalties: bool = False
 
 
 def kind_of(document: Document) -> DocumentKind:
@@ -96,6 +97,7 @@ def list_invoices(office: Office, records: Records, today: date) -> list[Invoice
                 total_cents=sign * document.total_cents,
                 open_cents=balances[reference] if is_latest else 0,
                 state=state,
+                bills_penalties=document.purpose == "penalties",
             )
         )
     return rows

@@ -46,7 +46,7 @@ def tabulate_invoices(invoices: Sequence[InvoiceRow], *, is_brief: bool = False)
     )
     rows: list[list[Cell]] = [
         [
-            *(row.number, labels.KINDS[row.kind], row.name, row.period, row.day, row.due),
+            *(row.number, _name_kind(row), row.name, row.period, row.day, row.due),
             row.reference,
             *map(Cents, (row.net_cents, row.vat_cents, row.total_cents, row.open_cents)),
             labels.STATES[row.state],
@@ -57,6 +57,11 @@ def tabulate_invoices(invoices: Sequence[InvoiceRow], *, is_brief: bool = False)
     columns = [index for index, name in enumerate(header) if not (is_brief and name in omitted)]
     rows = [[row[index] for index in columns] for row in rows]
     return Table(Message("Invoices"), [header[index] for index in columns], rows)
+
+
+def _name_kind(row: InvoiceRow) -> Message:
+    is_statement = row.bills_penalties and row.kind != "cancellation"
+    return Message("Penalties", context="document") if is_statement else labels.KINDS[row.kind]
 
 
 def tabulate_entries(entries: Sequence[EntryRow]) -> Table:

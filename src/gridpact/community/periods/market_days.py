@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, cast
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.invoices import select_closed_periods
 from gridpact.community.ledger_days import settled_day
+from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, OFFICE, Task, command_line, node_command
 from gridpact.community.readings.gaps import spans_of
+from gridpact.community.readings.settlement import settling
 from gridpact.community.readings.staleness import simulate
 from gridpact.core.model import BillLine, Phase
 from gridpact.core.text.translation import Message
@@ -21,6 +23,7 @@ from gridpact.ledger.days.billing import apply_bill_day, is_due
 from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import BillDay
 from gridpact.ledger.rules.interfaces import Claimed
+from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.timetable import compute_phase_due_s, list_plans
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.operations.view import EntriesView
@@ -93,6 +96,7 @@ def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]
     plans = {plan.day.day: plan for plan in list_plans(view, office.market)}
     reasons: dict[date, list[str]] = {}
     final_s: dict[date, int] = {}
+    imported = _find_imported_days(office, days)
     for day in days:
         if (plan := plans.get(day.isoformat())) is None:
             is_final = day_prices_key(MARKET, day.isoformat()) in office.entries
@@ -100,7 +104,8 @@ def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]
         elif plan.day.count(Phase.DELIVERED) < plan.day.slots:
             reason = "phases"
         elif plan.day.count(Phase.METERED) < plan.day.slots:
-            reason = "readings"
+            reason = "imported" if day in imported else "readings"
+            final_s[day] = plan.readings_deadline_s
         else:
             final_s[day] = compute_phase_due_s(view, plan, Phase.FINAL, plan.day.start_s)
             reason = "deadline" if final_s[day] > now_s else "phases"
@@ -116,6 +121,16 @@ def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]
         yield Message("Not final: {days}. {reason}", days=span, reason=why)
 
 
+def _find_imported_days(office: Office, days: Sequence[date]) -> set[date]:
+    """Return the days that are billed by files and have the readings of all members."""
+    waiting = settling(office, read_people(office.folder), days, {}).waiting
+    return {
+        day
+        for day in set(days).difference(waiting)
+        if office.terms.on(day.isoformat()).readings is ReadingSource.METERING_OPERATOR
+    }
+
+
 def _explain(office: Office, reason: str, final: datetime) -> Message:
     node = node_command(office.folder, office.genesis)
     return {
@@ -129,6 +144,13 @@ def _explain(office: Office, reason: str, final: datetime) -> Message:
             "The metering operator has not reported all readings. Import the missing ones with "
             "`{command}`, and keep the node running; after the deadline it sends estimates.",
             command=command_line("import", office.folder, "FILE"),
+        ),
+        "imported": Message(
+            "All readings are imported. The node has to run until {day}, {time}, when they become "
+            "final: `{command}`",
+            day=final.date(),
+            time=f"{final:%H:%M}",
+            command=node,
         ),
         "deadline": Message(
             "The operator's node waits for later readings and carbon figures until {day}, {time}.",

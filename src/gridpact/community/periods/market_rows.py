@@ -68,8 +68,12 @@ def sum_market_rows(
                 continue
             span_name = translator.format_period(*calendar.days_of(name))
             reversals, replacements = _split_corrections(group)
-            before = Message("Correction of {period}: {item}, before", period=span_name, item=text)
-            after = Message("Correction of {period}: {item}, now", period=span_name, item=text)
+            before = Message(
+                "Correction of {period}: {item} (old amount)", period=span_name, item=text
+            )
+            after = Message(
+                "Correction of {period}: {item} (new amount)", period=span_name, item=text
+            )
             corrections += _price(reversals, before, purpose, item, vat, translator)
             corrections += _price(replacements, after, purpose, item, vat, translator)
     if len({row.vat for row in rows}) == 1:  # only a change of the VAT rate needs dates

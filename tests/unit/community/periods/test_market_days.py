@@ -1,5 +1,6 @@
 """Closing, correcting and paying the periods of a trading community."""
 
+import re
 import shutil
 from datetime import date
 from random import Random
@@ -81,6 +82,17 @@ def test_close_names_the_days_that_are_not_final_and_who_has_to_act(traded):
     assert not (folder / "documents").exists()
 
 
+def test_close_says_when_imported_days_become_final(traded, tmp_path):
+    folder = shutil.copytree(traded.parent / "unfinished", tmp_path / "c")
+    report(folder, 30)
+    text = " ".join(call("community", "close", folder, "2026-11").err.split())
+    assert re.search(r"imported. The node has to run until \d December 2026, \d\d:00", text)
+
+
+def test_status_counts_a_final_day_that_is_not_billed_yet(traded):
+    assert "last settled day: 2026-12-01" in run("community", "status", traded)
+
+
 def test_the_invoices_are_as_previewed_and_verify_offline(folder):
     drafts = preview(Office.open(folder), "2026-11", date(2026, 12, 3))
     run("community", "close", folder, "2026-11")
@@ -156,6 +168,7 @@ def test_penalties_have_their_own_document_without_vat(tmp_path):
     assert {line.vat.category for line in invoice.lines} == {"S"}
     assert [(line.item, line.vat.category) for line in penalties.lines] == [("penalty", "O")]
     assert "Statement of penalties" in read_text(folder, penalties)
+    assert "Penalties" in run("community", "invoices", folder)
     path, code = find_pdf(folder, penalties), penalties.check_code
     assert broken_rules(get_xml_from_pdf(path.read_bytes())[1]) == []
     for document in (invoice, penalties):

@@ -54,8 +54,8 @@ def test_a_correction_names_its_period_and_omits_versions_that_were_never_invoic
     )
     assert [row[:3] for row in rows] == [
         ("Energy bought, from your orders", 3000, 133_333),
-        ("Correction of October 2026: Energy bought, before", -7000, 128_571),
-        ("Correction of October 2026: Energy bought, now", 7000, 135_714),
+        ("Correction of October 2026: Energy bought (old amount)", -7000, 128_571),
+        ("Correction of October 2026: Energy bought (new amount)", 7000, 135_714),
     ]
 
 

@@ -6,7 +6,9 @@ import pytest
 from tests.support.community_folder import ADA, SUN, day_file, new_office, take
 from tests.support.trading_community import day, found, run
 
+from gridpact.apps.web.community.energy import gain_nano
 from gridpact.community.office import Office
+from gridpact.community.periods.market_days import project_billing
 from gridpact.community.readings.importer import import_of, keep_findings
 from gridpact.core.model import Bill
 
@@ -37,6 +39,10 @@ def test_a_member_pays_for_its_own_energy_what_it_receives_for_it(tmp_path):
     bill = Office.open(folder).value(f"bill/m1/{day(1)}", Bill)
     assert (bill.bought_wh, bill.sold_wh, bill.total_nano) == (8_000, 8_000, 0)
     assert (bill.grid_import_wh, bill.grid_export_wh) == (16_000, 8_000)
+    office, lines = project_billing(Office.open(folder))
+    # It saves the retail price of 32 cents, less the network fee of 5 and the feed-in tariff of 8.
+    gain = gain_nano(lines["bill/m1/2026-11"], office.settings, "small_business")
+    assert gain == 8 * 19 * 10**7
 
 
 def test_a_unit_that_contradicts_the_header_is_not_remembered(tmp_path):

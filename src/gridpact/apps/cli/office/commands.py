@@ -292,6 +292,7 @@ def status(folder: Folder) -> None:
     from gridpact.community.membership.directory import read_people
     from gridpact.community.membership.keys import holds_own_key
     from gridpact.community.payments.balances import open_lines
+    from gridpact.community.periods.market_days import list_unbilled_days
     from gridpact.community.readings.gaps import days_with_readings, not_yet_active, waiting_days
     from gridpact.community.readings.inbox import describe_held, list_held
     from gridpact.community.readings.quality import find_marks
@@ -307,9 +308,9 @@ def status(folder: Folder) -> None:
 
         for line in describe_market(office, people):
             typer.echo(line)
-    if days:
+    if settled := [*days, *list_unbilled_days(office)]:
         periods = counted(len(office.issued_periods()), "period")
-        typer.echo(f"last settled day: {days[-1]}; documents of {periods}")
+        typer.echo(f"last settled day: {max(settled)}; documents of {periods}")
     waiting = waiting_days(office, people, days_with_readings(office))
     provisional = find_marks(office, people, days).describe_provisional()
     warnings = map(str, (*waiting, *provisional, *not_yet_active(members)))

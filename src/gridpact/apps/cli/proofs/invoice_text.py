@@ -117,6 +117,8 @@ def document_texts(
         )
     changed = [part for part, amount in other.items() if abs(amount) >= cents]
     texts += [f"  {where}: {part} {other[part] * (1 if old else -1):.2f}" for part in changed]
+    if any(parts[part] != round(proved[part], 2) for part in proved.keys() - changed):
+        texts.append("  the cents differ because the document rounds each row separately")
     return (
         texts if changed else [*texts, "if something is corrected later, a later document has it"]
     )
