@@ -70,7 +70,6 @@
   let dot(colour) = box(width: 2mm, height: 2mm, fill: colour)
   let (community, grid-energy) = d.chart.legend
   block(breakable: false, width: 100%, {
-    v(2mm)
     text(weight: "semibold", d.chart.title)
     h(1fr)
     small[#dot(green) #community #h(3mm) #dot(light) #grid-energy]
@@ -86,7 +85,8 @@
 }
 
 #v(1fr)
-#block(breakable: false, width: 100%, grid(
+// On a full page the flexible space is gone, and the inset keeps the check code clear of the chart.
+#block(breakable: false, width: 100%, inset: (top: 2mm), grid(
   columns: (1fr, 60mm), column-gutter: 8mm,
   if d.payment != none {
     let words = [*#d.payment.title* \ #lines(d.payment.lines)]

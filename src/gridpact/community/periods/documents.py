@@ -47,6 +47,11 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 KINDS: dict[LineKind, Kind] = {LineKind.PURCHASE: "invoice", LineKind.SALE: "self_billed"}
+DAY_CHANGED = Message("Correction: readings or prices of that day were changed later.")
+MARKET_CHANGED = Message(
+    "Correction: a member's readings or participation on those days changed later, "
+    "which can affect every member's share."
+)
 NOT_A_SUPPLY = Message("No VAT: contractual penalties and damages are not payment for a supply.")
 
 
@@ -94,10 +99,7 @@ def documents_of(
             rows = _sum_energy(own_lines, kind, translator, period_days, get_vat, labels)
         notes = list(settings.notes)
         if any(not first_day <= (row.first_day or first_day) <= last_day for row in rows):
-            reason = translator.gettext(
-                "Correction: readings or prices of that day were changed later."
-            )
-            notes.insert(0, reason)
+            notes.insert(0, translator.render(MARKET_CHANGED if office.is_trading else DAY_CHANGED))
         if kind == "invoice":
             text = translator.render(MEMBERSHIP_FEE)
             charges = [

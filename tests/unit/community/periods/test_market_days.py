@@ -224,5 +224,7 @@ def test_the_invoices_of_a_member_add_up_to_its_ledger_bills(folder, seed):
         assert sum(bill.total_nano for bill in totals) == total_nano
         assert office.value(account_key(member), Account).available_nano == total_nano
         run("verify", find_pdf(folder, valid[-1]), "--root", valid[-1].check_code)
-    assert "Correction of November 2026" in read_text(folder, list_documents(folder, "m2")[-1])
+    text = read_text(folder, list_documents(folder, "m2")[-1])
+    assert "Correction of November 2026" in text
+    assert "can affect every member's share" in text
     assert audit_ledger(folder / LEDGER).ok
