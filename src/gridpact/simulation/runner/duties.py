@@ -8,7 +8,6 @@ from contextlib import nullcontext
 from typing import TYPE_CHECKING, cast
 
 from gridpact.core.model import (
-    METERING_OPERATOR,
     OPERATOR,
     PRICE_AUTHORITY,
     Phase,
@@ -26,14 +25,12 @@ from gridpact.node.engine.memory import MemoryEngine
 from gridpact.operations.clocks import SteppedClock
 from gridpact.operations.duty import Assignment, Context, Step
 from gridpact.operations.loop import Loop
-from gridpact.operations.metering import has_all_readings, list_meters
 from gridpact.operations.phases import advance_days
 from gridpact.operations.tariffs import price_day
 from gridpact.operations.view import LedgerView, StateView
 from gridpact.simulation.runner.genesis import market_of, simulated_genesis
 from gridpact.simulation.runner.remote_view import RemoteView, UnfetchedError
 from gridpact.simulation.runner.timetable import (
-    ESTIMATE_DELAY_S,
     TARIFF_LEAD_S,
     build_plan,
     read_progress,
@@ -41,21 +38,20 @@ from gridpact.simulation.runner.timetable import (
 
 if TYPE_CHECKING:
     from gridpact.ledger.rules.interfaces import Mechanism
-    from gridpact.simulation.runner.metering import Metering
     from gridpact.simulation.runner.outbox import Outbox
 
 
 class SimulatedDuties:
-    """The price authority, the metering operator and the operator of a simulated market.
+    """The price authority and the operator of a simulated market.
 
     Args:
         day_ahead: whether all slots of a day share one gate.
     """
 
     def __init__(
-        self, scenario: Scenario, outbox: Outbox, metering: Metering, *, day_ahead: bool
+        self, scenario: Scenario, outbox: Outbox, *, day_ahead: bool
     ) -> None:
-        self._outbox, self._metering, self._market = outbox, metering, market_of(scenario)
+        self._outbox, self._market = outbox, market_of(scenario)
         mechanism: Mechanism = load(MARKETS[self._market.mechanism].ledger)
         self._steps = mechanism.steps(self._market)
         self._day_ahead = day_ahead or mechanism.clears_whole_days
@@ -74,7 +70,6 @@ class SimulatedDuties:
             Assignment(party, outbox.author(party), self._market, duty, role)
             for party, role, duty in (
                 (PRICE_AUTHORITY, Role.PRICE_AUTHORITY, self._set_tariffs),
-                (METERING_OPERATOR, Role.METERING_OPERATOR, self._estimate_readings),
                 (OPERATOR, Role.OPERATOR, self._move_phases),
             )
         ]
@@ -113,9 +108,7 @@ class SimulatedDuties:
             if isinstance(state, SlotState) and state.phase == Phase.CLOSED:
                 await self._outbox.move([slot], Phase.REVEALED)
         time_s = self._plan.compute_due_s(phase, slot.start_s)
-        if phase == Phase.SETTLED:
-            time_s = self._compute_deadline_s(slot.start_s)
-        elif phase == Phase.FINAL:
+        if phase == Phase.FINAL:
             time_s += CARBON_WAIT_S  # the barrier of `final` itself applies the day's carbon
         await self._run_at(time_s)
         if phase == Phase.CLEARED:
@@ -143,27 +136,10 @@ class SimulatedDuties:
     def _key(self, slot: Slot) -> str:
         return slot_key(self._market.market, slot.start_s)
 
-    def _compute_deadline_s(self, start_s: int) -> int:
-        """Return the time from which estimates replace a slot's missing readings."""
-        end_s = self._plan.compute_due_s(Phase.DELIVERED, start_s)
-        return end_s + self._metering.waits_s(start_s) + ESTIMATE_DELAY_S
-
     def _set_tariffs(self, context: Context) -> Iterator[Step]:
         if context.view.value(self._key(self._slots[0])) is None:
             tariffs = dict(zip(self._plan.starts, self._tariffs, strict=True))
             yield from price_day(context, tariffs, self._plan.day.end_s, None)
-
-    def _estimate_readings(self, context: Context) -> Iterator[Step]:
-        view, plan = context.view, read_progress(context.view, self._plan, self._steps)
-        waiting = () if self._metering.by_day else plan.list_waiting(Phase.METERED)
-        late = [
-            start_s for start_s in waiting if self._compute_deadline_s(start_s) <= context.now_s
-        ]
-        if all(has_all_readings(view, plan.market.market, start_s) for start_s in late):
-            return
-        for meter in list_meters(view, plan):
-            estimates = {start_s: self._metering.estimate(meter.meter, start_s) for start_s in late}
-            yield from meter.fill_gaps(estimates, 1)
 
     def _move_phases(self, context: Context) -> Iterator[Step]:
         return advance_days(context, [read_progress(context.view, self._plan, self._steps)])

@@ -1,12 +1,11 @@
 """Submission of meter readings: on time, in daily batches, or late after an estimate.
 
 The simulated members supply the measured values; this module decides who reports them and when.
-The metering operator's duty estimates the readings that are still missing after that.
+It knows in advance which meters stay silent, so their estimates share a block with the readings.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections.abc import Mapping
 from enum import IntEnum
 from functools import cache
@@ -76,7 +75,6 @@ class Metering:
     ) -> None:
         self._scenario, self._profiles = scenario, profiles
         self._players, self._outbox = players, outbox
-        self._numbers = {meter.meter_id: number for number, meter in enumerate(players.meters)}
         self.by_day = scenario.metering.reporting is Reporting.METERING_OPERATOR
         """Whether readings are submitted after the day, in one batch per meter."""
         self._late: dict[int, set[int]] = {}
@@ -91,7 +89,7 @@ class Metering:
         return self.devices.waits_s(start_s) if self.devices is not None else 0
 
     async def of_slot(self, index: int, *, after_restart: bool) -> list[Written]:
-        """Return the readings that arrive in time for a slot's settlement.
+        """Return the readings for a slot's settlement, with substitutes for the missing ones.
 
         Args:
             after_restart: skip the meters that have already reported.
@@ -99,7 +97,7 @@ class Metering:
         reported = await self._read_reported(index) if after_restart else set()
         devices = await self.devices.reported(self._start_s(index)) if self.devices else {}
         transactions = []
-        for number, reading in enumerate(self._true(index)):
+        for number, measured in enumerate(self._true(index)):
             row, meter_id = self._players.meters[number]
             is_late = self._is_late(row, index)
             status = devices.get(self._scenario.members[row].participant_id)
@@ -107,12 +105,13 @@ class Metering:
                 self._real.add(row)
                 # Random lateness applies only to simulated meters.
                 self._late[index].discard(row)
-            if meter_id in reported:
+            if meter_id in reported or status is Device.REPORTED:
                 continue
-            if status is Device.LEFT or (status is None and not is_late):
-                is_own = status is None and reading.quality is not Quality.SUBSTITUTED
-                sender = meter_id if is_own else METERING_OPERATOR
-                transactions.append(self._reading(sender, number, index, reading))
+            is_missing = status is Device.SILENT or (status is None and is_late)
+            reading = self._substitute(number, index) if is_missing else measured
+            is_own = status is None and reading.quality is not Quality.SUBSTITUTED
+            sender = meter_id if is_own else METERING_OPERATOR
+            transactions.append(self._reading(sender, number, index, reading))
         return transactions
 
     async def _read_reported(self, index: int) -> set[str]:
@@ -122,14 +121,9 @@ class Metering:
         keys = [position_key("readings", name, market, start_s) for name in names]
         state, *stored = await self._outbox.engine.values([slot_key(market, start_s), *keys])
         if isinstance(state, SlotState) and state.phase > Phase.DELIVERED:
-            return set(self._numbers)
+            return {meter.meter_id for meter in self._players.meters}
         readings = (entry.readings for entry in stored if isinstance(entry, SlotReadings))
         return {reading.meter for reading in chain.from_iterable(readings)}
-
-    def estimate(self, meter_id: str, start_s: int) -> SlotReading:
-        """Return the substitute for a missing reading, which comes from the member's profile."""
-        index = bisect_left(self._profiles.slots, start_s, key=lambda slot: slot.start_s)
-        return self._substitute(self._numbers[meter_id], index)
 
     def of_day(self, first: int, end: int) -> list[Written]:
         """Return the metering operator's batches for a day, one per meter."""

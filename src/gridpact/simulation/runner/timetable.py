@@ -1,8 +1,8 @@
 """The timetable of a simulated day, which comes from the scenario and not from the ledger.
 
 The steps at a slot boundary are one second apart, so that the households can act between them: the
-ending slot is delivered, its missing readings are estimated, and then the next gate closes and
-clears. Households therefore order with the previous slot already settled.
+ending slot is delivered and settled, and then the next gate closes and clears. Households therefore
+order with the previous slot already settled.
 """
 
 from __future__ import annotations
@@ -25,9 +25,7 @@ from gridpact.operations.view import LedgerView
 
 TARIFF_LEAD_S = 2
 """Time by which the tariffs precede their day, which opens one second later."""
-ESTIMATE_DELAY_S = 1
-"""Time from a slot's readings until the estimates for its silent meters."""
-CLEARING_DELAY_S = 3
+CLEARING_DELAY_S = 2
 """Time from the start of a slot until its clearing."""
 
 

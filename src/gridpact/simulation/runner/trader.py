@@ -1,8 +1,8 @@
 """The simulated world of a trading day in any market. Start reading the runner here.
 
 Households order, deliver and report their readings, slot by slot. In between, the clock jumps and
-the duties of `gridpact.operations` set tariffs, move phases and estimate missing readings, as they
-do in a real market; see `duties.py`. The households act according to the scenario's market; see
+the duties of `gridpact.operations` set tariffs, run solvers and move phases, as they do in a real
+market; see `duties.py`. The households act according to the scenario's market; see
 `market_agents.py`.
 """
 
@@ -101,7 +101,7 @@ class DayTrader:
         self.players = members(scenario, profiles, self.prices, self.outbox)
         self.metering = Metering(scenario, profiles, self.players, self.outbox)
         day_ahead = getattr(self.players, "day_ahead", False)
-        self.duties = SimulatedDuties(scenario, self.outbox, self.metering, day_ahead=day_ahead)
+        self.duties = SimulatedDuties(scenario, self.outbox, day_ahead=day_ahead)
         self.outbox.advance = self.duties.advance
         self.resume_index: int | None = None
         """On a ledger that has traded before, the first slot in which the households trade."""
