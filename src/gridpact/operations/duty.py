@@ -6,13 +6,14 @@ with the role can take over. An agent has the same signature, but may keep state
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from gridpact.core.codec import Wire
 from gridpact.core.model import Role, Verdict
 from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.timetable import DayPlan, list_plans
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submitter import NEVER_S, Author
 from gridpact.operations.view import LedgerView
@@ -28,6 +29,14 @@ class Context(NamedTuple):
     """The party that will sign; empty when the duty is only asked what is overdue."""
     now_s: int
     """Market time, in Unix seconds."""
+    plans: Sequence[DayPlan] = ()
+    """The unfinished days of a simulation, whose ledger has no timetable."""
+    on_solved: Callable[[object], None] = lambda _: None
+    """Receives a solver's whole result, of which the ledger stores only a part."""
+
+    def list_plans(self) -> Sequence[DayPlan]:
+        """Return the market's unfinished days in chronological order."""
+        return self.plans or list_plans(self.view, self.market)
 
 
 class Request(NamedTuple):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 
@@ -15,7 +15,6 @@ from gridpact.ledger.rules.timetable import (
     DuePhase,
     compute_phase_due_s,
     list_day_phases,
-    list_plans,
     schedule_key,
 )
 from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
@@ -39,19 +38,13 @@ _DESCRIPTIONS = {
 
 
 def move_phases(context: Context) -> Iterator[Step]:
-    """Send every phase that is due by the ledger's timetable."""
+    """Send every phase that is due by the market's timetable."""
     # No gate can close while a block executes. Settling a day of short slots in one block can take
     # longer than the time between gate and delivery, and a slot would lapse.
-    return advance_days(context, list_plans(context.view, context.market), SETTLED_SLOTS_MAX)
-
-
-def advance_days(
-    context: Context, plans: Iterable[DayPlan], settled_slots_max: int | None = None
-) -> Iterator[Step]:
-    """Send every phase of the given days that is due; settle a limited number of slots of each."""
+    settled_slots_max = None if context.plans else SETTLED_SLOTS_MAX  # simulated gates wait
     view, now_s = context.view, context.now_s
     has_readings = partial(has_all_readings, view, context.market.market)
-    for plan in plans:
+    for plan in context.list_plans():
         phases = [
             replace(phase, starts=phase.starts[:settled_slots_max])
             if phase.phase in _SETTLEMENT

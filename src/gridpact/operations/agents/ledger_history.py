@@ -23,7 +23,7 @@ class LedgerHistory:
 
     def read_changes(self, context: Context, zone: tzinfo) -> Iterator[SlotEnergy]:
         """Yield the slots of each changed day. Imported readings outrank settled ones."""
-        view, market, member, now_s = context
+        view, market, member, now_s, *_ = context
         today = datetime.fromtimestamp(now_s, zone).date()
         known, self._versions = self._versions, {}
         for day in (today - timedelta(days=age) for age in range(HISTORY_DAYS)):

@@ -152,7 +152,7 @@ class MemberAgent:
 
     def _plan_trades(self, context: Context, stored: StoredInstructions | None) -> Iterable[Step]:
         instructions = self._read_instructions(context, stored)
-        view, market, member, now_s = context
+        view, market, member, now_s, *_ = context
         terms = get_terms(view, market.market, now_s)
         if terms is None or not instructions.trade:
             return
@@ -201,7 +201,7 @@ def _list_tradable_slots(
     context: Context, plans: Sequence[DayPlan]
 ) -> Iterator[tuple[int, SlotState]]:
     """Yield the uncleared slots that still take transactions and in which the member is metered."""
-    view, market, member, now_s = context
+    view, market, member, now_s, *_ = context
     for plan in plans:
         closed = (s for s in plan.list_waiting(Phase.CLEARED) if now_s < plan.compute_lapse_s(s))
         open_ = (s for s in plan.list_waiting(Phase.CLOSED) if now_s < plan.compute_gate_s(s))

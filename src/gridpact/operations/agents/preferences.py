@@ -22,7 +22,7 @@ from gridpact.operations.duty import Context, Request
 
 def plan_preferences(context: Context, instructions: Instructions) -> Iterator[Request]:
     """Yield the changes to the member's preference and premium. Repeating one has no effect."""
-    view, market, member, _ = context
+    view, market, member, *_ = context
     preference = view.get(preference_key(member), Preference) or NO_PREFERENCE
     if preference.green != instructions.prefer_green:
         wanted = replace(preference, green=int(instructions.prefer_green))

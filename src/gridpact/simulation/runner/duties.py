@@ -5,8 +5,10 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import nullcontext
+from functools import partial
 from typing import TYPE_CHECKING, cast
 
+from gridpact.core.errors import GridpactError
 from gridpact.core.model import (
     OPERATOR,
     PRICE_AUTHORITY,
@@ -16,6 +18,7 @@ from gridpact.core.model import (
     Slot,
     SlotState,
     SlotTariff,
+    Verdict,
 )
 from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.rules.keys import CLOCK, party_key, slot_key
@@ -23,12 +26,13 @@ from gridpact.ledger.rules.timetable import CARBON_WAIT_S, DayPlan, schedule_key
 from gridpact.node import EmbeddedEngine
 from gridpact.node.engine.memory import MemoryEngine
 from gridpact.operations.clocks import SteppedClock
-from gridpact.operations.duty import Assignment, Context, Step
+from gridpact.operations.duty import Assignment, Context, Duty, Job, Request, Step
 from gridpact.operations.loop import Loop
-from gridpact.operations.phases import advance_days
+from gridpact.operations.phases import move_phases
 from gridpact.operations.tariffs import price_day
 from gridpact.operations.view import LedgerView, StateView
 from gridpact.simulation.runner.genesis import market_of, simulated_genesis
+from gridpact.simulation.runner.outbox import Outbox, SolverJobError
 from gridpact.simulation.runner.remote_view import RemoteView, UnfetchedError
 from gridpact.simulation.runner.timetable import (
     TARIFF_LEAD_S,
@@ -38,7 +42,6 @@ from gridpact.simulation.runner.timetable import (
 
 if TYPE_CHECKING:
     from gridpact.ledger.rules.interfaces import Mechanism
-    from gridpact.simulation.runner.outbox import Outbox
 
 
 class SimulatedDuties:
@@ -48,9 +51,7 @@ class SimulatedDuties:
         day_ahead: whether all slots of a day share one gate.
     """
 
-    def __init__(
-        self, scenario: Scenario, outbox: Outbox, *, day_ahead: bool
-    ) -> None:
+    def __init__(self, scenario: Scenario, outbox: Outbox, *, day_ahead: bool) -> None:
         self._outbox, self._market = outbox, market_of(scenario)
         mechanism: Mechanism = load(MARKETS[self._market.mechanism].ledger)
         self._steps = mechanism.steps(self._market)
@@ -66,12 +67,20 @@ class SimulatedDuties:
             genesis = simulated_genesis(scenario.name, scenario.currency, self._market, keys, 1)
             self._view = RemoteView(genesis, [member.participant_id for member in scenario.members])
             outbox.on_change = self._view.clear
+        self._job = ""
+        """Description of the solver's latest job."""
+        self._solution: object = None
+        """Its result, or a `SolverJobError`."""
+        duties: list[tuple[str, Duty, Role | None]] = [
+            (PRICE_AUTHORITY, self._set_tariffs, Role.PRICE_AUTHORITY),
+            (OPERATOR, self._move_phases, Role.OPERATOR),
+        ]
+        if solver := MARKETS[self._market.mechanism].solver:
+            # Without a role, a rejected result does not end the run.
+            duties.insert(1, (OPERATOR, partial(self._run_solver, load(solver)), None))
         self._roster = [
             Assignment(party, outbox.author(party), self._market, duty, role)
-            for party, role, duty in (
-                (PRICE_AUTHORITY, Role.PRICE_AUTHORITY, self._set_tariffs),
-                (OPERATOR, Role.OPERATOR, self._move_phases),
-            )
+            for party, duty, role in duties
         ]
         self._clock = SteppedClock(0)
         self._loop = Loop(
@@ -114,6 +123,18 @@ class SimulatedDuties:
         if phase == Phase.CLEARED:
             self._outbox.clearing_s += time.perf_counter() - started
 
+    async def solve(self, slot: Slot) -> object:
+        """Close a slot's gate; return the result of the market's solver, or None if it had no job.
+
+        Raises:
+            SolverJobError: the solver failed, or the ledger rejected its result.
+        """
+        self._solution = None
+        await self.advance(slot, Phase.CLOSED)
+        if isinstance(self._solution, SolverJobError):
+            raise self._solution
+        return self._solution
+
     async def _run_at(self, time_s: int) -> None:
         """Set the clock and run the loop until nothing is due."""
         self._clock.jump_to(time_s)
@@ -142,4 +163,26 @@ class SimulatedDuties:
             yield from price_day(context, tariffs, self._plan.day.end_s, None)
 
     def _move_phases(self, context: Context) -> Iterator[Step]:
-        return advance_days(context, [read_progress(context.view, self._plan, self._steps)])
+        return move_phases(self._add_plan(context))
+
+    def _add_plan(self, context: Context) -> Context:
+        plans = [read_progress(context.view, self._plan, self._steps)]
+        return context._replace(plans=plans, on_solved=partial(setattr, self, "_solution"))
+
+    def _run_solver(self, solver: Duty, context: Context) -> Iterator[Step]:
+        for step in solver(self._add_plan(context)):
+            # A job that left no result on the ledger is still due, but would only end the same way.
+            if isinstance(step, Job) and step.what != self._job:
+                yield step._replace(compute=partial(self._compute, step))
+
+    def _compute(self, job: Job) -> list[Request]:
+        self._job = job.what
+        try:
+            return [request._replace(on_verdict=self._note_verdict) for request in job.compute()]
+        except GridpactError as error:
+            self._solution = SolverJobError(str(error))
+            return []
+
+    def _note_verdict(self, verdict: Verdict) -> None:
+        if verdict != Verdict.ACCEPTED:
+            self._solution = SolverJobError(verdict.name)

@@ -10,7 +10,7 @@ from itertools import groupby
 from typing import cast
 
 from gridpact.core.codec import Wire
-from gridpact.core.errors import invariant
+from gridpact.core.errors import GridpactError, invariant
 from gridpact.core.model import OPERATOR, Phase, Slot, Verdict, uses_nonce
 from gridpact.ledger.rules.transactions import Kind, MovePhase
 from gridpact.node import EnginePort, Wallet
@@ -18,6 +18,10 @@ from gridpact.node.client.submitter import NEVER_S, Author, Outcome, Position, S
 
 Signed = Written | tuple[bytes, bytes]
 """A transaction from `Outbox.by`, or the envelope and sealed payload that a wallet wrote."""
+
+
+class SolverJobError(GridpactError):
+    """The operator's solver failed, or the ledger rejected its result."""
 
 
 class Outbox(Submitter):
@@ -35,6 +39,8 @@ class Outbox(Submitter):
         """Called after each submission."""
         self.advance: Callable[[Slot, Phase], Awaitable[None]]
         """Waits until the operator's duty has moved a slot to a phase; set by `DayTrader`."""
+        self.solve: Callable[[Slot], Awaitable[object]]
+        """`SimulatedDuties.solve`; set by `DayTrader`."""
 
     def _author(self, party: str) -> Author:
         return Author(party, partial(self.wallet.sign, party), partial(self.wallet.salt, party))

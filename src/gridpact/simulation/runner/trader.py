@@ -102,7 +102,7 @@ class DayTrader:
         self.metering = Metering(scenario, profiles, self.players, self.outbox)
         day_ahead = getattr(self.players, "day_ahead", False)
         self.duties = SimulatedDuties(scenario, self.outbox, day_ahead=day_ahead)
-        self.outbox.advance = self.duties.advance
+        self.outbox.advance, self.outbox.solve = self.duties.advance, self.duties.solve
         self.resume_index: int | None = None
         """On a ledger that has traded before, the first slot in which the households trade."""
         network = scenario.network

@@ -2,25 +2,20 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 import numpy as np
 
 from gridpact.core.model import Phase, Side
 from gridpact.core.model.assets import Window, whole_slots
-from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import Kind, PlaceOrder
 from gridpact.markets.blocks.agents.block_orders import build_block
-from gridpact.markets.blocks.book import book_from
 from gridpact.markets.blocks.clearing import Choice, find_paradoxically_rejected
 from gridpact.markets.blocks.outcome import BlockOutcome, BlockResult, DayResult
-from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
 from gridpact.markets.blocks.solver.model import load_solver
 from gridpact.markets.blocks.terms import (
     NO_QUOTE,
     BlockPayload,
-    PlacedOrders,
-    ProposalBody,
     Quote,
     QuotesPayload,
     block_market,
@@ -83,21 +78,12 @@ class BlockPlayers(HomePlayers):
         return Agreed(self._expected_wh, ())
 
     async def _clear_day(self) -> None:
-        """Submit all orders, propose the best blocks, and move the loads to their slots."""
+        """Submit all orders, and move the loads of the accepted blocks to their slots."""
         today = slice(self._today.start, self._today.stop)
         slots = self._slots[today]
         loads = self._list_block_loads()
         placed = await self._place(loads)
-        await self._outbox.advance(slots[0], Phase.CLOSED)
-        members = list(self._rows)
-        first_slots = {(name, 0) for name in members} | {
-            (members[entry.row], entry.first) for entry in loads
-        }
-        book = await self._book(first_slots)
-        choice = choose_blocks(book.day)
-        if choice.accepted:
-            body = ProposalBody(self._scenario.market_id, slots[0].start_s, choice.accepted)
-            await self._outbox.send_sound([self._outbox.by_operator(Kind.BLOCK_PROPOSAL, body)])
+        book, choice = cast("tuple[Book, Choice]", await self._outbox.solve(slots[0]))
         await self._outbox.advance(slots[0], Phase.CLEARED)
         self._days.append(_result(slots, book, choice))
         for entry in choice.accepted:
@@ -179,17 +165,6 @@ class BlockPlayers(HomePlayers):
         start_s = self._slots[self._today.start + first].start_s
         body = PlaceOrder(self._scenario.market_id, start_s)
         return self._outbox.by(sender, kind, body, payload, expiry_s=start_s)
-
-    async def _book(self, first_slots: set[tuple[str, int]]) -> Book:
-        """Read the day's orders from the ledger, given their (member, first slot) pairs."""
-        market, order = self._scenario.market_id, sorted(first_slots)
-        keys = [
-            position_key("placed", name, market, self._slots[self._today.start + first].start_s)
-            for name, first in order
-        ]
-        stored = zip(order, await self._outbox.engine.values(keys), strict=True)
-        placed = {position: value for position, value in stored if isinstance(value, PlacedOrders)}
-        return book_from(placed, [band_of(self._prices[index]) for index in self._today])
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
         """Execute the households' schedules; the meters determine the settled volumes."""

@@ -9,7 +9,7 @@ from typing import cast
 from gridpact.core.model import Phase, SlotState
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_key
-from gridpact.ledger.rules.timetable import DayPlan, list_plans
+from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.markets.blocks.book import book_from
 from gridpact.markets.blocks.terms import PlacedOrders, ProposalBody, best_key
@@ -23,17 +23,19 @@ def propose_blocks(context: Context) -> Iterator[Step]:
     Without a proposal, the day clears its single-slot quotes and rejects all blocks.
     """
     view, market = context.view, context.market.market
-    plans = list_plans(view, context.market)
+    plans = context.list_plans()
     for plan in plans:
         starts = plan.list_waiting(Phase.CLEARED)
         if not starts or view.value(best_key(market, starts[0])) is not None:
             continue
         placed = _read_orders(context, starts)
-        if any(orders.blocks for orders in placed.values()):
+        is_real = not context.plans
+        # A simulation also reports the welfare of a day without blocks.
+        if any(orders.blocks for orders in placed.values()) or not is_real:
             slots = [cast("SlotState", view.value(slot_key(market, at_s))) for at_s in starts]
             bands = [band_of(slot.tariff) for slot in slots]
             what = f"select the blocks of {plan.day.day}"
-            compute = partial(_solve, market, starts[0], placed, bands, what)
+            compute = partial(_solve, context, starts[0], placed, bands, what, is_real=is_real)
             yield Job(what, compute, plan.compute_gate_s(starts[0]))
     cleared = [plan for plan in plans if plan.day.count(Phase.CLEARED)]
     if cleared and not context.party:
@@ -63,14 +65,21 @@ def _report_unsolved(context: Context, plan: DayPlan) -> Iterator[Overdue]:
 
 
 def _solve(
-    market: str,
+    context: Context,
     start_s: int,
     placed: Mapping[tuple[str, int], PlacedOrders],
     bands: Sequence[range],
     what: str,
+    *,
+    is_real: bool,
 ) -> Iterator[Request]:
     # Imported here, so that listing the overdue work does not load the solver.
     from gridpact.markets.blocks.solver.branch_and_bound import choose_blocks
 
-    choice = choose_blocks(book_from(placed, bands).day)
-    yield Request(Kind.BLOCK_PROPOSAL, ProposalBody(market, start_s, choice.accepted), what=what)
+    book = book_from(placed, bands)
+    choice = choose_blocks(book.day)
+    context.on_solved((book, choice))
+    # Only a real market's ledger distinguishes the rejection of all blocks from a missing result.
+    if choice.accepted or is_real:
+        body = ProposalBody(context.market.market, start_s, choice.accepted)
+        yield Request(Kind.BLOCK_PROPOSAL, body, what=what)

@@ -1,4 +1,4 @@
-"""Microgrid operators: they bid, propose a certified clearing and execute the agreements.
+"""Microgrid operators: they bid, and execute the agreements of the certified clearing.
 
 The market has a rolling horizon. Before every slot, the rest of the day is cleared again from newer
 forecasts and the actual storage contents, and only the first slot is executed.
@@ -13,16 +13,12 @@ from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
-from gridpact.core.errors import GridpactError, InvariantError
-from gridpact.core.model import Agreement, MicrogridBid, MicrogridTerms, Phase, Verdict
+from gridpact.core.errors import InvariantError
+from gridpact.core.model import Agreement, MicrogridBid, MicrogridTerms, Phase
 from gridpact.core.model.assets import utc_text
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key
-from gridpact.ledger.rules.transactions import (
-    Kind,
-    PlaceBid,
-    ProposeClearing,
-)
+from gridpact.ledger.rules.transactions import PlaceBid
 from gridpact.markets.microgrid.agents.bids import build_bid_transaction
 from gridpact.markets.microgrid.agents.costs import alone_costs_nano, slot_costs
 from gridpact.markets.microgrid.agents.days import Data, Day
@@ -38,10 +34,11 @@ from gridpact.simulation.runner.market_agents import (
     MemberMeter,
     Outcome,
 )
+from gridpact.simulation.runner.outbox import SolverJobError
 from gridpact.simulation.runner.unfunded_orders import DryAccounts
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
     from gridpact.core.model import (
         Profiles,
@@ -62,7 +59,6 @@ class MicrogridPlayers:
     ) -> None:
         self._data = Data(scenario, profiles, prices)
         self._outbox = outbox
-        self._rules = cast("BargainRules", self.market(scenario).rules)
         self._members = scenario.members
         self._names = [member.participant_id for member in scenario.members]
         self._dry = DryAccounts()
@@ -116,17 +112,19 @@ class MicrogridPlayers:
         self._days += 1
 
     async def trade(self, index: int) -> Agreed:
-        """Submit bids, close the gate, propose a clearing and read the agreements.
+        """Submit bids, wait for the operator's clearing and read the agreements.
 
         There is no curtailment, because agreements are not trades that the ledger can curtail.
         """
         slot, bids = self._data.profiles.slots[index], self._day.bids(index)
         forecast_wh = [wh for bid in bids for wh in (bid.renewable_wh[0], -bid.load_wh[0])]
         self.substitute_wh[:, index] = forecast_wh
-        bidders = await self._bid(slot, bids)
-        accepted = {self._names[row]: bids[row] for row in bidders}
-        await self._outbox.advance(slot, Phase.CLOSED)
-        self._proposal, self._refused = await self._clear(index, accepted)
+        await self._bid(slot, bids)
+        try:
+            self._proposal = cast("Proposal | None", await self._outbox.solve(slot))
+            self._refused = "" if self._proposal else "no bid was accepted"
+        except SolverJobError as error:
+            self._proposal, self._refused = None, str(error)
         await self._outbox.advance(slot, Phase.CLEARED)
         keys = [
             position_key("agreements", name, self._outbox.market, slot.start_s)
@@ -138,8 +136,8 @@ class MicrogridPlayers:
         ]
         return Agreed((), ())
 
-    async def _bid(self, slot: Slot, bids: Sequence[MicrogridBid]) -> list[int]:
-        """Submit all bids; return the rows of the accepted ones, sorted by id as in a clearing."""
+    async def _bid(self, slot: Slot, bids: Sequence[MicrogridBid]) -> None:
+        """Submit all bids, sorted by id as in a clearing."""
         order = sorted(range(len(bids)), key=self._names.__getitem__)
         body = PlaceBid(self._outbox.market, slot.start_s)
         verdicts = await self._outbox.send(
@@ -149,28 +147,6 @@ class MicrogridPlayers:
             for row in order
         )
         self._dry.count((self._names[row] for row in order), verdicts)
-        results = zip(order, verdicts, strict=True)
-        return [row for row, verdict in results if verdict == Verdict.ACCEPTED]
-
-    async def _clear(
-        self, index: int, bids: Mapping[str, MicrogridBid]
-    ) -> tuple[Proposal | None, str]:
-        """Propose a clearing; without one nobody trades in this slot."""
-        from gridpact.markets.microgrid.solver.clearing import solve_clearing
-
-        if not bids:
-            return None, "no bid was accepted"
-        try:
-            solved, left_out = solve_clearing(self._rules, self._day.terms(index), bids)
-        except GridpactError as error:
-            return None, str(error)
-        start_s = self._data.profiles.slots[index].start_s
-        body = ProposeClearing(self._outbox.market, start_s, left_out)
-        sent = self._outbox.by_operator(Kind.CLEARING, body, solved.certificate)
-        (verdict,) = await self._outbox.send([sent])
-        if verdict != Verdict.ACCEPTED:
-            return None, verdict.name
-        return solved, ""
 
     def deliver_offline(self, index: int) -> Delivered:
         """Operate every microgrid without an agreement."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from typing import cast
@@ -13,7 +13,7 @@ from gridpact.core.model.microgrids import SlotSteps
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.terms import get_terms
-from gridpact.ledger.rules.timetable import DayPlan, list_plans
+from gridpact.ledger.rules.timetable import DayPlan
 from gridpact.ledger.rules.transactions import Kind, ProposeClearing
 from gridpact.markets.microgrid.bargaining import clearing_key, tariffs_of_window, terms_of_window
 from gridpact.markets.microgrid.demand_steps import with_steps
@@ -26,20 +26,20 @@ def propose_clearings(context: Context) -> Iterator[Step]:
 
     Without a clearing, the deposits are released and the slot's energy is shared by meter.
     """
-    view, market, party, now_s = context
-    plans, rules = list_plans(view, market), cast("BargainRules", market.rules)
+    view, market = context.view, context.market
+    plans, rules = context.list_plans(), cast("BargainRules", market.rules)
     for plan in plans:
         for start_s in plan.list_waiting(Phase.CLEARED):
             is_solved = view.value(clearing_key(market.market, start_s)) is not None
-            if is_solved or now_s >= plan.compute_lapse_s(start_s):
+            if is_solved or context.now_s >= plan.compute_lapse_s(start_s):
                 continue
             if bids := _read_bids(context, start_s):
                 terms = terms_of_window(rules, tariffs_of_window(view, market, start_s))
                 what = f"solve the slot of {_format_start(context, start_s)}"
                 body = ProposeClearing(market.market, start_s, [])
-                compute = partial(_solve, body, rules, terms, bids, what)
+                compute = partial(_solve, body, rules, terms, bids, what, context.on_solved)
                 yield Job(what, compute, plan.compute_gate_s(start_s))
-    if not party:
+    if not context.party:
         yield from _report_unsolved(context, plans)
 
 
@@ -59,16 +59,18 @@ def _solve(
     terms: MicrogridTerms,
     bids: Mapping[str, MicrogridBid],
     what: str,
+    on_solved: Callable[[object], None],
 ) -> Iterator[Request]:
     # Imported here, so that listing the overdue work does not load the solver.
     from gridpact.markets.microgrid.solver.clearing import solve_clearing
 
     solved, left_out = solve_clearing(rules, terms, bids)
+    on_solved(solved)
     body = ProposeClearing(body.market, body.slot_start_s, left_out)
     yield Request(Kind.CLEARING, body, solved.certificate, what)
 
 
-def _report_unsolved(context: Context, plans: list[DayPlan]) -> Iterator[Overdue]:
+def _report_unsolved(context: Context, plans: Sequence[DayPlan]) -> Iterator[Overdue]:
     """Report the latest cleared slot with bids if it got no result, until a later slot has one."""
     view, market = context.view, context.market.market
     for plan in reversed(plans):
