@@ -22,7 +22,8 @@ from gridpact.core.model import (
 )
 from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.rules.keys import CLOCK, party_key, slot_key
-from gridpact.ledger.rules.timetable import CARBON_WAIT_S, DayPlan, schedule_key
+from gridpact.ledger.rules.timetable import CARBON_WAIT_S, DayPlan
+from gridpact.ledger.rules.transactions import MovePhase
 from gridpact.node import EmbeddedEngine
 from gridpact.node.engine.memory import MemoryEngine
 from gridpact.operations.clocks import SteppedClock
@@ -66,7 +67,9 @@ class SimulatedDuties:
         else:
             genesis = simulated_genesis(scenario.name, scenario.currency, self._market, keys, 1)
             self._view = RemoteView(genesis, [member.participant_id for member in scenario.members])
-            outbox.on_change = self._view.clear
+            outbox.on_change, outbox.trusts_wallet = self._view.clear, True
+        self._moved: tuple[int, int] | None = None
+        """Phase and first slot start of the latest phase change."""
         self._job = ""
         """Description of the solver's latest job."""
         self._solution: object = None
@@ -98,7 +101,7 @@ class SimulatedDuties:
         day = tariffs[0].billing_day
         self._plan = build_plan(self._market, day, slots, day_ahead=self._day_ahead)
         # The tariffs are deferred, and the barrier that opens the day applies them.
-        await self._run_at(slots[0].start_s - TARIFF_LEAD_S)
+        await self._run_at(slots[0].start_s - TARIFF_LEAD_S, slots[0], None)
         await self.advance(slots[0], Phase.OPEN)
 
     async def advance(self, slot: Slot, phase: Phase) -> None:
@@ -119,7 +122,7 @@ class SimulatedDuties:
         time_s = self._plan.compute_due_s(phase, slot.start_s)
         if phase == Phase.FINAL:
             time_s += CARBON_WAIT_S  # the barrier of `final` itself applies the day's carbon
-        await self._run_at(time_s)
+        await self._run_at(time_s, slot, phase)
         if phase == Phase.CLEARED:
             self._outbox.clearing_s += time.perf_counter() - started
 
@@ -135,22 +138,21 @@ class SimulatedDuties:
             raise self._solution
         return self._solution
 
-    async def _run_at(self, time_s: int) -> None:
+    async def _run_at(self, time_s: int, slot: Slot, goal: Phase | None) -> None:
         """Set the clock and run the loop until nothing is due."""
         self._clock.jump_to(time_s)
+        self._moved = None
         while True:
             try:
                 await self._loop.run_due()
             except UnfetchedError as error:
+                # Only a solver has work left once the phase is reached, so save the round trip.
+                if goal not in {None, Phase.CLOSED} and self._moved == (goal, slot.start_s):
+                    return
                 parties = (party_key(assignment.author.party) for assignment in self._roster)
-                keys = [
-                    *error.keys,
-                    CLOCK,
-                    schedule_key(self._market.market),
-                    *parties,
-                    *map(self._key, self._slots),
-                ]
-                await cast("RemoteView", self._view).fetch(self._outbox.engine, keys)
+                keys = [*error.keys, CLOCK, *parties, *map(self._key, self._slots)]
+                view = cast("RemoteView", self._view)
+                await view.fetch(self._outbox.engine, keys, goal, slot.start_s)
             else:
                 return
 
@@ -163,7 +165,12 @@ class SimulatedDuties:
             yield from price_day(context, tariffs, self._plan.day.end_s, None)
 
     def _move_phases(self, context: Context) -> Iterator[Step]:
-        return move_phases(self._add_plan(context))
+        for step in move_phases(self._add_plan(context)):
+            if isinstance(step, Request) and isinstance(step.body, MovePhase):
+                yield step._replace(on_verdict=partial(self._note_phase, step.body))
+
+    def _note_phase(self, body: MovePhase, _: Verdict) -> None:
+        self._moved = body.phase, body.first_start_s
 
     def _add_plan(self, context: Context) -> Context:
         plans = [read_progress(context.view, self._plan, self._steps)]

@@ -37,6 +37,8 @@ class Outbox(Submitter):
         self.author = cache(self._author)
         self.on_change: Callable[[], None] = lambda: None
         """Called after each submission."""
+        self.trusts_wallet = False
+        """Whether nobody else signs for the parties, so that their nonces need not be read."""
         self.advance: Callable[[Slot, Phase], Awaitable[None]]
         """Waits until the operator's duty has moved a slot to a phase; set by `DayTrader`."""
         self.solve: Callable[[Slot], Awaitable[object]]
@@ -77,6 +79,10 @@ class Outbox(Submitter):
         self, written: Sequence[Written], position: Position | None = None
     ) -> list[Outcome]:
         """Submit transactions, and return the result code and nonce of each."""
+        needs_number = any(item.kind in {Kind.PHASE, Kind.BARRIER} for item in written)
+        if position is None and self.trusts_wallet and not needs_number:
+            parties = {item.author.party for item in written}
+            position = Position(0, {name: self.wallet.next_nonce(name) - 1 for name in parties})
         outcomes = await super().submit(written, position)
         for transaction, (verdict, nonce) in zip(written, outcomes, strict=True):
             if uses_nonce(verdict):  # Callers may also sign with the wallet itself.

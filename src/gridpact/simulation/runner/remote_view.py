@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Sequence
 
 from gridpact.core.codec import Wire
-from gridpact.core.model import PRICE_AUTHORITY, Party
+from gridpact.core.model import PRICE_AUTHORITY, Party, Phase
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import claim_key, metering_key, party_key
 from gridpact.ledger.rules.meters import service_key
@@ -34,14 +35,24 @@ class RemoteView(LedgerView):
         # Meters are registered before a duty first reads them, and each read costs a round trip.
         self._fixed = {key(name) for name in members for key in (metering_key, service_key)}
         self._values: dict[str, Wire | None] = {}
+        self._needs: dict[Phase | None, set[str]] = defaultdict(set)
+        """Keys that each step has needed, with `{}` in place of its slot's start."""
 
     def clear(self) -> None:
         """Forget the entries that a transaction may have changed."""
         self._values = {key: self._values[key] for key in self._values.keys() & self._fixed}
 
-    async def fetch(self, engine: EnginePort, keys: Iterable[str]) -> None:
-        """Read the entries that are not yet known, in one request."""
-        missing = sorted(set(keys) - self._values.keys())
+    async def fetch(
+        self, engine: EnginePort, keys: Sequence[str], step: Phase | None, start_s: int
+    ) -> None:
+        """Read the unknown entries, and those that the same step needed for earlier slots."""
+        needs, suffix = self._needs[step], f"/{start_s}"
+        missing = sorted({*keys, *(need.format(start_s) for need in needs)} - self._values.keys())
+        # Keys that end with another number, such as another slot's start, will not recur.
+        patterns = (
+            key.removesuffix(suffix) + "/{}" if key.endswith(suffix) else key for key in keys
+        )
+        needs.update(need for need in patterns if not need.rpartition("/")[2].isdigit())
         self._values.update(zip(missing, await engine.values(missing), strict=True))
 
     def value(self, key: str) -> Wire | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InvariantError
@@ -77,14 +78,14 @@ class OrderBookPlayers(HomePlayers):
                 await self._orders.reveal(index)
             await self._outbox.advance(slot, Phase.CLEARED)
             sellers = {order.participant_id for order in placed if order.side == Side.OFFER}
-            contracted = await contracted_trades(
-                self._outbox.engine, self._outbox.market, slot.start_s, self._rows, sorted(sellers)
+            engine, market = self._outbox.engine, self._outbox.market
+            # Concurrent reads wait for a remote engine only once.
+            contracted, (state,) = await asyncio.gather(
+                contracted_trades(engine, market, slot.start_s, self._rows, sorted(sellers)),
+                engine.values([slot_key(market, slot.start_s)]),
             )
             new = [trade for trade in contracted if trade.number >= len(trades)]
             trades += new
-            (state,) = await self._outbox.engine.values(
-                [slot_key(self._scenario.market_id, slot.start_s)]
-            )
             if not isinstance(state, SlotState):
                 raise InvariantError("a slot that is traded has no state")
             self._books.add(slot, gate, placed, state)
