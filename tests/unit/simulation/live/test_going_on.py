@@ -100,8 +100,8 @@ async def run_to_the_end(market: LiveMarket, clocks: Clocks) -> None:
             await clock.result().end()
 
 
-def fail_and_resume(folder: Path, scenario: Scenario, height: int) -> None:
-    """Let the disk fail instead of storing a block, restart, and check the finished ledger."""
+def fail_and_resume(folder: Path, scenario: Scenario, height: int) -> list[SlotState]:
+    """Let the disk fail instead of storing a block, restart, and return the finished slots."""
     save_block = LedgerStore.save_block
 
     def fail(store: LedgerStore, *arguments: object) -> None:
@@ -116,10 +116,7 @@ def fail_and_resume(folder: Path, scenario: Scenario, height: int) -> None:
     live(folder, scenario, run_to_the_end)
     assert audit_ledger(folder / "before").ok
     with read_ledger(folder / "before") as view:
-        slots = view.scan("slot/", SlotState).values()
-    assert len(slots) == scenario.days * 86_400 // scenario.slot_length_s
-    assert {slot.phase for slot in slots} == {Phase.FINAL}
-    assert max(slot.orders for slot in slots) <= len(scenario.members)
+        return list(view.scan("slot/", SlotState).values())
 
 
 @pytest.mark.parametrize(
@@ -129,13 +126,21 @@ def fail_and_resume(folder: Path, scenario: Scenario, height: int) -> None:
         ({"sealed_deposit_micro": 1000, "settlement": Settlement.FIRM}, (6, 7)),
         ({"metering": MeteringPolicy(late_permille=1000)}, (7, 8)),
         ({"mechanism": "bilateral"}, (5,)),
+        ({"mechanism": "requests", "gates": 2}, (8, 9)),
+        ({"mechanism": "sharing"}, (6,)),
+        ({"mechanism": "blocks"}, (5, 6)),
+        ({"mechanism": "microgrid"}, (26, 27, 28)),
     ],
-    ids=["open", "sealed", "estimated", "day-ahead"],
+    ids=["open", "sealed", "estimated", "day-ahead", "gates", "sharing", "blocks", "microgrid"],
 )
 def test_failure_between_two_blocks_loses_no_slot(tmp_path: Path, changes, heights) -> None:
     scenario = scenario_in(tmp_path, slot_length_s=4 * HOUR_S, **changes)
+    batch = [slot.state for slot in run(scenario, tmp_path / "batch").result.slots]
     for height in heights:
-        fail_and_resume(tmp_path / str(height), scenario, height)
+        slots = fail_and_resume(tmp_path / str(height), scenario, height)
+        for slot, expected in zip(slots, batch, strict=True):
+            assert slot.phase == Phase.FINAL
+            assert slot.orders <= expected.orders, "nobody orders twice"
 
 
 KILLED = """\
