@@ -87,7 +87,7 @@ async def _embedded_rate() -> float:
 
 async def _orders_per_s(engine: EnginePort, orders: list[Signed]) -> float:
     result = await put_load(engine, orders, clients=CLIENTS, batch=BATCH)
-    invariant(result.refused == 0, f"{result.refused} orders were refused")
+    invariant(result.refused == 0, f"{result.refused} orders were rejected")
     return result.per_s
 
 
@@ -143,7 +143,7 @@ async def _latency(network: Devnet, name: str) -> Figures:
             workload = await workload_of(network, engine)
             result = await put_load(engine, workload.orders(REQUESTS), clients=1, batch=1)
             await engine.close()
-            invariant(result.refused == 0, f"{result.refused} orders were refused")
+            invariant(result.refused == 0, f"{result.refused} orders were rejected")
             figures[f"{name}, {title}"] = _percentiles(result.latencies_ms)
         return figures
     finally:

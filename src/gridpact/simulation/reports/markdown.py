@@ -160,4 +160,4 @@ def _format_warnings(result: RunResult) -> list[str]:
     if not result.remarks:
         return []
     listed = "\n".join(f"- {escaped(remark)}" for remark in result.remarks)
-    return ["## Mended in the data, left out of the day", listed]
+    return ["## Data corrections and exclusions", listed]

@@ -124,7 +124,7 @@ def _describe_violations(totals: GridTotals) -> str:
     if not totals.violated_slots:
         return ""
     slots = counted(totals.violated_slots, "slot")
-    return f"In {slots} a limit was broken that curtailing trades could not mend."
+    return f"In {slots} a limit was violated even with curtailment."
 
 
 def violation_text(violation: Violation) -> str:

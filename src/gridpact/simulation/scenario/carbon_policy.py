@@ -33,7 +33,7 @@ def read_carbon(
         table.refuse(KEYS, "carbon follows the power flow, and the scenario has no network")
     has_series = "imports" in given
     if has_series and "import_mg_per_kwh" in given:
-        table.refuse(("import_mg_per_kwh",), "imports says it over time")
+        table.refuse(("import_mg_per_kwh",), "imports is its time series")
     constant = (
         None if has_series else table.integer("import_mg_per_kwh", 0, MG_PER_KWH_MAX, remedy=REMEDY)
     )

@@ -108,7 +108,11 @@ def read_certified(path: Path, zone: tzinfo | None) -> list[CertifiedPeriod]:
             _time_problem(columns.start, start, start_s)
             or _time_problem(columns.end, end, end_s)
             or ("" if device else f"{columns.device} is empty; write the device's id")
-            or ("" if start_s < end_s else f"ends at {end}, not after its start, {start}; mend it")
+            or (
+                ""
+                if start_s < end_s
+                else f"ends at {end}, not after its start, {start}; correct it"
+            )
         )
         if problem:
             problem_log.note(line, problem)

@@ -376,8 +376,8 @@ def _read_csv_assets(row: TableReader, offered: Offered) -> _Assets:
         if plant and not pv and not row.faulty("export"):
             row.problem(
                 "pv",
-                "needs export beside import: what the connection gave; add it, or write load in "
-                "the place of import if that is all that the home used",
+                "needs export, the connection's feed-in, as well as import; add it, or replace "
+                "import with load if it is the household's total consumption",
             )
     else:
         pv = row.text("pv", columns, default="", joined=SUM)

@@ -130,7 +130,7 @@ def read_profile_source(
     layout = table.choice("format", layouts, default="wide")
     if layout in PUBLISHED:
         word = next(word for word, choice in LAYOUTS.items() if choice is layout)
-        table.refuse(FORM_KEYS, f'format = "{word}" says it')
+        table.refuse(FORM_KEYS, f'format = "{word}" defines it')
         source = replace(
             PUBLISHED[layout],
             files=files,
@@ -281,7 +281,7 @@ def _with_values(table: TableReader, source: ProfileSource, file: Table) -> Prof
     if value and (imported or exported):
         table.problem(
             "value_column",
-            "stands beside import_column or export_column; allowed: one value per meter, or "
+            "conflicts with import_column or export_column; allowed: one value per meter, or "
             "import and export; remove one of them",
         )
     if not (value or imported or exported):

@@ -124,7 +124,7 @@ def read_profiles() -> tuple[dict[str, IntArray], str]:
     with np.load(io.BytesIO(data), allow_pickle=False) as arrays:
         invariant(
             int(arrays["start_s"]) == START_S and int(arrays["interval_s"]) == INTERVAL_S,
-            f"{PROFILE_FILE} does not begin and step as this module says",
+            f"{PROFILE_FILE} has an unexpected start or interval",
         )
         profiles = {
             str(name): row.astype(np.int64)

@@ -122,7 +122,7 @@ def test_uci_form_is_not_up_to_the_scenario(tmp_path: Path) -> None:
         "profiles.label",
         "profiles.meter_column",
     ]
-    assert 'format = "uci" says it' in found[0]
+    assert 'format = "uci" defines it' in found[0]
 
 
 def test_uci_client_that_is_not_there(tmp_path: Path) -> None:

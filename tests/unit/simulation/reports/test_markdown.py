@@ -48,7 +48,14 @@ def test_a_name_cannot_start_a_line(full_run: RunResult) -> None:
 def test_empty_sections_are_omitted(trading_run: RunResult, empty_run: RunResult) -> None:
     for run in (trading_run, empty_run):
         text = report_markdown(run)
-        for title in ("Branches", "Curtailed", "Corrections", "Mended", "Homes", "Forecast"):
+        for title in (
+            "Branches",
+            "Curtailed",
+            "Corrections",
+            "Data corrections",
+            "Homes",
+            "Forecast",
+        ):
             assert title not in text
     assert "| ann | 0.0050 |" in report_markdown(trading_run)
     assert "gridpact prove" not in report_markdown(empty_run)

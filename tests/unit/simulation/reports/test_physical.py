@@ -73,7 +73,7 @@ def test_grid_section_begins_with_a_summary(full_run: RunResult) -> None:
     assert words(parse_report(full_run), "grid").startswith(
         f"GridThe grid could not carry 1 trade in full: 0.120 kWh were curtailed, most at {LINE}. "
         "In 1 slot the power flow found no solution. "
-        "In 1 slot a limit was broken that curtailing trades could not mend."
+        "In 1 slot a limit was violated even with curtailment."
     )
 
 

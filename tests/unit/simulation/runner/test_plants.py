@@ -137,7 +137,7 @@ def test_one_member_pays_a_premium(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("participant", "key", "told"),
     [
-        ('import = "ada_import"\npv = "ada_pv"\n', "pv", "needs export beside import"),
+        ('import = "ada_import"\npv = "ada_pv"\n', "pv", "as well as import"),
         ('load = "ada_import"\ntechnology = "hydro"\n', "technology", "has no plant"),
         ('pv = "ada_pv"\ntechnology = "coal"\n', "technology", '"other"'),
         ('pv = "ada_pv"\ncommissioned = "2011"\n', "commissioned", "a date from 1850-01-01"),

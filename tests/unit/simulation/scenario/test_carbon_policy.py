@@ -170,7 +170,7 @@ def test_constant_and_file_are_mutually_exclusive(folder: Path) -> None:
     file_of_imports(folder, "2020-05-01T23:00", 24)
     keys = 'imports = "grid.csv"\nimport_mg_per_kwh = 1\nsupplier_mg_per_kwh = 1\n'
     assert problems(folder, keys) == [
-        "carbon.import_mg_per_kwh: has no meaning here: imports says it over time; remove it"
+        "carbon.import_mg_per_kwh: has no meaning here: imports is its time series; remove it"
     ]
 
 

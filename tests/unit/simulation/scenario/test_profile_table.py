@@ -146,7 +146,7 @@ LONG_CASES = [
     ({"time_column": '"when"'}, "time_column: 'when' is not a column of meters.csv"),
     (
         {"value_column": '"energy_wh"', "export_column": '"export_wh"'},
-        "value_column: stands beside import_column or export_column",
+        "value_column: conflicts with import_column or export_column",
     ),
 ]
 

@@ -121,11 +121,11 @@ def _print_report(report: FaultReport) -> None:
             )
         )
     for name, reason in report.left_out.items():
-        typer.echo(f"{name:<20}left out: {reason}")
+        typer.echo(f"{name:<20}skipped: {reason}")
     typer.echo(
         f"{report.engine}, {report.validators} validators, seed {report.seed}: "
-        f"{report.rounds} rounds, {report.acknowledged} acknowledged, {report.refused} refused, "
-        f"{report.reads} reads, {report.weight_changes} changes of weights, {report.lost} lost, "
+        f"{report.rounds} rounds, {report.acknowledged} acknowledged, {report.refused} rejected, "
+        f"{report.reads} reads, {report.weight_changes} weight changes, {report.lost} lost, "
         f"{report.audits_ok} audits agree, "
         f"{len(report.violations)} violations, {report.seconds:.0f} s"
     )

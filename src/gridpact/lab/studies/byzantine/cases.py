@@ -37,7 +37,7 @@ PERCENT = 10
 HONEST = "nobody fails"
 DEAD_FOLLOWER = f"1: {RIVAL} follows and is dead"
 SILENT_FOLLOWER = f"1: {RIVAL} follows and signs nothing"
-CALLING_FOLLOWER = f"1: {RIVAL} refuses every result and calls for the next leader"
+CALLING_FOLLOWER = f"1: {RIVAL} rejects every result and calls for the next leader"
 DEAD_LEADER = f"2: {LEADER} leads and is dead"
 MOVED_MONEY = f"2: {LEADER} leads, pays {RIVAL} {PERCENT} % less and itself as much more"
 CHOSEN_PLANS = f"ours: {LEADER} leads and chooses among plans that cost the same"
@@ -134,7 +134,7 @@ def clear_on_ledgers(market: Market, correct: Result) -> list[LedgerRun]:
     chosen = grind_proof(market, with_chosen_plans(market, correct, LEADER), correct)
     all_four = {"all four": Submission("validator-2", correct)}
     left_out = {
-        f"all but {RIVAL}, which it names as left out": Submission(
+        f"all but {RIVAL}, which it declares as excluded": Submission(
             "validator-1", incomplete, (RIVAL,)
         )
     }

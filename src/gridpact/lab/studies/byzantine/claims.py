@@ -71,12 +71,12 @@ def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Cho
             "others check such a call first; how is not in the text",
             ours(CALLING_FOLLOWER),
             "one call changes the leader in the paper's profile; in the hardened one it takes more "
-            "calls than there can be liars",
+            "calls than there can be Byzantine delegates",
         ),
         Claim(
             "case 2: the leader lowers its rival's price and raises its own",
-            "refused; the next leader solves again",
-            f"refused ({verdicts}), {moved.leaders[-1]} solves again; {ours(MOVED_MONEY)}",
+            "rejected; the next leader solves again",
+            f"rejected ({verdicts}), {moved.leaders[-1]} solves again; {ours(MOVED_MONEY)}",
             "none",
         ),
         Claim(
@@ -93,12 +93,12 @@ def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Cho
             "leaders can choose among plans of the same cost; they cannot move gains of the day",
         ),
         Claim(
-            "liars that three delegates tolerate",
+            "Byzantine faults that three delegates tolerate",
             "1",
-            "results that a lying leader gets decided at one height: "
+            "results that an equivocating leader gets committed at one height: "
             + ", ".join(f"{profile} {results}" for profile, results in decided.items()),
-            "the paper's profile tolerates no liar, since two majorities may have only the liar in "
-            "common; 1 in the hardened one, which waits until both results are seen",
+            "0 in the paper's profile, since two majorities may share only the Byzantine delegate; "
+            "1 in the hardened one, which waits until both results are seen",
         ),
     ]
 

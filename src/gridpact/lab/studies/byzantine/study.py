@@ -74,7 +74,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
     moved = next(result for result in rounds if result.what == MOVED_MONEY)
     return Study(
         "byzantine",
-        "When a delegate lies or fails",
+        "Byzantine and crashed delegates",
         LEAD,
         [
             round_table(rounds, encode(correct)),

@@ -134,7 +134,7 @@ def block_table(blocks: Sequence[Block], size: int) -> Table:
         ],
         f"A block is one clearing of {size / 1000:.0f} kB. A message takes {ONE_WAY_MS} ms, "
         f"however large it is; a signature {SIGN_US} \u00b5s to write and {CHECK_US} \u00b5s to "
-        "check.\n\nThe hardened profile tolerates a liar as long as messages come in time. "
+        "check.\n\nThe hardened profile tolerates a Byzantine delegate if messages arrive in time. "
         f"{_hardened_cost(blocks)}",
     )
 
@@ -149,7 +149,7 @@ def _hardened_cost(blocks: Sequence[Block]) -> str:
     return (
         f"It takes {hardened.messages / pbft.messages:g} times the messages of PBFT with as many "
         f"delegates, and decides {later_ms:.0f} ms later than the paper's profile. To tolerate one "
-        f"liar it needs {few} delegates and {small.messages} messages, PBFT {some} and "
+        f"Byzantine fault it needs {few} delegates and {small.messages} messages, PBFT {some} and "
         f"{small_pbft.messages}. "
         "Bytes grow fastest, since every delegate sends every other one the votes that it has: "
         f"with {many} delegates {hardened.sent_bytes / 1e6:.0f} MB, where PBFT takes "

@@ -109,7 +109,7 @@ def _protocol_claims(costs: Sequence[Cost]) -> list[Claim]:
             "yes",
             f"{improved.messages:.0f} instead of {pbft.messages:.0f} messages a block, with "
             f"{GROUP} validators",
-            "nothing with 4, 7 or 10, where PBFT needs all to bear as many liars",
+            "nothing with 4, 7 or 10, where PBFT needs all of them for the same fault tolerance",
         ),
         Claim(
             "master chain: DPoS makes blocks within a second",

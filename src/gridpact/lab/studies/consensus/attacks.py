@@ -170,7 +170,9 @@ def _two_sides(kind: Kind, weights: Mapping[str, int], liar: str, left: str) -> 
     if decides_without(kind, weights, liar):
         return AttackOutcome(text, harm=False)
     share = round(100 * weights[liar] / sum(weights.values()))
-    text += f". By silence this liar stops all decisions, with {share} % of the weight"
+    text += (
+        f". With {share} % of the weight, the Byzantine member halts the chain by staying silent"
+    )
     return AttackOutcome(text, harm=True)
 
 

@@ -220,7 +220,7 @@ CLAIMS = (
     ),
     PaperClaim(
         "3.3, figures 5b and 5c",
-        "a leader that lowers its rival's price is refused, and the next one solves again",
+        "a leader that lowers its rival's price is rejected, and the next one solves again",
         "yes",
         from_claim(
             "byzantine",
@@ -240,11 +240,11 @@ CLAIMS = (
     ),
     PaperClaim(
         "2.2 and 3.3",
-        "three delegates tolerate one that lies",
+        "three delegates tolerate one Byzantine delegate",
         "yes",
         from_claim(
             "byzantine",
-            "liars that three delegates tolerate",
+            "Byzantine faults that three delegates tolerate",
             lambda studies: numbers(studies, "byzantine", "results_decided", PAPER) == 1,
         ),
     ),

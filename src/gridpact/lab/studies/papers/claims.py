@@ -34,7 +34,7 @@ MEANINGS: dict[str, str] = {
     "does not print and we had to choose.",
     Verdict.NOT: "It comes out otherwise here.",
     Verdict.UNKNOWN: "The paper's text lacks what it takes to compare.",
-    Verdict.UNTRIED: "This overview does not play it.",
+    Verdict.UNTRIED: "This overview does not simulate it.",
 }
 
 

@@ -77,7 +77,7 @@ def study_of(studies: Studies) -> Study:
     ]
     return Study(
         "papers",
-        "Five papers, played again",
+        "Reproduction of five papers",
         LEAD,
         [
             _count_table(judged),

@@ -196,7 +196,7 @@ SUN23 = Paper(
             "the case of Wang et al., Science Technology and Engineering 22(12), 2022, which the "
             "paper builds on; solved with PYPOWER"
         ),
-        "masks": "drawn with a fixed seed here, by chance elsewhere",
+        "masks": "drawn with a fixed seed here, at random elsewhere",
         "chains": "100 orders of each of 1 to 64 communities; messages of 10 ms",
     },
     readings={

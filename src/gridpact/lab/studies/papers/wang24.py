@@ -129,7 +129,7 @@ CLAIMS = (
                 f"{100 * _median(studies, SOON)[0]:.0f} %"
             ),
             lambda studies: _median(studies, PLAIN)[0] > 1.5 * _median(studies, SOON)[0],
-            otherwise="nobody has delivered anything yet that a score could tell them by",
+            otherwise="no member has a delivery record yet from which to compute a score",
         ),
     ),
 )
@@ -159,7 +159,7 @@ WANG24 = Paper(
             "delegates decide as in PBFT"
         ),
         "Whether a malicious node becomes honest again is left open, and decides the result.": (
-            "both are played; it is honest again after six elections"
+            "both are simulated; it is honest again after six elections"
         ),
         "A routing algorithm is named and not given.": "cheapest paths with room left",
     },

@@ -141,7 +141,7 @@ CLAIMS = (
                 numbers(studies, "contracts", "prices", "highest_paid") < 0.75
                 and numbers(studies, "contracts", "prices", "lowest_got") > 0.40
             ),
-            "none: contracts at other prices are refused",
+            "none: contracts at other prices are rejected",
         ),
     ),
     PaperClaim(
@@ -327,7 +327,9 @@ XIONG23 = Paper(
             "it comes from near ones: they answer first, and that is what most of the points are "
             "for. Counting 13 replies of 30 saves about as much without any score"
         ),
-        "Members are trusted not to lie.": "one liar is enough to fork it; PBFT bears it",
+        "Members are trusted not to lie.": (
+            "one Byzantine member can cause a fork; PBFT tolerates it"
+        ),
     },
     shown=(
         ("Table 1", "contracts", "Generators on the last day"),

@@ -23,21 +23,22 @@ NUMBERS = "consensus.json"
 COLOURS = "abcde"
 COST_HEAD = ("protocol", "members", "messages", "kB", "ms", "ms to all", "per s")
 COST_NOTES = (
-    "Per decision, between all members. ms: simulated time from a request until the member that "
-    "took it has executed it, then until all have; medians. per s: decisions in a simulated "
-    f"second, each of one request, while {steady_state.CLIENTS} clients send "
-    f"{steady_state.PAYLOAD_BYTES:,} "
-    "bytes each. Members of weighted-raft have 1, 2 or 3 votes; flexible-raft decides with a "
-    f"quarter of them. dpos has up to {PLAIN_MAX} members: it decides after two turns of all."
+    "Messages and kB are totals of all members per decision. ms: median simulated latency from a "
+    "request until the member that received it has executed it; ms to all: until all members have. "
+    "per s: decisions per simulated second, with one request each, while "
+    f"{steady_state.CLIENTS} clients send {steady_state.PAYLOAD_BYTES:,} bytes each. Members of "
+    "weighted-raft have 1, 2 or 3 votes; flexible-raft commits with a quarter of its members. dpos "
+    f"runs with up to {PLAIN_MAX} members, because it commits only after two full rotations."
 )
-FAULT_HEAD = ("protocol", "final", "down", "liars", "late", "parted")
+FAULT_HEAD = ("protocol", "final", "crashes", "Byzantine", "delay", "partition")
 FAULT_NOTES = (
-    "final: when a decision cannot be undone. down: so many may crash, the leader first, and the "
-    "others go on. liars: so many, of less than half, may tell two halves of the others different "
-    "things without a fork; in a Raft the leader does. late: the same liars, while messages "
-    f"between these halves take {faults.LATE_TIMES} times as long; sdbft counts on messages in "
-    f"time. parted: the leader and {faults.MEMBERS // 2 - 1} more are cut off. The group goes on, "
-    "waits until that is over, stops for good, or forks."
+    "final: when a commit becomes irreversible. crashes: the number that the group survives, "
+    "starting with the leader. Byzantine: the number of members, a minority, that can send "
+    "conflicting messages to two halves of the others without causing a fork; in Raft, the leader "
+    "does so. delay: the outcome with the same Byzantine members if messages between the halves "
+    f"take {faults.LATE_TIMES} times as long; sdbft assumes bounded delays. partition: the outcome "
+    f"if the leader and {faults.MEMBERS // 2 - 1} others are cut off. The group goes on, waits "
+    "until the fault ends, stops permanently, or forks."
 )
 FINAL: dict[Finality | None, str] = {
     Finality.CRASH: "at once",

@@ -240,7 +240,7 @@ def _attack_table(results: TracingResults) -> Table:
     """Tabulate which check detects each wrong answer."""
 
     def describe(passed: bool, is_right: bool) -> str:
-        return "passes" if passed else "refused" if not is_right else "refused wrongly"
+        return "passes" if passed else "rejected" if not is_right else "wrongly rejected"
 
     return Table(
         "Wrong answers of two providers",

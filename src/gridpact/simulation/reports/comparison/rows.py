@@ -188,7 +188,7 @@ _LEDGER = (
     Measure(
         "Computing time",
         "s",
-        "of the whole day without a ledger, measured while other markets ran beside it",
+        "for the whole day without a ledger; the markets run in parallel",
         lambda day: real_text(day.elapsed_s, 1),
     ),
 )

@@ -147,8 +147,7 @@ def origins_section(result: RunResult, participant: str) -> Html:
         words.append(f"{' and '.join(shares)}.")
     if len(shares) < len(wanted):
         words.append(
-            f"A share is left out where it would tell what fewer than {NEIGHBOURS_MIN} members "
-            "sold."
+            f"A share is omitted if it would reveal what fewer than {NEIGHBOURS_MIN} members sold."
         )
     together = [] if shares else _describe_shares(result.origins, participant, wanted, "their")
     if together:

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 MEMBERS_SHOWN = 20
 PHYSICAL = (
     "By power flow: what leaves a bus has the mix of all that enters it, and each home is a bus of "
-    "its own. Who lives near the sun uses it, whoever bought it."
+    "its own. Homes near a PV plant use its energy, regardless of who bought it."
 )
 CONTRACTUAL = (
     "By contract: what was bought of members has the factor of members' plants, what was bought "

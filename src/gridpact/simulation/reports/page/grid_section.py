@@ -178,8 +178,8 @@ def _render_violations(result: RunResult) -> Html:
         tag("h3", "Limits broken all the same"),
         tag(
             "p",
-            "With what the meters showed. Curtailing trades could not mend these: they come from "
-            "consumption and generation beyond the trades. Worst first.",
+            "Based on metered energy, worst first. Curtailing trades could not prevent these "
+            "violations, which come from consumption and generation beyond the trades.",
         ),
         wide_table("Limits broken all the same", headings, rows),
         rest_note(ROWS_SHOWN, len(violations)),

@@ -119,7 +119,7 @@ def ledger_section(result: RunResult, market: MarketReport) -> Section:
     checks = command_list((command.purpose, command.line) for command in checking_commands(result))
     signed = (
         f"Every {market.placed}, reading and payment is a signed transaction in a chain of blocks. "
-        "Whoever has the record hash can check all of it and need not trust the operator."
+        "Anyone with the record hash can verify them without trusting the operator."
     )
     body = joined(
         tag("p", NO_LEDGER if ledger.path is None else signed),
@@ -184,7 +184,7 @@ def method_section(result: RunResult, market: MarketReport) -> Section:
     remarks = [tag("li", remark) for remark in result.remarks]
     body = joined(
         pairs(facts),
-        tag("h3", "Mended in the data, left out of the day") if remarks else Html(),
+        tag("h3", "Data corrections and exclusions") if remarks else Html(),
         tag("ul", *remarks, class_="remarks") if remarks else Html(),
         tag("h3", "What the words mean"),
         pairs(words),

@@ -12,7 +12,7 @@ from gridpact.core.text.formatting import NO_BREAK
 from gridpact.simulation.reports.member.energy import origins_section
 
 NEAR, GREEN, BOTH, FAR = (True, False), (False, True), (True, True), (False, False)
-HIDDEN = "A share is left out"
+HIDDEN = "A share is omitted"
 CERTIFIED = CertificateResult("granular", 1, {}, 0, None, (), 0)
 
 
