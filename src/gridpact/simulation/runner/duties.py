@@ -132,7 +132,6 @@ class SimulatedDuties:
         Raises:
             SolverJobError: the solver failed, or the ledger rejected its result.
         """
-        self._solution = None
         await self.advance(slot, Phase.CLOSED)
         if isinstance(self._solution, SolverJobError):
             raise self._solution
@@ -141,7 +140,7 @@ class SimulatedDuties:
     async def _run_at(self, time_s: int, slot: Slot, goal: Phase | None) -> None:
         """Set the clock and run the loop until nothing is due."""
         self._clock.jump_to(time_s)
-        self._moved = None
+        self._moved = self._solution = None
         while True:
             try:
                 await self._loop.run_due()

@@ -105,14 +105,15 @@ def fail_and_resume(folder: Path, scenario: Scenario, height: int) -> list[SlotS
     save_block = LedgerStore.save_block
 
     def fail(store: LedgerStore, *arguments: object) -> None:
-        if store.height + 1 == height:
+        if store.height() + 1 == height:
             raise StoreError("disk full")
         save_block(store, *arguments)
 
     with pytest.MonkeyPatch.context() as patch, capture_logs():
         patch.setattr(LedgerStore, "save_block", fail)
         live(folder, scenario, run_to_the_end)
-    assert not (folder / "before").exists()
+    with read_ledger(folder / "ledger") as view:
+        assert view.store.height() == height - 1
     live(folder, scenario, run_to_the_end)
     assert audit_ledger(folder / "before").ok
     with read_ledger(folder / "before") as view:

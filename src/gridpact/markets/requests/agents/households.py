@@ -188,6 +188,13 @@ class RequestPlayers(HomePlayers):
         market, start_s = self._scenario.market_id, self._slots[index].start_s
         return await contracted_trades(self._outbox.engine, market, start_s, self._rows, sellers)
 
+    def deliver_offline(self, index: int) -> Delivered:
+        """Let the slot's gates pass, so that later requests keep their random times."""
+        for schedule in self._schedules:
+            for gate in range(self._gates_per_slot):
+                schedule.part_wh(gate, 0)
+        return super().deliver_offline(index)
+
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
         """Execute the households' schedules, as far as the line limits allow."""
         positions = []
