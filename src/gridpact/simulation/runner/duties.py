@@ -68,8 +68,8 @@ class SimulatedDuties:
             genesis = simulated_genesis(scenario.name, scenario.currency, self._market, keys, 1)
             self._view = RemoteView(genesis, [member.participant_id for member in scenario.members])
             outbox.on_change, outbox.trusts_wallet = self._view.clear, True
-        self._moved: tuple[int, int] | None = None
-        """Phase and first slot start of the latest phase change."""
+        self._moved: set[tuple[Phase | None, int]] = set()
+        """Phase and first slot start of each phase change since the clock was set."""
         self._job = ""
         """Description of the solver's latest job."""
         self._solution: object = None
@@ -140,13 +140,14 @@ class SimulatedDuties:
     async def _run_at(self, time_s: int, slot: Slot, goal: Phase | None) -> None:
         """Set the clock and run the loop until nothing is due."""
         self._clock.jump_to(time_s)
-        self._moved = self._solution = None
+        self._moved.clear()
+        self._solution = None
         while True:
             try:
                 await self._loop.run_due()
             except UnfetchedError as error:
                 # Only a solver has work left once the phase is reached, so save the round trip.
-                if goal not in {None, Phase.CLOSED} and self._moved == (goal, slot.start_s):
+                if goal not in {None, Phase.CLOSED} and (goal, slot.start_s) in self._moved:
                     return
                 parties = (party_key(assignment.author.party) for assignment in self._roster)
                 keys = [*error.keys, CLOCK, *parties, *map(self._key, self._slots)]
@@ -169,7 +170,7 @@ class SimulatedDuties:
                 yield step._replace(on_verdict=partial(self._note_phase, step.body))
 
     def _note_phase(self, body: MovePhase, _: Verdict) -> None:
-        self._moved = body.phase, body.first_start_s
+        self._moved.add((Phase(body.phase), body.first_start_s))
 
     def _add_plan(self, context: Context) -> Context:
         plans = [read_progress(context.view, self._plan, self._steps)]
