@@ -21,7 +21,6 @@ from tests.support.trading_community import admit, init, run
 from gridpact.apps.meter.registers import Limits
 from gridpact.apps.meter.store import MeterStore
 from gridpact.community.office import LEDGER, MARKET
-from gridpact.community.trading.terms import compute_day_start_s
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.core.codec import decode
 from gridpact.core.model import Bill, Phase, SlotState, Verdict
@@ -32,6 +31,7 @@ from gridpact.ledger.rules.keys import bill_key, slot_key
 from gridpact.ledger.rules.timetable import Lapse, lapse_key
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.runtime.ports import free_ports
+from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
@@ -57,7 +57,7 @@ def build_table(last_day_of_ben=None):
 
 
 def list_slots(day, days=1):
-    start_s = compute_day_start_s(day, "Europe/Vienna")
+    start_s = compute_day_bounds_s(day, "Europe/Vienna")[0]
     return range(start_s, start_s + days * 24 * HOUR_S, HOUR_S)
 
 
