@@ -44,11 +44,6 @@ MEMBERS = ("m1", "m2", "m3", "m4")
 SIGNS = {"invoice": -1, "self_billed": 1}
 
 
-@pytest.fixture(autouse=True)
-def _in_december():
-    """Keep the rehearsal clock, which the fixture of this name would replace."""
-
-
 @pytest.fixture(scope="module")
 def traded(tmp_path_factory):
     """Ben pays a premium for certificates. 30 November is final, but not billed yet."""
