@@ -37,6 +37,7 @@ def terms(
 
     Example: `gridpact community terms sonnfeld retail=29 --from 2027-01-01`
     """
+    from gridpact.community.tariffs.prices import cents_text
     from gridpact.community.trading.terms import format_terms, warn_of_low_prices
     from gridpact.community.trading.terms_update import plan_terms
 
@@ -56,6 +57,12 @@ def terms(
             typer.echo(f"from {dated.first_day}: {' '.join(changed)}")
         previous = values
     typer.echo("prices are in cents per kWh")
+    settings = office.settings
+    today = datetime.fromtimestamp(office.now_s(), settings.zone).date()
+    gross = settings.get_comparison(today).retail
+    if gross != settings.prices.get_comparison(today).retail:
+        # Members would pay more than at their supplier if a price with VAT was entered.
+        typer.echo(f"they exclude the community's VAT; with it, retail is {cents_text(gross)}")
     current_s = office.terms.at(office.now_s()).start_s
     coming = (dated for dated in office.terms.terms if dated.start_s >= current_s)
     for warning in dict.fromkeys(text for dated in coming for text in warn_of_low_prices(dated)):
