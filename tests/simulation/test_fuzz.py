@@ -14,7 +14,7 @@ import msgspec
 import pytest
 
 from gridpact.core.codec import CodecError, decode, encode, sha256
-from gridpact.core.model import AccountMode, Phase, Quality, Role, Verdict
+from gridpact.core.model import AccountMode, Phase, Quality, Verdict
 from gridpact.lab.fuzzing import transaction_mutants
 from gridpact.lab.fuzzing.corruption import corrupt_struct
 from gridpact.lab.fuzzing.strategies import Shapes, examples
@@ -22,7 +22,7 @@ from gridpact.lab.fuzzing.transactions import fuzz_transactions
 from gridpact.lab.workload import Workload, meter_of, send, start_of
 from gridpact.ledger.app.application import Application, Candidate
 from gridpact.ledger.app.transaction_types import KINDS
-from gridpact.ledger.kernel import Account, Draft, Entry
+from gridpact.ledger.kernel import Account, Entry
 from gridpact.ledger.rules.transactions import (
     Kind,
     MoneyPayload,
@@ -105,8 +105,8 @@ def test_accepting_non_minimal_encodings_is_detected(monkeypatch: pytest.MonkeyP
 def test_state_change_by_a_rejection_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     handle = Application._handle
 
-    def sloppy(self: Application, candidate: Candidate, draft: Draft, roles: Role) -> Verdict:
-        verdict = handle(self, candidate, draft, roles)
+    def sloppy(self: Application, candidate: Candidate, *arguments) -> Verdict:
+        verdict = handle(self, candidate, *arguments)
         if verdict == Verdict.UNKNOWN_ORDER:
             fund = Account(int(AccountMode.POSTPAID), -1, 1, 0)
             self.state.put("system/fund", Entry(fund, b"", 0, encode(fund)))
@@ -142,8 +142,8 @@ def test_engine_crash_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """A dead engine is detected immediately, without waiting for a timeout."""
     handle = Application._handle
 
-    def dying(self: Application, candidate: Candidate, draft: Draft, roles: Role) -> Verdict:
-        verdict = handle(self, candidate, draft, roles)
+    def dying(self: Application, candidate: Candidate, *arguments) -> Verdict:
+        verdict = handle(self, candidate, *arguments)
         if verdict == Verdict.LIMIT_WRONG:
             raise KeyError("limit")
         return verdict

@@ -12,6 +12,7 @@ import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
@@ -40,7 +41,7 @@ from gridpact.lab.fuzzing.transaction_mutants import (
     Memory,
     Mutant,
 )
-from gridpact.lab.workload import SEALED_MARKET, TARIFF, Signed, Workload, send, start_of
+from gridpact.lab.workload import MARKET, SEALED_MARKET, TARIFF, Signed, Workload, send, start_of
 from gridpact.ledger.app.application import Application, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.app.genesis_files import genesis_hash
@@ -61,6 +62,8 @@ MUTANTS_PER_TRANSACTION = 2
 BATCHES = 10
 """Batches per ledger; it is then replaced, before random transactions make it unusable."""
 SLOTS = 9
+FIRST_SLOTS = {MARKET: 0, SEALED_MARKET: -96}
+"""The markets trade on different days, because a ledger bills each period in one market only."""
 SAME = {(verdict, verdict) for verdict in Verdict} | {(Verdict.NONCE_USED, Verdict.BAD_SIGNATURE)}
 """Consistent (engine, block) verdicts. The engine skips the signature check for a used nonce."""
 WELL_FORMED = frozenset(
@@ -201,29 +204,24 @@ class _Run:
     def _setup_batches(self) -> Iterator[list[Signed]]:
         """Yield batches that leave a new ledger with a slot in every phase."""
         load = self._load
-        yield load.registrations() + self._tariffs(0, SLOTS)
-        yield [
-            load.move(Phase.OPEN, 0, SLOTS, market=market.market) for market in load.genesis.markets
-        ]
+        markets = FIRST_SLOTS.items()
+        yield load.registrations() + [self._sign_tariff(*market, SLOTS) for market in markets]
+        yield [load.move(Phase.OPEN, first, SLOTS, market=market) for market, first in markets]
         yield load.orders(60)
         for fewer, phase in enumerate(OPEN_PHASES[1:], 1):
             if phase == Phase.METERED:
                 yield load.readings(0, SLOTS - fewer)
             yield [load.move(phase, 0, SLOTS - fewer)]
             if phase == Phase.CLOSED:
-                yield [load.move(phase, 0, market=SEALED_MARKET)]
+                yield [load.move(phase, FIRST_SLOTS[SEALED_MARKET], market=SEALED_MARKET)]
         # Orders for open slots come last, because the most recent values are drawn again.
         yield load.orders(20) + load.cancels(3) + load.withdrawals(2)
 
-    def _tariffs(self, first: int, slots: int) -> list[Signed]:
-        return [
-            self._load.sign(
-                PRICE_AUTHORITY,
-                Kind.TARIFF,
-                SetTariff(market.market, start_of(first), slots, TARIFF, 0),
-            )
-            for market in self._load.genesis.markets
-        ]
+    def _sign_tariff(self, market: str, first: int, slots: int) -> Signed:
+        day = datetime.fromtimestamp(start_of(FIRST_SLOTS[market]), UTC).date().isoformat()
+        tariff = msgspec.structs.replace(TARIFF, billing_day=day)
+        body = SetTariff(market, start_of(first), slots, tariff, 0)
+        return self._load.sign(PRICE_AUTHORITY, Kind.TARIFF, body)
 
     async def _send_valid(self, batch: Sequence[Signed]) -> bool:
         """Send valid transactions and learn from them; return False if any is rejected."""
@@ -248,7 +246,7 @@ class _Run:
         """Open another slot to apply all deferred transactions; return False on rejection."""
         self._resume()
         slot, self._next_slot = self._next_slot, self._next_slot + 1
-        batch = [*self._tariffs(slot, 1), self._load.move(Phase.OPEN, slot)]
+        batch = [self._sign_tariff(MARKET, slot, 1), self._load.move(Phase.OPEN, slot)]
         accepted = await self._send_valid(batch)
         for envelope, sealed in batch:
             self._execute(Mutant("honest", envelope, sealed))
