@@ -377,7 +377,7 @@ def test_a_few_cents_are_written_off_and_the_ledger_says_so(office: Office) -> N
     ]
     exported = office.folder / "m1.json"
     CliRunner().invoke(app, ["export", "m1", str(office.folder / LEDGER), "-o", str(exported)])
-    assert '"written off"' in exported.read_text()
+    assert '"written off, phase ' in exported.read_text()
     office.read()
     assert forget(office, "Ada Moser", key).documents
     assert audit_ledger(office.folder / LEDGER).ok

@@ -9,6 +9,7 @@ import pytest
 
 import gridpact
 from gridpact.apps import api
+from gridpact.apps.client import member
 
 HEAVY = ("numba", "numpy", "plotly", "polars", "gridpact.apps.api", "gridpact.simulation.runner")
 
@@ -22,11 +23,12 @@ def test_import_loads_nothing_heavy() -> None:
 
 
 @pytest.mark.parametrize("name", sorted(set(gridpact.__all__) - {"__version__"}))
-def test_names_are_those_of_the_room(name: str) -> None:
-    assert getattr(gridpact, name) is getattr(api, name)
+def test_top_level_names_are_those_of_their_modules(name: str) -> None:
+    module = member if name == "MemberClient" else api
+    assert getattr(gridpact, name) is getattr(module, name)
     assert name in dir(gridpact)
 
 
-def test_unknown_names_are_told_as_usual() -> None:
+def test_unknown_names_raise_attribute_error() -> None:
     with pytest.raises(AttributeError, match="module 'gridpact' has no attribute 'walk'"):
         gridpact.walk  # type: ignore[attr-defined]  # noqa: B018
