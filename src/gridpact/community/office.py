@@ -255,6 +255,13 @@ class Office:
         """Whether members trade in a market instead of sharing energy by a key."""
         return self.settings.is_trading
 
+    def is_shared(self, day: date) -> bool:
+        """Return whether a day is settled by a sharing key, and not by a market's slots."""
+        if not self.is_trading:
+            return True
+        first_day = self.settings.sharing_from or date.max
+        return first_day <= day and day.isoformat() < self.terms.terms[0].first_day
+
     def require_trading(self) -> None:
         """Raise InputError if the community shares energy by a key."""
         if not self.is_trading:
@@ -323,9 +330,20 @@ class Office:
         if self.is_trading:
             _require_same("time_zone", self.settings.time_zone, self.terms.terms[0].time_zone)
             self.settings = self.settings.apply_terms(self.terms)
+            self._require_shared_days()
         else:
             key = sharing_rules(self.market).key
             self.sharing_key = next(name for name, known in KEYS.items() if known == key)
+
+    def _require_shared_days(self) -> None:
+        """Raise InputError if the settings leave out a day that was shared, and so has bills."""
+        first = min(self.open_days(), default=date.max)
+        if first.isoformat() < self.terms.terms[0].first_day and not self.is_shared(first):
+            text = Message(
+                "Energy was already shared on {day}. Set sharing_from = {day} again.",
+                day=first.isoformat(),
+            )
+            raise InputError([Problem(SETTINGS, text)])
 
     def value(self, key: str, wire_type: type[WireType]) -> WireType | None:
         """Return a value of the state, or None."""

@@ -97,6 +97,8 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """Name of the market, which is fixed at founding. Releases before trading reject this key."""
     certificates: Literal["", "granular", "eu-go", "cn-gec"] = ""
     """Scheme of a trading community's green certificates; empty for none."""
+    sharing_from: date | None = None
+    """First day that a trading community shares pro rata, until its market's first day."""
     sender: Sender = Sender()
     mail: Mail = Mail()
     country: Annotated[str, Meta(pattern="^[A-Z]{2}$")] = "AT"
@@ -265,8 +267,8 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
 def _check_market_keys(table: dict[str, Any]) -> Iterator[tuple[str, Message]]:
     """Yield the keys that would have no effect in the community's market."""
     if table.get("market", SHARING) == SHARING:
-        if table.get("certificates"):
-            yield "certificates", Message("applies only if members trade; remove it")
+        for key in filter(table.get, ("certificates", "sharing_from")):
+            yield key, Message("applies only if members trade; remove it")
         return
     prices = table["prices"] if isinstance(table.get("prices"), dict) else {}
     for key in (*ENERGY_PRICES, "tariffs", "time_of_day", "correction_days"):

@@ -170,8 +170,8 @@ def _require_settled(office: Office, period: str, today: date) -> None:
         raise InputError([Problem(period, message)])
     people = read_people(office.folder)
     if open_days := days_to_settle(office, people, period):
-        if office.is_trading:
-            reasons = explain_open_days(office, open_days)
+        if traded_days := [day for day in open_days if not office.is_shared(day)]:
+            reasons = explain_open_days(office, traded_days)
             raise InputError([Problem(period, reason) for reason in reasons])
         waiting = list(waiting_days(office, people, open_days))
         # Readings of an interrupted import are settled by the next one.

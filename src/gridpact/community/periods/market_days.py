@@ -86,8 +86,11 @@ def project_billing(office: Office) -> tuple[Office, dict[str, list[BillLine]]]:
 
 
 def get_first_day(office: Office) -> date:
-    """Return the first day of trading; a sharing community has no such limit."""
-    return date.fromisoformat(office.terms.terms[0].first_day) if office.is_trading else date.min
+    """Return the first day that a trading community bills; for sharing there is no such limit."""
+    if not office.is_trading:
+        return date.min
+    first_trading_day = date.fromisoformat(office.terms.terms[0].first_day)
+    return min(first_trading_day, office.settings.sharing_from or date.max)
 
 
 def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]:

@@ -62,9 +62,8 @@ def align_intervals(
         InputError: that interval is longer than an hour.
     """
     result = AlignedReadings(dict(energies), {}, [])
-    if office.is_trading:  # each meter's readings are mapped to the market's slots separately
-        return result
-    for day in sorted({day for _, day in energies}.union(unsettled)):
+    # In a market, each meter's readings are mapped to the slots separately.
+    for day in sorted(filter(office.is_shared, {day for _, day in energies}.union(unsettled))):
         before = {person.id: energy_of(office, person.id, day) for person in people}
         latest = {
             member: energy

@@ -10,10 +10,13 @@ from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, Task
 from gridpact.community.readings.holders import assign_readings, plan_moves
 from gridpact.community.tariffs.time_of_day import plan_windows
+from gridpact.core.model import FeePayer
+from gridpact.core.units import floor_divide
 from gridpact.energy.tables.calendar import FIRST_DATE
 from gridpact.ledger.days.types import SettleDay, SettleTimedDay
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.settlement.network_fees import price_limits
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -99,7 +102,7 @@ def settling(
             if _awaits_files(office, day):
                 waiting[day] = list(missing.values())
             continue
-        if office.is_trading:
+        if not office.is_shared(day):
             continue  # the node settles its slots
         period = office.settings.period(max(day, unbilled))  # closed bills take no more lines
         prices = _choose_prices(office, day, known, unbilled)
@@ -113,7 +116,7 @@ def settling(
 
 def _awaits_files(office: Office, day: date) -> bool:
     """Return whether a day is billed, and by the readings in the grid operator's files."""
-    if not office.is_trading:
+    if office.is_shared(day):
         return True
     terms = office.terms.on(day.isoformat())
     return terms.first_day <= day.isoformat() and terms.readings is ReadingSource.METERING_OPERATOR
@@ -132,6 +135,11 @@ def _choose_prices(
     # An invoiced day keeps its prices. So does a settled day before the first dated price.
     if known is not None and day < max(unbilled, prices.first_day):
         return _get_settled_prices(known)
+    if office.is_trading:
+        # The middle of the band, at which the market also shares a slot without trades.
+        tariff = office.terms.terms[0].build_tariff(day.isoformat())
+        middle = floor_divide(sum(price_limits(FeePayer.BUYER, tariff)), 2)
+        return middle, middle
     return prices.on(day)
 
 

@@ -40,8 +40,9 @@ def find_stale_days(
     office: Office, people: Sequence[Person], last_day: date = date.max
 ) -> dict[date, list[str]]:
     """Return the stale days up to `last_day`, each with the members whose readings it lacks."""
-    days = [day for day in office.open_days() if day <= last_day]
-    if not days or office.is_trading:  # a market's changed days are billed again before closing
+    # A market's changed days are billed again before closing.
+    days = [day for day in office.open_days() if day <= last_day and office.is_shared(day)]
+    if not days:
         return {}
     tasks, stale = settling(office, people, days, {})
     _, changed_days = simulate(office, [*plan_enrolment(office, people), *tasks])

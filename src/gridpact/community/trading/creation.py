@@ -72,6 +72,8 @@ class Founding:
     """Settings of the market design, with the names and types of a scenario's `[market]`."""
     rehearsal_speed: int | None = None
     """Market seconds per second: 0 for a stepped clock, or None for the wall clock."""
+    rehearsal_clock: Rehearsal | None = None
+    """The rehearsal's clock, unless it starts now at the opening of the first day."""
     grid_g_per_kwh: float | None = None
     """Emission factor of the grid, or None if no carbon is allocated."""
     grid: str = ""
@@ -136,8 +138,8 @@ def create_trading_community(
 def _build_genesis(folder: Path, founding: Founding) -> Genesis:
     settings, market = read_settings(folder / SETTINGS), _define_market(founding)
     terms = _choose_terms(founding, market, settings)
-    rehearsal = None
-    if founding.rehearsal_speed is not None and terms.timetable is not None:
+    rehearsal = founding.rehearsal_clock
+    if rehearsal is None and founding.rehearsal_speed is not None and terms.timetable is not None:
         opening_s = terms.start_s - terms.timetable.open_s
         rehearsal = Rehearsal(opening_s, int(time.time()), founding.rehearsal_speed)
     nodes = founding.consortium.list_parties()

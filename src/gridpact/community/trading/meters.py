@@ -34,7 +34,7 @@ def issue_device_key(
     if path.exists():
         raise InputError([Problem(str(path), "exists, and may hold a key; name a new file")])
     seed = random(SEED_BYTES)
-    task = _plan_replacement(office, person, seed)
+    task = plan_meter_key(office, person, seed)
     values = {"server": server, "owner": person.id, "device": name_meter(person.id)}
     lines = (f"{name} = {json.dumps(text)}\n" for name, text in values.items())
     # The file comes first, so that the ledger never has a key that is lost.
@@ -48,10 +48,11 @@ def issue_device_key(
 
 def revoke_device_key(office: Office, person: Person, key: SigningKey) -> None:
     """Give a member's meter a key that nobody holds, so that its device can no longer report."""
-    office.write([_plan_replacement(office, person, random(SEED_BYTES))], key)
+    office.write([plan_meter_key(office, person, random(SEED_BYTES))], key)
 
 
-def _plan_replacement(office: Office, person: Person, seed: bytes) -> Task:
+def plan_meter_key(office: Office, person: Person, seed: bytes) -> Task:
+    """Plan the transaction that gives a member's meter the key with this seed."""
     metering, name = office.value(metering_key(person.id), Metering), name_meter(person.id)
     for meter in metering.meters if metering is not None else ():
         if meter.meter == name:

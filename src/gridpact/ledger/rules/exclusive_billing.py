@@ -11,15 +11,19 @@ from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import has_slots
 from gridpact.ledger.rules.interfaces import Rules, rules_version
+from gridpact.ledger.rules.terms import get_terms_on, is_real_market
 
 EXCLUSIVE_SINCE = 6
 _ZONE_OFFSET_MAX_S = 14 * SECONDS_PER_HOUR
 
 
 def are_slots_taken(rules: Rules, draft: Draft, market: str, period: range, day: str) -> bool:
-    """Return whether another market bills any of the seconds `period`, or has settled its day."""
+    """Return whether another market bills any of the seconds `period`, or its day is settled."""
     if rules_version(rules, draft) < EXCLUSIVE_SINCE:
         return False
+    # New terms can move the start of trading onto a day that was shared by key.
+    if is_real_market(draft, market) and draft.entry(f"day/{market}/{day}"):
+        return True
     return _is_settled_elsewhere(rules, draft, market, day) or any(
         has_slots(draft, other, period.start, period.stop)
         for other in rules.markets.values()
@@ -34,8 +38,11 @@ def is_day_taken(rules: Rules, draft: Draft, market: str, day: str) -> bool:
     # The ledger knows no time zone, so the day may lie anywhere around the UTC day of that date.
     utc_s = int(datetime.combine(date.fromisoformat(day), time(), UTC).timestamp())
     start_s, end_s = utc_s - _ZONE_OFFSET_MAX_S, utc_s + SECONDS_PER_DAY + _ZONE_OFFSET_MAX_S
+    ends_s = dict.fromkeys(rules.markets, end_s)
+    if (terms := get_terms_on(draft, market, day)) and day < terms.first_day:
+        ends_s[market] = min(end_s, terms.start_s)  # the terms say where this market's days begin
     return _is_settled_elsewhere(rules, draft, market, day) or any(
-        has_slots(draft, other, start_s, end_s) for other in rules.markets.values()
+        has_slots(draft, other, start_s, ends_s[other.market]) for other in rules.markets.values()
     )
 
 

@@ -65,13 +65,24 @@ def grid_generators() -> dict[str, GridUnit]:
 
 
 @cache
-def feeder_of_bus() -> dict[str, str]:
-    """Map each low-voltage bus to the first line on its path from the transformer."""
+def lines_of_bus() -> dict[str, list[tuple[str, str]]]:
+    """Map each low-voltage bus to its lines, each with the bus at the other end."""
     lines: dict[str, list[tuple[str, str]]] = {}
     for row in _table("lines.csv"):
         for here, there in ((row["from_bus"], row["to_bus"]), (row["to_bus"], row["from_bus"])):
             lines.setdefault(here, []).append((row["line"], there))
-    begin = _table("transformers.csv")[0]["lv_bus"]
+    return lines
+
+
+def get_transformer_bus() -> str:
+    """Return the low-voltage bus of the transformer."""
+    return _table("transformers.csv")[0]["lv_bus"]
+
+
+@cache
+def feeder_of_bus() -> dict[str, str]:
+    """Map each low-voltage bus to the first line on its path from the transformer."""
+    lines, begin = lines_of_bus(), get_transformer_bus()
     feeders = {begin: ""}
     queue = [begin]
     for bus in queue:

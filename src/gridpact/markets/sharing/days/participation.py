@@ -7,14 +7,23 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Rules
-from gridpact.markets.sharing.rules import SharingRules, rule_problems, sharing_rules
+from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.terms import get_terms_on
+from gridpact.markets.sharing.rules import MIDDLE, SharingKey, SharingRules, rule_problems
+
+_BEFORE_TRADING = SharingRules(SharingKey.DYNAMIC, MIDDLE, [], [])
+"""Pro rata, as a real market shares the energy that no trade covers."""
 
 
-def is_community(rules: Rules, name: str) -> bool:
-    """Check whether a market exists and allocates energy by a sharing key."""
-    market = rules.markets.get(name)
-    return market is not None and isinstance(market.rules, SharingRules)
+def shares_by_key(call: Call, name: str, day: str) -> bool:
+    """Return whether a market exists and allocates a day's energy by a sharing key.
+
+    A real market does so on the days before its first trading day.
+    """
+    if (market := call.rules.markets.get(name)) is None:
+        return False
+    terms = get_terms_on(call.draft, name, day)
+    return isinstance(market.rules, SharingRules) or (terms is not None and day < terms.first_day)
 
 
 def terms_of(draft: Draft, market: Market) -> SharingRules:
@@ -22,7 +31,7 @@ def terms_of(draft: Draft, market: Market) -> SharingRules:
     memberships = [
         draft.require(key, Membership) for key in draft.group(f"membership/{market.market}")
     ]
-    rules = sharing_rules(market)
+    rules = market.rules if isinstance(market.rules, SharingRules) else _BEFORE_TRADING
     return SharingRules(
         rules.key,
         rules.price_micro_per_kwh,

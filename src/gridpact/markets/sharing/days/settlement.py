@@ -34,7 +34,7 @@ from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.terms import is_date
 from gridpact.markets.sharing.allocation import Community
-from gridpact.markets.sharing.days.participation import is_community, terms_of
+from gridpact.markets.sharing.days.participation import shares_by_key, terms_of
 from gridpact.markets.sharing.days.pricing import price_lines
 from gridpact.markets.sharing.rules import SharingRules
 
@@ -70,7 +70,7 @@ def settle_day(call: Call, body: SettleDay, _: None) -> Verdict:
 
     Rejections: UNKNOWN_MARKET; PRICE_OUT_OF_BAND if producers would get more than consumers pay.
     """
-    if not is_community(call.rules, body.market):
+    if not shares_by_key(call, body.market, body.day):
         return Verdict.UNKNOWN_MARKET
     if body.paid_micro_per_kwh > body.price_micro_per_kwh:
         return Verdict.PRICE_OUT_OF_BAND
@@ -83,7 +83,7 @@ def settle_timed_day(call: Call, body: SettleTimedDay, _: None) -> Verdict:
     Rejections: UNKNOWN_MARKET; RANGE_WRONG if a window is empty, overlaps the next or ends after
     the day; PRICE_OUT_OF_BAND if producers would at any time get more than consumers pay.
     """
-    if not is_community(call.rules, body.market):
+    if not shares_by_key(call, body.market, body.day):
         return Verdict.UNKNOWN_MARKET
     windows = body.timed.windows
     limits_s = [*(window.start_s for window in windows[1:]), body.timed.length_s]
