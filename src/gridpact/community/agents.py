@@ -12,33 +12,37 @@ from nacl.exceptions import CryptoError
 
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.membership.types import Person
-from gridpact.community.office import Office, send_with_shared_keys
+from gridpact.community.office import MARKET, Office, send_with_shared_keys
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Party
+from gridpact.core.model import Party, Phase, SlotOrders
 from gridpact.core.registry import MARKETS
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.rules.keys import party_key, position_key
 from gridpact.ledger.rules.standing_instructions import (
     SetInstructions,
     StoredInstructions,
     instructions_key,
 )
-from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.rules.timetable import list_plans
+from gridpact.ledger.rules.transactions import CancelOrder, Kind
 from gridpact.node.client.submitter import Author, Written
+from gridpact.node.engine.clock import CLOCK_TOLERANCE_S
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.instructions import (
+    PriceLimits,
     decode_instructions,
     encode_instructions,
     list_keys_of_type,
     parse_instructions,
 )
 from gridpact.operations.agents.member import MemberAgent
+from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.agents.standard_profile import W_PER_KW
 from gridpact.operations.duty import Assignment, Context
 from gridpact.operations.planner import Roster
-from gridpact.operations.view import LedgerView
+from gridpact.operations.view import EntriesView, LedgerView
 
 
 def office_agents(folder: Path, key: SigningKey) -> Roster:
@@ -118,7 +122,40 @@ def replace_instructions(
     if not _may_sign_for(office, person):
         text = "holds their own key, and gives instructions with `gridpact meter instruct`"
         raise InputError([Problem(name, text)])
-    send_instructions(office, [(person, _resolve_members(office, person, table))], key)
+    table = _resolve_members(office, person, table)
+    # The agent plans when its instructions change, so the orders must be gone by then.
+    if cancellations := _plan_cancellations(office, person, table, key):
+        send_with_shared_keys(office.folder, cancellations)
+    send_instructions(office, [(person, table)], key)
+
+
+def _plan_cancellations(
+    office: Office, person: Person, table: Mapping[str, Any], key: SigningKey
+) -> list[Written]:
+    """Return the cancellations of the open orders that the agent placed at other price limits."""
+    schema = load_agent(office.market.mechanism).instructions
+    # Encoding rejects invalid instructions before anything is cancelled.
+    new = parse_instructions(schema, decode_instructions(encode_instructions(schema, table)))
+    try:
+        old = parse_instructions(schema, read_instructions(office, person))
+    except InputError:
+        return []  # Unreadable instructions must stay replaceable.
+    if not (isinstance(old, PriceLimits) and isinstance(new, PriceLimits) and new.trade):
+        return []
+    if StandingLimits.from_instructions(old) == StandingLimits.from_instructions(new):
+        return []
+    view, author = EntriesView(office.genesis, office.entries), _open_author(person, key)
+    # A cancellation that misses its gate would be rejected, or wait for a node that is not running.
+    speed = office.genesis.rehearsal.speed if office.genesis.rehearsal else 1
+    earliest_s = office.now_s() + CLOCK_TOLERANCE_S * speed
+    return [
+        Written(author, Kind.CANCEL, CancelOrder(MARKET, start_s, order.nonce), None)
+        for plan in list_plans(view, office.market)
+        for start_s in plan.list_waiting(Phase.CLOSED)
+        if plan.compute_gate_s(start_s) > earliest_s
+        if (stored := office.value(position_key("orders", person.id, MARKET, start_s), SlotOrders))
+        for order in stored.orders
+    ]
 
 
 def _resolve_members(office: Office, person: Person, table: Mapping[str, Any]) -> dict[str, Any]:

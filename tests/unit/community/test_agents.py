@@ -105,6 +105,16 @@ def test_orders_follow_the_instructions(folder, member, change, prices):
     assert [price for *_, price in list_orders(folder, member, at(1, 12))] == prices
 
 
+def test_a_new_limit_replaces_the_orders_whose_gate_is_open(folder):
+    trade(folder, at(1, 10))
+    instruct(folder, ADA, "buy_below=20")
+    assert call("community", "instruct", folder, ADA, "--set", "buy_below=900").code == 2
+    trade(folder, at(1, 10) + 60)
+    prices = [price for hour in (10, 11) for *_, price in list_orders(folder, ADA, at(1, hour))]
+    assert prices == [280_000, 200_000]
+    assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
+
+
 def test_the_agent_states_and_withdraws_a_preference_and_a_premium(tmp_path):
     folder = found(tmp_path, "auction", "--certificates", "granular").folder
     instruct(folder, ADA, "prefer_green=true", "certificate_premium=2")
