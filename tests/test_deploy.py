@@ -11,7 +11,7 @@ from typer.main import get_group
 
 from gridpact.apps.cli import app
 from gridpact.apps.cli.output import EXIT_BAD_INPUT
-from gridpact.apps.web.community.office.uploads import REQUEST_BYTES_MAX
+from gridpact.apps.web.office.uploads import REQUEST_BYTES_MAX
 from gridpact.apps.web.server import Place
 
 DEPLOY = Path(__file__).parent.parent / "deploy"

@@ -16,6 +16,7 @@ from typing import NamedTuple
 from babel import Locale, UnknownLocaleError
 from babel.messages import Catalog
 from babel.messages.pofile import write_po
+from jinja2 import Environment, nodes
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import LOCALE_FOLDER, list_parameters, read_catalogue
@@ -42,15 +43,16 @@ class Entry(NamedTuple):
 
 
 def extract_entries(folder: Path = SOURCE) -> list[Entry]:
-    """Collect the messages of all modules in a folder, sorted.
+    """Collect the messages of all modules and page templates in a folder, sorted.
 
     Raises:
         InputError: a message is no literal, or its arguments do not match its placeholders.
     """
     entries: dict[tuple[str, str], Entry] = {}
     problems = []
-    for path in sorted(folder.rglob("*.py")):
-        for call in _find_calls(path.read_text(encoding="utf-8")):
+    for path in sorted([*folder.rglob("*.py"), *folder.glob("apps/web/templates/**/*.html")]):
+        find_calls = _find_calls if path.suffix == ".py" else _find_template_calls
+        for call in find_calls(path.read_text(encoding="utf-8")):
             try:
                 entry = _read_call(call)
                 if entries.setdefault((entry.text, entry.context), entry) != entry:
@@ -77,6 +79,18 @@ def _find_calls(source: str) -> Iterator[ast.Call]:
                 yield node
             case ast.Call(func=ast.Name(id="Message")) if uses_message:
                 yield node
+
+
+def _find_template_calls(source: str) -> Iterator[ast.Call]:
+    """Yield a template's calls of `_`, as the equivalent Python calls."""
+
+    def convert(node: nodes.Expr) -> ast.expr:
+        return ast.Constant(node.value) if isinstance(node, nodes.Const) else ast.Name("a value")
+
+    for call in Environment(autoescape=True).parse(source).find_all(nodes.Call):
+        if isinstance(call.node, nodes.Name) and call.node.name == "_":
+            keywords = [ast.keyword(item.key, convert(item.value)) for item in call.kwargs]
+            yield ast.Call(ast.Name("_"), [*map(convert, call.args)], keywords, lineno=call.lineno)
 
 
 def _read_call(call: ast.Call) -> Entry:

@@ -10,7 +10,7 @@ import pytest
 from playwright.sync_api import Browser, sync_playwright
 from tests.support.waiting import HANG_S, extend_deadlines
 
-from gridpact.apps.web.validator import health
+from gridpact.apps.web.network import health
 from gridpact.core.errors import InputError
 from gridpact.node import devnet
 from gridpact.node.client import submission

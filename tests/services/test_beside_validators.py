@@ -11,7 +11,7 @@ import pytest
 from litestar.testing import TestClient
 
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.sites import validator_site
+from gridpact.apps.web.sites import open_site
 from gridpact.core.codec import sha256
 from gridpact.core.model import Verdict
 from gridpact.lab.load import validator_names
@@ -43,7 +43,7 @@ async def open_slot(network: Devnet) -> None:
 
 def test_an_order_at_one_validator_is_on_all_ledgers(network: Devnet) -> None:
     ((envelope, payload),) = MEMBERS.orders(1)
-    site = validator_site(network.homes["validator-1"])
+    site = open_site(network.homes["validator-1"])
     with TestClient(make_app(site, ["testserver.local"])) as client:
         order = {"envelope": b64encode(envelope).decode(), "payload": b64encode(payload).decode()}
         response = client.post("/api/ledger/transactions", json={"transactions": [order]})

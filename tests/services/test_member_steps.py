@@ -14,7 +14,8 @@ from tests.support.served_site import serving
 from tests.support.tutorials import follow, runner, steps
 from tests.unit.simulation.live.stepped_clock import Clocks, SteppedClock
 
-from gridpact.apps.web.sites import community_site, live_site
+from gridpact.apps.web.demo.scenario_site import live_site
+from gridpact.apps.web.sites import open_site
 from gridpact.community.office import Office
 from gridpact.community.periods.issue_log import read_bills
 from gridpact.simulation.live.demo import demo_scenario
@@ -53,7 +54,7 @@ def perform_steps(phone: Page, actions: Iterable[tuple[str, str, str]], code: st
 def test_a_member_sees_its_energy_and_checks_its_invoice(sonnfeld: Path, phone: Page) -> None:
     code = read_bills(Office.open(sonnfeld), "2024-06")[0].documents[0].check_code
     invited = runner(sonnfeld.parent)("gridpact community invite sonnfeld Ada")
-    site = community_site(sonnfeld)
+    site = open_site(sonnfeld)
     with serving(site) as served:
         phone.goto(served.address + re.findall(r"/invitation/\S+", invited)[0])
         perform_steps(phone, steps(PAGE, "See yesterday"))

@@ -12,7 +12,7 @@ from tests.support.community_folder import DAYS, FIRST, KEY, TODAY, day_file, ne
 from tests.support.served_site import serving
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.sites import community_site
+from gridpact.apps.web.sites import open_site
 
 pytestmark = pytest.mark.service
 NOON_S = int(datetime.combine(TODAY, time(12), UTC).timestamp())
@@ -47,7 +47,7 @@ def fits_screen(page: Page) -> bool:
 
 
 def test_a_month_is_billed_on_a_phone(folder: Path, november: Path, phone: Page) -> None:
-    site = replace(community_site(folder, unlock(folder / KEY)), now_s=lambda: NOON_S)
+    site = replace(open_site(folder, unlock(folder / KEY)), now_s=lambda: NOON_S)
     invitation = site.accounts.invite("office", Role.OPERATOR, "", NOON_S)
     with serving(site) as served:
         phone.goto(f"{served.address}/invitation/{invitation}")

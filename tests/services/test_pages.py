@@ -12,7 +12,8 @@ from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import scenario_in
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.sites import community_site, live_site
+from gridpact.apps.web.demo.scenario_site import live_site
+from gridpact.apps.web.sites import open_site
 from gridpact.community.office import Office
 from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import read_bills
@@ -50,7 +51,7 @@ def fits_screen(page: Page) -> bool:
 
 def test_an_invited_member_sees_its_energy_and_checks_its_bill(folder: Path, phone: Page) -> None:
     code = read_bills(Office.open(folder), "2026-11")[0].documents[0].check_code
-    site = community_site(folder)
+    site = open_site(folder)
     invitation = site.accounts.invite("ada@example.org", Role.MEMBER, "m1", site.now_s())
     with serving(site) as served:
         phone.goto(f"{served.address}/invitation/{invitation}")

@@ -11,7 +11,7 @@ from tests.support.served_site import serving
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.passkeys.store import passkeys_of
-from gridpact.apps.web.sites import community_site
+from gridpact.apps.web.sites import open_site
 
 pytestmark = pytest.mark.service
 DEVICE = {
@@ -29,7 +29,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def test_a_member_signs_in_with_a_passkey(folder: Path, browser: Browser) -> None:
-    site = community_site(folder)
+    site = open_site(folder)
     invitation = site.accounts.invite("ada@example.org", Role.MEMBER, "m1", site.now_s())
     phone = browser.new_context(locale="en-GB", viewport={"width": 390, "height": 844}).new_page()
     tools = phone.context.new_cdp_session(phone)

@@ -70,7 +70,7 @@ def serve(
     """
     from gridpact.apps.web.server import Place
     from gridpact.apps.web.server import serve as serve_site
-    from gridpact.apps.web.sites import community_site, validator_site
+    from gridpact.apps.web.sites import open_site
     from gridpact.node.duty_key import has_duties
     from gridpact.node.replica.settings import NODE
 
@@ -88,13 +88,13 @@ def serve(
         _serve_node(what, place, passphrase_file, mail_password_file)
         return
     if what is not None and (what / NODE).is_file():
-        site = validator_site(what)
+        site = open_site(what)
         typer.echo(f"{site.name}, beside {what.name}: {place.address}")
         serve_site(site, place)
         return
     if what is not None and what.is_dir():
         office_key = key_for_pages(what, passphrase_file)
-        site = community_site(what, office_key, mail_password(mail_password_file))
+        site = open_site(what, office_key, mail_password(mail_password_file))
         _announce(site, place)
         serve_site(site, place)
         return
@@ -123,7 +123,7 @@ def _serve_node(
     from gridpact.apps.cli.validators.duties import build_service
     from gridpact.apps.web.health import health_route
     from gridpact.apps.web.server import serve as serve_site
-    from gridpact.apps.web.sites import community_site, validator_site
+    from gridpact.apps.web.sites import open_site
     from gridpact.community.office import SETTINGS
     from gridpact.node.replica.settings import NODE
 
@@ -132,10 +132,10 @@ def _serve_node(
         office_key = key_for_pages(folder, passphrase_file)
         if office_key is None and not is_validator:
             typer.echo("Without it, the office's agents send no orders either.")
-        site = community_site(folder, office_key, mail_password(mail_password_file))
+        site = open_site(folder, office_key, mail_password(mail_password_file))
         _announce(site, place)
     else:
-        site = validator_site(folder)
+        site = open_site(folder)
         typer.echo(f"{site.name}, beside {folder.name}: {place.address}")
     service = build_service(folder, office_key)
     # A validator's duties run in `gridpact node`, and each key is used by one process only.
@@ -147,8 +147,8 @@ def _serve_market(file: Path | None, speed: int, begin: int, place: Place) -> No
     """Serve a live market for a scenario file, or for the built-in demo without one."""
     from functools import partial
 
+    from gridpact.apps.web.demo.scenario_site import live_site
     from gridpact.apps.web.server import serve as serve_site
-    from gridpact.apps.web.sites import live_site
     from gridpact.simulation.live import RunningClock
     from gridpact.simulation.live.demo import demo_scenario
     from gridpact.simulation.scenario import load_scenario

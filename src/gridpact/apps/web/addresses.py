@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from urllib.parse import urlsplit
+from urllib.parse import quote, unquote, urlsplit
 
 LOCAL = ("127.0.0.1", "localhost", "::1")
 _ANY = "0.0.0.0"  # noqa: S104 - taken as an address that nobody can type, not listened on
@@ -15,3 +15,14 @@ def is_local(address: str) -> bool:
     (True, False)
     """
     return urlsplit(address).hostname in {*LOCAL, _ANY}
+
+
+def own_path(address: str) -> str:
+    """Return the address if it is a path on this server, otherwise `/`.
+
+    >>> own_path("/me?day=2026-11-03"), own_path("//example.org/"), own_path("https://example.org")
+    ('/me?day=2026-11-03', '/', '/')
+    """
+    parts = urlsplit(address)
+    is_own = address.startswith("/") and not parts.netloc and "\\" not in unquote(address)
+    return quote(address, safe="/?=&%-._~") if is_own and not address.startswith("//") else "/"

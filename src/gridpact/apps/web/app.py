@@ -3,26 +3,21 @@
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
-from urllib.parse import quote, urlsplit
+from urllib.parse import urlsplit
 
-import structlog
-from litestar import Litestar, MediaType, Request, Response
+from litestar import Litestar, Request
 from litestar.datastructures import MutableScopeHeaders, State
 from litestar.exceptions import (
     ClientException,
     HTTPException,
-    NotAuthorizedException,
     PermissionDeniedException,
 )
 from litestar.openapi.config import OpenAPIConfig
-from litestar.response import Redirect
 
-from gridpact.apps.web.api.problems import input_problems, request_problems
 from gridpact.apps.web.assets import send_asset
-from gridpact.apps.web.layout import POLICY, page
-from gridpact.apps.web.request_context import visit_of
+from gridpact.apps.web.errors import API, explain_bug, explain_http_error, explain_input_error
+from gridpact.apps.web.forms import receive_form
 from gridpact.core.errors import InputError
-from gridpact.core.text.markup import tag
 from gridpact.core.version import __version__
 
 if TYPE_CHECKING:
@@ -34,6 +29,11 @@ if TYPE_CHECKING:
 
 SAFE = {"GET", "HEAD", "OPTIONS"}
 BODY_BYTES_MAX = 2**20
+POLICY = (
+    "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; "
+    "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+)
+"""Content security policy: no resources from other hosts, and no inline scripts."""
 HEADERS = {
     "content-security-policy": POLICY,
     "referrer-policy": "same-origin",
@@ -41,12 +41,6 @@ HEADERS = {
     "cache-control": "no-store",
 }
 """Default headers of every response, including errors. A handler may override them."""
-API = "/api/"
-SOON = 503
-"""HTTP status while the server is starting."""
-WORDS = {403: "frame.not_yours", 404: "frame.not_found", 413: "frame.too_large"}
-"""Translation key of the error text for each HTTP status."""
-_log = structlog.get_logger(__name__)
 
 
 def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
@@ -60,11 +54,11 @@ def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
     return _App(
         [send_asset, *(handler for part in site.parts for handler in part.handlers)],
         request_class=_Request,
-        before_request=refuse_foreign,
+        before_request=prepare_request,
         before_send=[add_headers],
         exception_handlers={
-            HTTPException: explain,
-            InputError: explain_input,
+            HTTPException: explain_http_error,
+            InputError: explain_input_error,
             Exception: explain_bug,
         },
         openapi_config=OpenAPIConfig(
@@ -99,7 +93,14 @@ class _Request(Request[Any, Any, Any]):
             raise ClientException("The JSON is nested too deeply.") from error
 
 
-async def refuse_foreign(request: Request[Any, Any, Any]) -> None:
+async def prepare_request(request: Request[Any, Any, Any]) -> None:
+    """Check a request's origin, and read its form."""
+    reject_foreign(request)
+    if request.method not in SAFE and not request.url.path.startswith(API):
+        await receive_form(request)
+
+
+def reject_foreign(request: Request[Any, Any, Any]) -> None:
     """Reject cross-site requests that would act on behalf of the signed-in user.
 
     Raises:
@@ -119,47 +120,3 @@ async def add_headers(message: Message, _: Scope) -> None:
         headers = MutableScopeHeaders.from_message(message)
         for name, value in HEADERS.items():
             headers.setdefault(name, value)
-
-
-def explain(request: Request[Any, Any, Any], error: HTTPException) -> Response[Any]:
-    """Render an HTTP error as a page, or as JSON for API routes."""
-    if request.url.path.startswith(API):
-        return Response(
-            request_problems(error), status_code=error.status_code, headers=error.headers
-        )
-    visit = visit_of(request)
-    if isinstance(error, NotAuthorizedException):
-        address = quote(request.url.path, safe="/")
-        return Redirect(f"/sign-in?back={address}", status_code=303)
-    if error.status_code == SOON:
-        response = page(
-            visit, visit.words("frame.begins"), tag("p", visit.words("frame.soon")), status=SOON
-        )
-        response.headers["refresh"] = "2"
-        return response
-    text = tag("p", visit.words(WORDS.get(error.status_code, "frame.refused")))
-    return page(visit, visit.words("frame.sorry"), text, status=error.status_code)
-
-
-def explain_input(request: Request[Any, Any, Any], error: InputError) -> Response[Any]:
-    """Render an InputError, listing all problems for API routes.
-
-    Pages handle invalid user input themselves, so on a page this error means that a file on the
-    server is unreadable.
-    """
-    if request.url.path.startswith(API):
-        return Response(input_problems(error), status_code=422)
-    _log.error("cannot read what a page needs", path=request.url.path, reason=str(error))
-    visit = visit_of(request)
-    text = tag("p", visit.words("frame.unreadable"))
-    return page(visit, visit.words("frame.sorry"), text, status=500)
-
-
-def explain_bug(request: Request[Any, Any, Any], error: Exception) -> Response[Any]:
-    """Log an unexpected exception and respond with status 500, without details."""
-    _log.error("request failed", path=request.url.path, exc_info=error)
-    return Response(
-        "Something went wrong here; the server's log says what.",
-        status_code=500,
-        media_type=MediaType.TEXT,
-    )

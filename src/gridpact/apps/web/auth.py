@@ -5,25 +5,31 @@ from __future__ import annotations
 from asyncio import get_running_loop
 from concurrent.futures import ThreadPoolExecutor
 from typing import Annotated, Any
-from urllib.parse import quote, unquote, urlsplit
 
 import msgspec
-from litestar import Request, Response, get, post
-from litestar.datastructures import Cookie
+from litestar import Response, get, post
 from litestar.params import FromPath, FromQuery, URLEncodedBody
 from litestar.response import Redirect
 
-from gridpact.apps.web.accounts import KNOWN_S, PASSWORD_LETTERS, SIGNED_IN_S, Account, Role
-from gridpact.apps.web.layout import field, form, page
-from gridpact.apps.web.passkeys.button import passkey_button
+from gridpact.apps.web.accounts import (
+    KNOWN_S,
+    PASSWORD_LETTERS,
+    PASSWORD_LETTERS_MAX,
+    SIGNED_IN_S,
+    Account,
+    Role,
+)
+from gridpact.apps.web.addresses import own_path
+from gridpact.apps.web.errors import render_error
+from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.rate_limit import TooManyTriesError
-from gridpact.apps.web.request_context import BROWSER, LANGUAGE, SESSION, Visit, visit_of
+from gridpact.apps.web.rendering import make_cookie, render
+from gridpact.apps.web.request_context import BROWSER, LANGUAGE, SESSION, WebRequest, get_context
 from gridpact.apps.web.site import Part
 from gridpact.apps.web.words import LANGUAGES
 from gridpact.core.errors import InputError
-from gridpact.core.text.markup import Html, tag
+from gridpact.core.text.translation import Message
 
-Asked = Request[Any, Any, Any]
 YEAR_S = 365 * 86_400
 HOME = {Role.MEMBER: "/me", Role.OPERATOR: "/office", Role.AUDITOR: "/record"}
 """Landing page of each role."""
@@ -46,16 +52,15 @@ class NewPassword(msgspec.Struct, forbid_unknown_fields=True):
 
 
 @get("/sign-in")
-async def show_sign_in(request: Asked, back: FromQuery[str] = "") -> Response[Any]:
+async def show_sign_in(request: WebRequest, back: FromQuery[str] = "") -> Response[Any]:
     """Ask for name and password."""
-    return _sign_in_page(visit_of(request), back)
+    return _render_sign_in(request, back)
 
 
 @post("/sign-in")
-async def sign_in(request: Asked, data: URLEncodedBody[SignIn]) -> Response[Any]:
+async def sign_in(request: WebRequest, data: URLEncodedBody[SignIn]) -> Response[Any]:
     """Check a password and begin a session."""
-    visit = visit_of(request)
-    site, words = visit.site, visit.words
+    site = get_context(request).site
     browser = request.cookies.get(BROWSER, "")
     if site.accounts.knows_browser(browser, data.name, site.now_s()):
         tried = browser, ""
@@ -64,150 +69,108 @@ async def sign_in(request: Asked, data: URLEncodedBody[SignIn]) -> Response[Any]
     try:
         site.tries.begin(*tried, site.now_s())
     except TooManyTriesError as error:
-        minutes = -(-error.wait_s // 60)
-        return _sign_in_page(visit, data.back, words("sign_in.wait", minutes), status=429)
+        problem = Message(
+            "Too many attempts. Try again in {count} minute.",
+            "Too many attempts. Try again in {count} minutes.",
+            count=-(-error.wait_s // 60),
+        )
+        return _render_sign_in(request, data.back, problem, status=429)
     account = await get_running_loop().run_in_executor(
         HASHING, site.accounts.with_password, data.name, data.password
     )
     if account is None:
-        return _sign_in_page(visit, data.back, words("sign_in.wrong"), status=403)
+        problem = Message("The name or the password is wrong.")
+        return _render_sign_in(request, data.back, problem, status=403)
     site.tries.succeed(*tried)
     return signed_in(request, account, data.back)
 
 
 @get("/invitation/{token:str}")
-async def show_invitation(request: Asked, token: FromPath[str]) -> Response[Any]:
+async def show_invitation(request: WebRequest, token: FromPath[str]) -> Response[Any]:
     """Show the form in which an invited user chooses a password."""
-    return _invitation_page(visit_of(request), token)
+    return _render_invitation(request, token)
 
 
 @post("/invitation/{token:str}")
 async def accept_invitation(
-    request: Asked, token: FromPath[str], data: URLEncodedBody[NewPassword]
+    request: WebRequest, token: FromPath[str], data: URLEncodedBody[NewPassword]
 ) -> Response[Any]:
     """Set a password and begin a session."""
-    visit = visit_of(request)
-    accounts, now_s = visit.site.accounts, visit.site.now_s()
+    context = get_context(request)
+    accounts, now_s = context.site.accounts, context.site.now_s()
     if accounts.invited(token, now_s) is None:
-        return _invitation_page(visit, token)
+        return _render_invitation(request, token)
     try:
         account = await get_running_loop().run_in_executor(
             HASHING, accounts.accept, token, data.password, now_s
         )
     except InputError:
-        rule = visit.words("sign_in.password_rule", PASSWORD_LETTERS)
-        return _invitation_page(visit, token, rule)
-    return signed_in(request, account, "") if account else _invitation_page(visit, token)
+        rule = Message(
+            "Choose a password of {shortest} to {longest} characters.",
+            shortest=PASSWORD_LETTERS,
+            longest=PASSWORD_LETTERS_MAX,
+        )
+        get_form(request).reject("password", rule)
+        return _render_invitation(request, token)
+    return signed_in(request, account, "") if account else _render_invitation(request, token)
 
 
 @post("/sign-out")
-async def sign_out(request: Asked) -> Redirect:
+async def sign_out(request: WebRequest) -> Redirect:
     """End the session."""
-    visit_of(request).site.accounts.end_session(request.cookies.get(SESSION, ""))
+    get_context(request).site.accounts.end_session(request.cookies.get(SESSION, ""))
     return signed_out(request)
 
 
 @get("/language/{key:str}")
 async def choose_language(
-    request: Asked, key: FromPath[str], back: FromQuery[str] = "/"
+    request: WebRequest, key: FromPath[str], back: FromQuery[str] = "/"
 ) -> Redirect:
     """Store the chosen language in a cookie."""
-    cookies = [_make_cookie(request, LANGUAGE, key, YEAR_S)] if key in LANGUAGES else []
+    cookies = [make_cookie(request, LANGUAGE, key, YEAR_S)] if key in LANGUAGES else []
     return Redirect(own_path(back), cookies=cookies, status_code=303)
 
 
-def own_path(address: str) -> str:
-    """Return the address if it is a path on this server, otherwise `/`.
-
-    >>> own_path("/me?day=2026-11-03"), own_path("//example.org/"), own_path("https://example.org")
-    ('/me?day=2026-11-03', '/', '/')
-    """
-    parts = urlsplit(address)
-    is_own = address.startswith("/") and not parts.netloc and "\\" not in unquote(address)
-    return quote(address, safe="/?=&%-._~") if is_own and not address.startswith("//") else "/"
-
-
-def signed_in(request: Asked, account: Account, back: str) -> Redirect:
+def signed_in(request: WebRequest, account: Account, back: str) -> Redirect:
     """Start a session and redirect to the requested page or the role's landing page."""
-    accounts, now_s = visit_of(request).site.accounts, visit_of(request).site.now_s()
+    accounts, now_s = get_context(request).site.accounts, get_context(request).site.now_s()
     token = accounts.begin_session(account, now_s)
-    cookies = [_make_cookie(request, SESSION, token, SIGNED_IN_S)]
+    cookies = [make_cookie(request, SESSION, token, SIGNED_IN_S)]
     if not accounts.knows_browser(request.cookies.get(BROWSER, ""), account.name, now_s):
         browser_token = accounts.remember_browser(account, now_s)
-        cookies.append(_make_cookie(request, BROWSER, browser_token, KNOWN_S))
+        cookies.append(make_cookie(request, BROWSER, browser_token, KNOWN_S))
     home = own_path(back) if back else HOME[account.role]
     return Redirect(home, cookies=cookies, status_code=303)
 
 
-def signed_out(request: Asked) -> Redirect:
+def signed_out(request: WebRequest) -> Redirect:
     """Clear the session cookie and redirect to the home page."""
-    return Redirect("/", cookies=[_make_cookie(request, SESSION, "", 0)], status_code=303)
+    return Redirect("/", cookies=[make_cookie(request, SESSION, "", 0)], status_code=303)
 
 
-def _make_cookie(request: Asked, name: str, value: str, seconds: int) -> Cookie:
-    """Return a cookie that scripts cannot read and cross-site forms do not send."""
-    secure = request.url.scheme == "https"
-    return Cookie(
-        name, value=value, max_age=seconds, httponly=True, samesite="lax", secure=secure, path="/"
+def _render_sign_in(
+    request: WebRequest, back: str, problem: Message | None = None, status: int = 200
+) -> Response[Any]:
+    form = get_form(request)
+    return render(
+        request, "access/sign_in.html", status=status, form=form, back=back, problem=problem
     )
 
 
-def _sign_in_page(visit: Visit, back: str, problem: str = "", status: int = 200) -> Response[Any]:
-    words = visit.words
-    return page(
-        visit,
-        words("sign_in.title"),
-        _render_problem(problem),
-        form(
-            "/sign-in",
-            words("sign_in.button"),
-            field(words("sign_in.name"), "name", autocomplete="username", required=True),
-            field(
-                words("sign_in.password"),
-                "password",
-                "password",
-                autocomplete="current-password",
-                required=True,
-            ),
-            Html(f'<input type="hidden" name="back" value="{quote(back, safe="/?=&-._~")}">'),
-        ),
-        passkey_button(
-            words, words("passkey.sign_in"), f"/sign-in/passkey?back={quote(back, safe='')}"
-        ),
-        tag("p", words("sign_in.no_account"), class_="note"),
-        status=status,
-    )
-
-
-def _invitation_page(visit: Visit, token: str, problem: str = "") -> Response[Any]:
-    words = visit.words
-    account = visit.site.accounts.invited(token, visit.site.now_s())
+def _render_invitation(request: WebRequest, token: str) -> Response[Any]:
+    site, form = get_context(request).site, get_form(request)
+    account = site.accounts.invited(token, site.now_s())
     if account is None:
-        return page(visit, words("sign_in.gone"), tag("p", words("sign_in.ask_again")), status=404)
-    return page(
-        visit,
-        words("sign_in.welcome"),
-        _render_problem(problem),
-        tag("p", words("sign_in.choose", account.name)),
-        form(
-            f"/invitation/{quote(token, safe='')}",
-            words("sign_in.save"),
-            field(
-                words("sign_in.new_password"),
-                "password",
-                "password",
-                autocomplete="new-password",
-                minlength=str(PASSWORD_LETTERS),
-                required=True,
-            ),
-        ),
-        tag("p", words("sign_in.password_rule", PASSWORD_LETTERS), class_="note"),
-        status=422 if problem else 200,
+        text = Message("This link has expired or was already used. Ask the office for a new one.")
+        return render_error(request, text, 404)
+    return render(
+        request,
+        "access/invitation.html",
+        status=200 if form.is_valid else 422,
+        form=form,
+        account=account,
+        min_length=PASSWORD_LETTERS,
     )
-
-
-def _render_problem(text: str) -> Html:
-    return tag("p", text, class_="problem", role="alert") if text else Html()
 
 
 SIGNING_IN = Part(

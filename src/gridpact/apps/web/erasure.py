@@ -20,8 +20,8 @@ def remove_forgotten(folder: Path) -> None:
     """
     if not (folder / FILE).exists():  # the pages were never served, and may not be installed
         return
-    from gridpact.apps.web.community.devices import FILE as DEVICES
-    from gridpact.apps.web.community.devices import Devices
+    from gridpact.apps.web.data.device_store import FILE as DEVICES
+    from gridpact.apps.web.data.device_store import Devices
 
     erased = [person.id for person in read_people(folder) if person.is_forgotten]
     with (

@@ -2,27 +2,39 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
 
-from litestar.exceptions import NotAuthorizedException, PermissionDeniedException
+from litestar import Request
+from litestar.exceptions import (
+    NotAuthorizedException,
+    NotFoundException,
+    PermissionDeniedException,
+)
 
 from gridpact.apps.web.accounts import Account, Role
 from gridpact.apps.web.words import LANGUAGES, Words, language_for
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from datetime import date, datetime
 
     from litestar.connection import ASGIConnection
     from litestar.handlers import BaseRouteHandler
 
+    from gridpact.apps.web.data.community import Community
+    from gridpact.apps.web.folder import MarketFolder
     from gridpact.apps.web.site import Site
+    from gridpact.core.text.translation import Translator
 
-SESSION, BROWSER, LANGUAGE = "session", "browser", "language"
+SESSION, BROWSER, LANGUAGE, TOAST = "session", "browser", "language", "toast"
 """Names of cookies."""
-Connection = "ASGIConnection[Any, Any, Any, Any]"
+WebRequest = Request[Any, Any, Any]
 
 
-class Visit(NamedTuple):
+@dataclass(frozen=True)
+class RequestContext:
     """Context of one request."""
 
     site: Site
@@ -33,11 +45,48 @@ class Visit(NamedTuple):
     address: str
     """Base URL of the server, for links that are shared."""
 
+    @property
+    def role(self) -> Role | None:
+        """The current user's role; None for a visitor."""
+        return None if self.account is None else self.account.role
 
-def visit_of(connection: ASGIConnection[Any, Any, Any, Any]) -> Visit:
+    @property
+    def member(self) -> str:
+        """The current user's member id; empty if the user is not a member."""
+        return "" if self.account is None else self.account.member
+
+    @property
+    def translator(self) -> Translator:
+        """Translates messages and formats values for the current user."""
+        return self.words.translator
+
+    @property
+    def folder(self) -> MarketFolder:
+        """The served folder."""
+        return self.site.folder
+
+    @property
+    def community(self) -> Community:
+        """The office's records; without an office, the page does not exist."""
+        if self.folder.community is None:
+            raise NotFoundException
+        return self.folder.community
+
+    @cached_property
+    def now(self) -> datetime:
+        """The market time in the members' time zone, which is a rehearsal's own clock."""
+        return self.folder.read_time(self.site.now_s())
+
+    @property
+    def today(self) -> date:
+        """The market's date."""
+        return self.now.date()
+
+
+def get_context(connection: ASGIConnection[Any, Any, Any, Any]) -> RequestContext:
     """Return the request context, which is computed once per request."""
-    visit: Visit | None = connection.scope["state"].get("visit")
-    if visit is None:
+    context: RequestContext | None = connection.scope["state"].get("context")
+    if context is None:
         site: Site = connection.app.state.site
         token = connection.cookies.get(SESSION, "")
         account = site.accounts.session(token, site.now_s()) if token else None
@@ -46,9 +95,9 @@ def visit_of(connection: ASGIConnection[Any, Any, Any, Any]) -> Visit:
             language = language_for(connection.headers.get("accept-language", ""), site.language)
         words = Words(language, site.country, site.currency)
         address = connection.app.state.address or str(connection.base_url).rstrip("/")
-        visit = Visit(site, account, words, connection.url.path, address)
-        connection.scope["state"]["visit"] = visit
-    return visit
+        context = RequestContext(site, account, words, connection.url.path, address)
+        connection.scope["state"]["context"] = context
+    return context
 
 
 def only(*roles: Role) -> Callable[[Any, BaseRouteHandler], None]:
@@ -59,10 +108,10 @@ def only(*roles: Role) -> Callable[[Any, BaseRouteHandler], None]:
     """
 
     def guard(connection: ASGIConnection[Any, Any, Any, Any], _: BaseRouteHandler) -> None:
-        account = visit_of(connection).account
-        if account is None:
+        role = get_context(connection).role
+        if role is None:
             raise NotAuthorizedException
-        if account.role not in roles:
+        if role not in roles:
             raise PermissionDeniedException
 
     return guard

@@ -1,4 +1,4 @@
-"""Configuration shared by all pages of a server: accounts, clock, language and navigation."""
+"""Configuration shared by all pages of a server: folder, accounts, clock and language."""
 
 from __future__ import annotations
 
@@ -7,32 +7,23 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.passkeys.challenges import Challenges
 from gridpact.apps.web.rate_limit import Tries
+from gridpact.apps.web.toasts import ToastStore
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
     from contextlib import AbstractAsyncContextManager
 
     from litestar import Litestar
     from litestar.types import ControllerRouterHandler
 
-    from gridpact.apps.web.accounts import Accounts, Role
-
-
-class Link(NamedTuple):
-    """A navigation link shown on every page."""
-
-    path: str
-    text: str
-    """Translation key of the label."""
-    roles: frozenset[Role]
-    """Roles that see the link; if empty, everybody does."""
+    from gridpact.apps.web.accounts import Accounts
+    from gridpact.apps.web.folder import MarketFolder
 
 
 class Part(NamedTuple):
-    """Pages of one feature, as `make_app` registers them."""
+    """Routes of one section, as `make_app` registers them."""
 
     handlers: Sequence[ControllerRouterHandler]
-    links: Sequence[Link] = ()
     running: Callable[[Litestar], AbstractAsyncContextManager[None]] | None = None
     """Lifespan context for background work while the server runs."""
 
@@ -48,13 +39,13 @@ class Site:
     country: str
     accounts: Accounts
     now_s: Callable[[], int]
+    """The wall clock, in Unix seconds."""
     parts: Sequence[Part]
+    folder: MarketFolder
     tries: Tries = field(default_factory=Tries)
     challenges: Challenges = field(default_factory=Challenges)
+    toasts: ToastStore = field(default_factory=ToastStore)
     currency: str = "EUR"
     is_rehearsal: bool = False
-
-    def links(self, role: Role | None) -> list[Link]:
-        """Return the navigation links that are visible to a role."""
-        links = (link for part in self.parts for link in part.links)
-        return [link for link in links if not link.roles or role in link.roles]
+    count_tasks: Callable[[], Mapping[str, int]] = dict
+    """Returns the number of the office's open tasks by section path, without waiting."""

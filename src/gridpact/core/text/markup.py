@@ -11,6 +11,10 @@ class Html(str):
 
     __slots__ = ()
 
+    def __html__(self) -> str:
+        """Mark the string as safe for Jinja2."""
+        return self
+
 
 def tag(name: str, *children: str, **attributes: str | bool) -> Html:
     """Build an element, escaping all attributes and all children that are not `Html`.

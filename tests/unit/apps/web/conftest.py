@@ -12,10 +12,11 @@ from tests.support.waiting import extend_deadlines
 
 from gridpact.apps.web.accounts import Accounts, Role
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.community.office import progress
+from gridpact.apps.web.data import engine
+from gridpact.apps.web.network import health
+from gridpact.apps.web.office import progress
 from gridpact.apps.web.site import Site
-from gridpact.apps.web.sites import community_site
-from gridpact.apps.web.validator import engine, health
+from gridpact.apps.web.sites import open_site
 from gridpact.community.periods.close import close
 
 PASSWORD = "sonnenblume 17"  # noqa: S105 - of made-up members
@@ -34,7 +35,7 @@ def folder(tmp_path_factory) -> Path:
 
 @pytest.fixture(scope="session")
 def site(folder: Path) -> Iterator[Site]:
-    found = community_site(folder)
+    found = open_site(folder)
     for member, name in NAMES.items():
         join(found.accounts, name, Role.MEMBER, member)
     join(found.accounts, "office", Role.OPERATOR)

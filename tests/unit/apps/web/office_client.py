@@ -17,7 +17,7 @@ from tests.support.community_folder import KEY, TODAY, unlock
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.sites import community_site
+from gridpact.apps.web.sites import open_site
 
 
 @contextmanager
@@ -25,7 +25,7 @@ def clicking(
     folder: Path, *, today: date = TODAY, can_write: bool = True, host: str = "testserver.local"
 ) -> Iterator[TestClient]:
     """Sign an operator in, on a server with its clock at noon of a day."""
-    site = community_site(folder, unlock(folder / KEY) if can_write else None)
+    site = open_site(folder, unlock(folder / KEY) if can_write else None)
     noon = datetime.combine(today, time(12), ZoneInfo("Europe/Vienna"))
     site = replace(site, now_s=lambda: int(noon.timestamp()))
     account = site.accounts.invited(site.accounts.invite("o", Role.OPERATOR, "", 0), 0)

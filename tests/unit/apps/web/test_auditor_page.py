@@ -14,7 +14,7 @@ from tests.unit.apps.web.conftest import join, sign_in
 from tests.unit.apps.web.office_client import clicking
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.community.replays import Replays
+from gridpact.apps.web.network.replays import Replays
 from gridpact.community.membership.erasure import forget
 from gridpact.node.verification.audit import audit_ledger
 

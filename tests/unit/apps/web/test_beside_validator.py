@@ -17,8 +17,8 @@ from typer.testing import CliRunner
 from gridpact import verify_bill
 from gridpact.apps.cli.office.group import community
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.sites import validator_site
-from gridpact.apps.web.validator import engine as timely
+from gridpact.apps.web.data import engine as timely
+from gridpact.apps.web.sites import open_site
 from gridpact.core.model import Phase
 from gridpact.lab.workload import Signed, Workload, send
 from gridpact.ledger.kernel.blocks import record_hash
@@ -71,7 +71,7 @@ def members(tmp_path) -> Workload:
 
 @pytest.fixture
 def client(members: Workload, tmp_path: Path) -> Iterator[TestClient]:
-    site = validator_site(tmp_path)
+    site = open_site(tmp_path)
     with TestClient(make_app(site, ["testserver.local"])) as found:
         found.headers["accept-language"] = "en"
         yield found

@@ -7,7 +7,7 @@ import tomllib
 
 import pytest
 
-from gridpact.apps.web.community.devices import KEPT_S, Devices, Seen
+from gridpact.apps.web.data.device_store import KEPT_S, Devices, Seen
 from gridpact.community.office import INTERVAL_S, MARKET
 from gridpact.core.model import Quality, Verdict
 from gridpact.ledger.kernel.envelope import SALT_BYTES, envelope_signed_by, sealed_payload

@@ -8,8 +8,8 @@ from tests.support.community_folder import new_office
 from tests.unit.apps.web.conftest import PASSWORD, join
 
 from gridpact.apps.web.accounts import FILE, Accounts, Role
-from gridpact.apps.web.community.devices import FILE as DEVICES
-from gridpact.apps.web.community.devices import Devices
+from gridpact.apps.web.data.device_store import FILE as DEVICES
+from gridpact.apps.web.data.device_store import Devices
 from gridpact.apps.web.erasure import remove_forgotten
 from gridpact.community.invoicing import Party
 from gridpact.community.membership.directory import read_people, write_people

@@ -12,7 +12,7 @@ from tests.unit.apps.web.conftest import NAMES, sign_in
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import BODY_BYTES_MAX, make_app
-from gridpact.apps.web.sites import community_site
+from gridpact.apps.web.sites import open_site
 
 MARKUP = "<script>alert(1)</script>"
 
@@ -55,7 +55,7 @@ def test_large_requests_are_refused_before_they_are_read(visitor, ada):
 
 def test_a_page_says_when_files_cannot_be_read(tmp_path):
     office = new_office(tmp_path)
-    site = community_site(office.folder)
+    site = open_site(office.folder)
     with TestClient(make_app(site, ["testserver.local"])) as client:
         (office.folder / "community.toml").write_text("[", "utf-8")
         answer = client.get("/", headers={"accept-language": "en"})
@@ -67,7 +67,7 @@ def test_a_page_says_when_files_cannot_be_read(tmp_path):
 def test_names_with_markup_are_text_on_all_pages(tmp_path):
     office = new_office(tmp_path)
     join(office, f"Name;Zählpunkt;Richtung;von\n{MARKUP};{ADA};Verbrauch;\n{SUNS}")
-    site = replace(community_site(office.folder), name=MARKUP)
+    site = replace(open_site(office.folder), name=MARKUP)
     seen = 0
     with TestClient(make_app(site, ["testserver.local"])) as client:
         for role, member, first in ((Role.MEMBER, "m1", "/me"), (Role.OPERATOR, "", "/office")):

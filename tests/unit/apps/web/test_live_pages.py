@@ -12,9 +12,9 @@ from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import scenario_in
 
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.live.market import clock
-from gridpact.apps.web.live.source import LiveSource
-from gridpact.apps.web.sites import live_site
+from gridpact.apps.web.data.simulation import SimulationSource
+from gridpact.apps.web.demo.scenario_site import live_site
+from gridpact.apps.web.market.old_live import clock
 from gridpact.apps.web.words import Words
 from gridpact.core.codec import decode
 from gridpact.core.model import Clock, Party
@@ -61,7 +61,7 @@ def test_the_market_is_seen_as_it_trades(guest, clocks):
 
 
 def test_the_clock_waits_for_the_morning(tmp_path):
-    source = LiveSource(tmp_path, scenario_in(tmp_path), SteppedClock, 8)
+    source = SimulationSource(tmp_path, scenario_in(tmp_path), SteppedClock, 8)
     words = Words("en", "AT")
     now = SimpleNamespace(time_s=source.begins_s - HOUR_S, problem="")
     assert text_of(clock(source, words, now)) == "The morning until 08:00 is being traded."

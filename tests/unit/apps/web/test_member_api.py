@@ -25,7 +25,7 @@ from gridpact.apps.meter.orders import StandingLimits
 from gridpact.apps.meter.registers import Limits
 from gridpact.apps.meter.store import MeterStore
 from gridpact.apps.meter.trading import Trader
-from gridpact.apps.web.sites import community_site
+from gridpact.apps.web.sites import open_site
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY
 from gridpact.core.errors import InputError
@@ -54,7 +54,7 @@ def market(tmp_path_factory):
     hand_over("m3")
     advance(folder, at(1, 10), office_agents(folder, unlock(folder / KEY)))
     hand_over("m1")
-    with NodeService(folder).in_background(), serving(community_site(folder)) as server:
+    with NodeService(folder).in_background(), serving(open_site(folder)) as server:
         wait_until(lambda: is_listening(door_path(folder)))
         with httpx.Client(base_url=server.address) as http:
             yield SimpleNamespace(parent=parent, folder=folder, address=server.address, http=http)
@@ -88,7 +88,7 @@ def test_the_account_sums_each_settled_day(tmp_path):
     advance(folder, at(2, 3))
     run("meter", "key", tmp_path / "sun.key")
     run("community", "key", folder, "--member", "m2", "--public-key", tmp_path / "sun.key")
-    with serving(community_site(folder)) as server:  # Reading needs no running node.
+    with serving(open_site(folder)) as server:  # Reading needs no running node.
         account = MemberClient(server.address, "m2", tmp_path / "sun.key").fetch_account()
     (totals,) = account.days
     assert (totals.day, totals.bought_wh, totals.sold_wh) == ("2026-11-01", 0, 16_000)

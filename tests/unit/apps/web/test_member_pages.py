@@ -12,9 +12,9 @@ from tests.unit.apps.web.conftest import NAMES, sign_in
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.community.energy import Energies, gain_nano, lines_of_day
+from gridpact.apps.web.data.energy import Energies, gain_nano, lines_of_day
 from gridpact.apps.web.day_chart import DayCurve, day_chart
-from gridpact.apps.web.sites import community_site
+from gridpact.apps.web.sites import open_site
 from gridpact.apps.web.words import Words
 from gridpact.community.office import KEY, Office
 from gridpact.community.readings.importer import import_of
@@ -98,7 +98,7 @@ def test_values_without_a_reading_are_marked(tmp_path):
     assert curve is not None
     assert curve.estimated == (12, 13)
     assert "2 of 24 values estimated" in day_chart(Words("en", "AT"), curve)
-    site = community_site(office.folder)
+    site = open_site(office.folder)
     session = site.accounts.begin_session(site.accounts.guest("a", Role.MEMBER, "m1"), site.now_s())
     with TestClient(make_app(site, ["testserver.local"])) as client:
         client.cookies["session"] = session

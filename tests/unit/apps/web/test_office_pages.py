@@ -24,7 +24,7 @@ from tests.unit.apps.web.conftest import PASSWORD
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.community.office import uploads
+from gridpact.apps.web.data import uploads
 from gridpact.community.backup import back_up
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people

@@ -13,10 +13,8 @@ from tests.support.community_folder import KEY, day_file, unlock
 from tests.unit.apps.cli.office.test_import import ambiguous_file
 from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
 
-from gridpact.apps.web.community.office.context import Workplace
-from gridpact.apps.web.community.office.inbox import InboxWatcher
-from gridpact.apps.web.community.office.jobs import Jobs
-from gridpact.apps.web.community.source import Source
+from gridpact.apps.web.office.readings.inbox import InboxWatcher
+from gridpact.apps.web.sites import open_site
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import Office
 
@@ -31,7 +29,7 @@ def own(folder, tmp_path):
 
 
 def create_watcher(folder):
-    return InboxWatcher(Workplace(Source(folder), Jobs(folder, unlock(folder / KEY))))
+    return InboxWatcher(open_site(folder, unlock(folder / KEY)).folder.community)
 
 
 def consumption_wh(folder, day=DAY):

@@ -6,9 +6,9 @@ from tests.support.community_folder import join as register
 from tests.support.community_folder import take, with_sender
 
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.community.public_sums import sum_curves
+from gridpact.apps.web.data.public_sums import sum_curves
 from gridpact.apps.web.day_chart import DayCurve
-from gridpact.apps.web.sites import community_site
+from gridpact.apps.web.sites import open_site
 from gridpact.community.office import Office, create
 from gridpact.community.settings import example
 from gridpact.markets.sharing.rules import SharingKey
@@ -67,7 +67,7 @@ def import_day(office, day, first_kwh=2):
 
 
 def read_home(office):
-    site = community_site(office.folder)
+    site = open_site(office.folder)
     with TestClient(make_app(site, ["testserver.local"])) as client:
         text = client.get("/").text
     site.accounts.close()

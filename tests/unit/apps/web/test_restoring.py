@@ -9,7 +9,7 @@ from tests.support.community_folder import KEY, day_file, take, unlock
 from tests.unit.apps.web.conftest import NAMES, sign_in
 
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.sites import community_site
+from gridpact.apps.web.sites import open_site
 from gridpact.community import backup
 from gridpact.community.backup import back_up
 from gridpact.community.office import Office
@@ -34,7 +34,7 @@ def test_members_sign_in_after_a_restore_and_the_next_month_closes(
     copy, _ = back_up(folder, tmp_path / "usb", datetime(2026, 12, 3, tzinfo=UTC))
     restored = copy.rename(tmp_path / "sonnfeld")
 
-    site = community_site(restored)
+    site = open_site(restored)
     with TestClient(make_app(site, ["testserver.local"])) as client:
         assert sign_in(client, NAMES["m1"]).headers["location"] == "/me"
         assert "2026-0001.pdf" in client.get("/me").text

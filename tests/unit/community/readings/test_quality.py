@@ -12,7 +12,7 @@ from tests.unit.apps.web.office_client import clicking, send_files, words_of
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.apps.web.community.energy import Energies
+from gridpact.apps.web.data.energy import Energies
 from gridpact.apps.web.day_chart import day_chart
 from gridpact.apps.web.words import Words
 from gridpact.community.ledger_days import energy_of

@@ -38,7 +38,7 @@ def invite(
     from gridpact.apps.web.accounts import FILE, Accounts, Role
     from gridpact.apps.web.addresses import is_local
     from gridpact.apps.web.invitations import invite as invite_person
-    from gridpact.apps.web.validator.invitations import invite as invite_party
+    from gridpact.apps.web.validator_invitations import invite as invite_party
     from gridpact.community.membership.directory import read_people
     from gridpact.community.office import SETTINGS, command_line
     from gridpact.core.errors import InputError, Problem

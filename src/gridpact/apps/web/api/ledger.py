@@ -11,6 +11,7 @@ from litestar.params import JSONBody
 
 from gridpact.apps.client.messages import Base64
 from gridpact.apps.web.api.problems import RESPONSES
+from gridpact.apps.web.data.description import Market
 from gridpact.apps.web.site import Part
 from gridpact.core.codec import encode, sha256
 from gridpact.core.errors import InputError, Problem
@@ -26,26 +27,6 @@ if TYPE_CHECKING:
 AT_ONCE = 500
 Key = Annotated[str, msgspec.Meta(max_length=200)]
 PUBLIC = {name for name, leaf in LEAVES.items() if leaf.privacy is Privacy.PUBLIC}
-
-
-class Market(msgspec.Struct, frozen=True):
-    """What a device needs to know of a market before it signs anything."""
-
-    name: str
-    market: str
-    """Id on the ledger."""
-    genesis: str
-    """Name of the chain, hexadecimal; signatures hold for this one only."""
-    currency: str
-    slot_length_s: int
-    now_s: int
-    """The market's time, seconds UTC."""
-    speed: int
-    """Seconds that pass in the market in a real second."""
-    mechanism: str = ""
-    """Market design, such as `auction`; empty if the server is not a ledger's node."""
-    start_s: int | None = None
-    """Start of the first trading day in Unix seconds; null unless members trade by a timetable."""
 
 
 class Keys(msgspec.Struct, forbid_unknown_fields=True):

@@ -17,9 +17,9 @@ from litestar.params import JSONBody
 from gridpact.apps.client import messages
 from gridpact.apps.client.messages import Challenge, MemberState, SignedRequest
 from gridpact.apps.web.api.problems import RESPONSES, refusal
+from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.passkeys.challenges import Challenges
 from gridpact.apps.web.site import Part
-from gridpact.apps.web.validator.source import ValidatorSource
 from gridpact.core.errors import InputError
 from gridpact.core.model import Bill, Role, Side, SlotContracts, SlotOrders
 from gridpact.core.units import SECONDS_PER_DAY
@@ -40,7 +40,7 @@ _DAY = re.compile(r"\d{4}-\d\d-\d\d")
 _SLOT = re.compile(r"\d{10}")
 
 
-def member_api(source: ValidatorSource) -> Part:
+def member_api(source: LedgerSource) -> Part:
     """Create the routes for members' agents and scripts."""
     challenges = Challenges()
 

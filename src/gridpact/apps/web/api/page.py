@@ -10,10 +10,8 @@ from typing import Any
 
 from litestar import Litestar, Request, Response, get
 
-from gridpact.apps.web.layout import page
-from gridpact.apps.web.request_context import visit_of
+from gridpact.apps.web.rendering import render
 from gridpact.apps.web.site import Part
-from gridpact.core.text.markup import Html, tag
 
 DESCRIPTION = "/api/openapi.json"
 
@@ -26,15 +24,14 @@ async def send_description(request: Request[Any, Any, Any]) -> Response[Any]:
 
 @get("/api", include_in_schema=False)
 async def show_description(request: Request[Any, Any, Any]) -> Response[Any]:
-    """List all requests with what they take and answer."""
-    visit, schema = visit_of(request), _build_schema(request.app)
-    requests = (
-        _render_request(schema, method, path, operation)
+    """List all routes with their request and response bodies."""
+    schema = _build_schema(request.app)
+    routes = [
+        _describe_route(schema, method, path, operation)
         for path, methods in schema["paths"].items()
         for method, operation in methods.items()
-    )
-    link = tag("p", tag("a", "OpenAPI", href=DESCRIPTION))
-    return page(visit, visit.words("api.title"), tag("p", visit.words("api.what")), link, *requests)
+    ]
+    return render(request, "api.html", routes=routes)
 
 
 def _build_schema(app: Litestar) -> dict[str, Any]:
@@ -42,22 +39,23 @@ def _build_schema(app: Litestar) -> dict[str, Any]:
     return schema
 
 
-def _render_request(schema: dict[str, Any], method: str, path: str, about: dict[str, Any]) -> Html:
-    """Write one request with an outline of its body and its answer."""
-    shapes = []
-    body = about.get("requestBody", {}).get("content", {}).get("application/json", {})
-    answers = [content for code, content in about["responses"].items() if code.startswith("2")]
-    answer = answers[0].get("content", {}).get("application/json", {})
-    for mark, content in (("→", body), ("←", answer)):
-        if "schema" in content:
-            text = json.dumps(_outline(schema, content["schema"]), indent=2)
-            shapes.append(tag("pre", f"{mark} {text}"))
-    return tag(
-        "section",
-        tag("h2", tag("code", f"{method.upper()} {path}")),
-        tag("p", about.get("description", "")),
-        *shapes,
-    )
+def _describe_route(
+    schema: dict[str, Any], method: str, path: str, operation: dict[str, Any]
+) -> dict[str, str]:
+    """Describe a route, with outlines of its request body and its response."""
+
+    def format_body(body: dict[str, Any]) -> str:
+        shape = body.get("content", {}).get("application/json", {}).get("schema")
+        return "" if shape is None else json.dumps(_outline(schema, shape), indent=2)
+
+    success = next(body for code, body in operation["responses"].items() if code.startswith("2"))
+    return {
+        "method": method.upper(),
+        "path": path,
+        "description": operation.get("description", ""),
+        "request": format_body(operation.get("requestBody", {})),
+        "response": format_body(success),
+    }
 
 
 def _outline(schema: dict[str, Any], shape: dict[str, Any]) -> Any:

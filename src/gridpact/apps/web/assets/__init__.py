@@ -10,22 +10,27 @@ from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
 from gridpact.core.codec import sha256
-from gridpact.core.text.palette import css_variables
 
 __all__ = ["asset_address", "send_asset"]
 
-KINDS = {"css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8"}
+KINDS = {"css": "text/css", "js": "text/javascript", "svg": "image/svg+xml"}
+STYLESHEET = ("app.css", "style.css")
+"""The name of the joined files of `styles/`, and its name in earlier releases."""
 
 
 @cache
 def _read_asset(name: str) -> str:
-    text = (files(__name__) / name).read_text(encoding="utf-8")
-    return css_variables() + text if name == "style.css" else text
+    if name not in STYLESHEET:
+        return (files(__name__) / name).read_text(encoding="utf-8")
+    # The rules of the sections follow those of base.css, so that they can override them.
+    sheets = (files(__name__) / "styles").iterdir()
+    in_order = sorted(sheets, key=lambda sheet: (sheet.name != "base.css", sheet.name))
+    return "\n".join(sheet.read_text(encoding="utf-8") for sheet in in_order)
 
 
 @cache
 def asset_address(name: str) -> str:
-    """Return the address of a file in this folder, such as `style.css`."""
+    """Return the address of a file in this folder, such as `app.js`."""
     return f"/assets/{sha256(_read_asset(name).encode()).hex()[:12]}/{name}"
 
 
@@ -33,7 +38,8 @@ def asset_address(name: str) -> str:
 async def send_asset(version: FromPath[str], name: FromPath[str]) -> Response[str]:
     """Serve a static file with long-lived cache headers."""
     kind = KINDS.get(name.rpartition(".")[2])
-    if kind is None or name not in {asset.name for asset in files(__name__).iterdir()}:
+    names = {*STYLESHEET, *(asset.name for asset in files(__name__).iterdir())}
+    if kind is None or name not in names:
         raise NotFoundException
     headers = {"cache-control": "public, max-age=31536000, immutable"}
     return Response(_read_asset(name), headers=headers, media_type=kind)

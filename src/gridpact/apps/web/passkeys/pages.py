@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import webauthn
-from litestar import Request, post
+from litestar import post
 from litestar.exceptions import PermissionDeniedException
 from litestar.params import FromQuery, JSONBody
 from litestar.response import Redirect
@@ -20,7 +20,6 @@ from webauthn.helpers.structs import (
 
 from gridpact.apps.web.accounts import Account, Role
 from gridpact.apps.web.auth import signed_in
-from gridpact.apps.web.layout import ACCOUNT
 from gridpact.apps.web.passkeys.store import (
     Passkey,
     keep_passkey,
@@ -28,10 +27,10 @@ from gridpact.apps.web.passkeys.store import (
     passkeys_of,
     remove_passkeys,
 )
-from gridpact.apps.web.request_context import only, visit_of
+from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.site import Part
 
-Asked = Request[Any, Any, Any]
+ACCOUNT = "/account"
 GUARDS = [only(*Role)]
 ANYBODY = 0
 """Account id for challenges of users who are not signed in yet."""
@@ -43,9 +42,9 @@ ITSELF = AuthenticatorSelectionCriteria(
 
 
 @post(f"{ACCOUNT}/passkey/options", guards=GUARDS, status_code=200)
-async def new_passkey_options(request: Asked) -> dict[str, Any]:
+async def new_passkey_options(request: WebRequest) -> dict[str, Any]:
     """Return the WebAuthn registration options."""
-    site, account = visit_of(request).site, _current_account(request)
+    site, account = get_context(request).site, _current_account(request)
     passkeys = passkeys_of(site.accounts.file, account.id)
     options = webauthn.generate_registration_options(
         rp_id=_host(request),
@@ -59,7 +58,7 @@ async def new_passkey_options(request: Asked) -> dict[str, Any]:
 
 
 @post(f"{ACCOUNT}/passkey", guards=GUARDS)
-async def add_passkey(request: Asked, data: JSONBody[dict[str, Any]]) -> Redirect:
+async def add_passkey(request: WebRequest, data: JSONBody[dict[str, Any]]) -> Redirect:
     """Verify and store a new passkey of the current user."""
     account = _current_account(request)
     try:
@@ -78,21 +77,21 @@ async def add_passkey(request: Asked, data: JSONBody[dict[str, Any]]) -> Redirec
         registration.credential_public_key,
         registration.sign_count,
     )
-    keep_passkey(visit_of(request).site.accounts.file, passkey)
+    keep_passkey(get_context(request).site.accounts.file, passkey)
     return Redirect(ACCOUNT, status_code=303)
 
 
 @post(f"{ACCOUNT}/passkey/remove", guards=GUARDS)
-async def remove_all(request: Asked) -> Redirect:
+async def remove_all(request: WebRequest) -> Redirect:
     """Delete all passkeys of the current user."""
-    remove_passkeys(visit_of(request).site.accounts.file, _current_account(request).id)
+    remove_passkeys(get_context(request).site.accounts.file, _current_account(request).id)
     return Redirect(ACCOUNT, status_code=303)
 
 
 @post("/sign-in/passkey/options", status_code=200)
-async def sign_in_options(request: Asked) -> dict[str, Any]:
+async def sign_in_options(request: WebRequest) -> dict[str, Any]:
     """Return the WebAuthn authentication options, which allow any passkey of this server."""
-    site = visit_of(request).site
+    site = get_context(request).site
     options = webauthn.generate_authentication_options(
         rp_id=_host(request),
         challenge=site.challenges.new(ANYBODY, site.now_s()),
@@ -103,10 +102,10 @@ async def sign_in_options(request: Asked) -> dict[str, Any]:
 
 @post("/sign-in/passkey")
 async def sign_in_with_passkey(
-    request: Asked, data: JSONBody[dict[str, Any]], back: FromQuery[str] = ""
+    request: WebRequest, data: JSONBody[dict[str, Any]], back: FromQuery[str] = ""
 ) -> Redirect:
     """Verify a passkey assertion and start a session."""
-    accounts = visit_of(request).site.accounts
+    accounts = get_context(request).site.accounts
     try:
         passkey = passkey_with(accounts.file, base64url_to_bytes(data.get("id", "")))
         if passkey is None:
@@ -129,30 +128,30 @@ async def sign_in_with_passkey(
     return signed_in(request, account, back)
 
 
-def _current_account(request: Asked) -> Account:
+def _current_account(request: WebRequest) -> Account:
     """Return the current account, which the route guard has already required."""
-    account = visit_of(request).account
+    account = get_context(request).account
     if account is None:
         raise PermissionDeniedException
     return account
 
 
-def _consume_challenge(request: Asked, data: dict[str, Any], account: int) -> bytes:
+def _consume_challenge(request: WebRequest, data: dict[str, Any], account: int) -> bytes:
     """Consume and return the signed challenge, if it is valid for the account."""
     answer = data.get("response")
     sent = answer.get("clientDataJSON", "") if isinstance(answer, dict) else ""
     challenge = parse_client_data_json(base64url_to_bytes(sent)).challenge
-    site = visit_of(request).site
+    site = get_context(request).site
     if not site.challenges.take(challenge, account, site.now_s()):
         raise PermissionDeniedException
     return challenge
 
 
-def _host(request: Asked) -> str:
+def _host(request: WebRequest) -> str:
     return request.base_url.hostname or ""
 
 
-def _origin(request: Asked) -> str:
+def _origin(request: WebRequest) -> str:
     return str(request.base_url).rstrip("/")
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from gridpact.apps.web.community.grid_co2 import grid_co2
+from gridpact.apps.web.data.grid_co2 import grid_co2
 from gridpact.apps.web.words import Words
 from gridpact.community.settings import example, read_settings
 from gridpact.core.errors import InputError

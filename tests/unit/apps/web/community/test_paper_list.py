@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
 from datetime import UTC, date, datetime
 from pathlib import Path
@@ -11,8 +10,8 @@ from shutil import copytree
 import pytest
 from tests.support.community_folder import ADA, BOOKED, KEY, SUN, TODAY, join, statement, unlock
 
-from gridpact.apps.web.community.invoice_list import paper_list
-from gridpact.apps.web.community.source import Source
+from gridpact.apps.web.data.snapshot import CommunitySource
+from gridpact.apps.web.member.invoice_list import paper_list
 from gridpact.apps.web.words import Words
 from gridpact.community.office import Office
 from gridpact.community.payments.batches import prepare
@@ -31,7 +30,7 @@ def office(folder, tmp_path) -> Office:
 
 
 def said(office: Office, member: str = "m1") -> str:
-    copy = asyncio.run(Source(office.folder).copy())
+    copy = CommunitySource(office.folder).read()
     return text_of(paper_list(Words("en", "AT"), copy, member)).replace("\N{NO-BREAK SPACE}", " ")
 
 

@@ -10,11 +10,9 @@ from tests.support.trading_invoices import list_documents, report, start, trade,
 from tests.unit.apps.web.office_client import clicking, press, send_files, words_of
 
 from gridpact.apps.web.accounts import FILE, Accounts, Role
-from gridpact.apps.web.audit_page import PATH as AUDIT
-from gridpact.apps.web.community.office.context import Workplace
-from gridpact.apps.web.community.office.inbox import InboxWatcher
-from gridpact.apps.web.community.office.jobs import Jobs
-from gridpact.apps.web.community.source import Source
+from gridpact.apps.web.network.audit import PATH as AUDIT
+from gridpact.apps.web.office.readings.inbox import InboxWatcher
+from gridpact.apps.web.sites import open_site
 from gridpact.community.office import Office
 
 PAGES = ("", "/closing", "/gains", "/members", "/payments", "/settings", "/readings")
@@ -60,7 +58,7 @@ def test_the_office_imports_waits_previews_and_closes(own):
 
 
 def test_a_member_sees_a_day_that_the_server_has_billed(own):
-    watcher = InboxWatcher(Workplace(Source(own), Jobs(own, unlock(own / KEY))))
+    watcher = InboxWatcher(open_site(own, unlock(own / KEY)).folder.community)
     asyncio.run(watcher.bill_final_days())
     with clicking(own) as client:
         accounts = Accounts(own / FILE)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
-from gridpact.apps.web.live.day_chart import curve_by_clock
+from gridpact.apps.web.market.old_day_chart import curve_by_clock
 
 VIENNA = ZoneInfo("Europe/Vienna")
 

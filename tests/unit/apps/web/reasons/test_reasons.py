@@ -48,7 +48,7 @@ SOURCES = (
     "energy/tables/*.py",
     "simulation/scenario/*.py",
     "markets/sharing/*.py",
-    "apps/web/community/office/jobs.py",
+    "apps/web/data/jobs.py",
     "apps/web/invitations.py",
 )
 

@@ -12,13 +12,14 @@ from tests.support.waiting import HANG_S
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 from tests.unit.community.periods.test_mail import MailServer
 
-from gridpact.apps.web.community.office import close as closing
-from gridpact.apps.web.community.office import progress
-from gridpact.apps.web.community.office.jobs import BusyError, Jobs, NoKeyError
+from gridpact.apps.web.data.jobs import Jobs
+from gridpact.apps.web.office import progress
+from gridpact.apps.web.office.billing import close as closing
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS
 from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.core.errors import InputError
 from gridpact.core.text.markup import Html
 
 
@@ -40,7 +41,7 @@ def test_one_job_at_a_time(own):
     first = jobs.latest
     assert first is not None
     jobs.begin("Close November", "/", work)
-    with pytest.raises(BusyError, match="Close November"):
+    with pytest.raises(InputError, match="Close November"):
         jobs.begin("Close December", "/", work)
     go_on.set()
     first.ended.wait()
@@ -50,7 +51,7 @@ def test_one_job_at_a_time(own):
 
 
 def test_without_a_key_no_job_begins(own):
-    with pytest.raises(NoKeyError):
+    with pytest.raises(InputError, match="without the passphrase"):
         Jobs(own, None).begin("Close November", "/", lambda *_: Html())
 
 

@@ -1,0 +1,22 @@
+"""The routes of the HTTP API that a folder offers."""
+
+from __future__ import annotations
+
+from gridpact.apps.web.api.ledger import ledger_api
+from gridpact.apps.web.api.member import member_api
+from gridpact.apps.web.api.page import API_PAGES
+from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.site import Part
+
+
+def build_api_parts(folder: MarketFolder) -> list[Part]:
+    """Return the API's routes and their description."""
+    parts = [API_PAGES]
+    if (node := folder.node) is not None:
+        parts += [ledger_api(node.describe, lambda: node.engine), member_api(node)]
+    elif (simulation := folder.simulation) is not None:
+        parts.append(ledger_api(simulation.describe, lambda: simulation.market.engine))
+    elif (community := folder.community) is not None:
+        # Without a market, the API accepts only the unbilled readings of members' own devices.
+        parts.append(ledger_api(community.devices.describe, lambda: community.devices))
+    return parts

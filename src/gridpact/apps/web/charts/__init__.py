@@ -1,0 +1,1 @@
+"""Geometry of the SVG charts, which `templates/components/charts.html` draws."""

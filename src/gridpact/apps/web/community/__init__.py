@@ -1,1 +1,0 @@
-"""Pages of a billing community for members, operators, auditors and visitors."""

@@ -1,1 +1,0 @@
-"""Operator pages: a web interface to the `gridpact community` commands."""

@@ -1,0 +1,1 @@
+"""The sources that pages read and write: ledger, community, energy history and jobs."""

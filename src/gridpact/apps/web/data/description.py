@@ -1,0 +1,25 @@
+"""The public description of a market, which clients need for signing."""
+
+from __future__ import annotations
+
+import msgspec
+
+
+class Market(msgspec.Struct, frozen=True):
+    """What a device needs to know of a market before it signs anything."""
+
+    name: str
+    market: str
+    """Id on the ledger."""
+    genesis: str
+    """Name of the chain, hexadecimal; signatures hold for this one only."""
+    currency: str
+    slot_length_s: int
+    now_s: int
+    """The market's time, seconds UTC."""
+    speed: int
+    """Seconds that pass in the market in a real second."""
+    mechanism: str = ""
+    """Market design, such as `auction`; empty if the server is not a ledger's node."""
+    start_s: int | None = None
+    """Start of the first trading day in Unix seconds; null unless members trade by a timetable."""

@@ -1,0 +1,130 @@
+"""In-memory snapshot of a community, reloaded when one of its files changes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import date
+from functools import cached_property
+from threading import Lock
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.data.energy import Energies
+from gridpact.apps.web.data.public_sums import sum_public_days
+from gridpact.community.database.bank import PENDING
+from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
+from gridpact.community.database.connection import REVISION
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import LEDGER, SETTINGS, Office
+from gridpact.community.payments.balances import FOLDER, booked_until, dues, entries_of
+from gridpact.community.periods.issue_log import DOCUMENTS, plans
+from gridpact.node.storage.store import DATABASE
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.apps.web.day_chart import DayCurve
+    from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.membership.types import Person
+    from gridpact.community.payments.balances import Due
+
+Marks = tuple[tuple[int, int, int] | None, ...]
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """Snapshot of a community's files."""
+
+    office: Office
+    people: dict[str, Person]
+    """People by member id."""
+    marks: Marks
+
+    @cached_property
+    def members(self) -> list[Person]:
+        """Members whose data has not been erased."""
+        return [person for person in self.people.values() if not person.is_forgotten]
+
+    @cached_property
+    def plans(self) -> dict[str, list[ClosedBill]]:
+        """Bills recorded for issuing, by billing period."""
+        return plans(self.office)
+
+    @cached_property
+    def dues(self) -> list[Due]:
+        """Open amounts between the members and the community."""
+        return list(dues(self.office))
+
+    @cached_property
+    def unmatched_count(self) -> int:
+        """Number of bank entries that wait for a person's decision."""
+        return sum(entry.state in PENDING for entry in entries_of(self.office).values())
+
+    @cached_property
+    def booked_until(self) -> date | None:
+        """Day up to which payments are known; None without any."""
+        return booked_until(self.office)
+
+    @cached_property
+    def energies(self) -> Energies:
+        """Energy of members on settled days."""
+        return Energies(self.office)
+
+    @cached_property
+    def public_days(self) -> dict[date, DayCurve]:
+        """The sums of recent days that visitors may see."""
+        return sum_public_days(self.office, self.energies, self.people)
+
+    @cached_property
+    def documents(self) -> dict[str, list[tuple[str, ClosedBill]]]:
+        """Documents of each member with their billing period, the latest first."""
+        by_member: dict[str, list[tuple[str, ClosedBill]]] = {number: [] for number in self.people}
+        for period, papers in sorted(self.plans.items(), reverse=True):
+            for bill in papers:
+                by_member[bill.member].append((period, bill))
+        return by_member
+
+
+class CommunitySource:
+    """Provides the latest snapshot of a community folder."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self._snapshot: Snapshot | None = None
+        self._reading = Lock()
+
+    def read(self) -> Snapshot:
+        """Return the snapshot, reloading it if a command has changed the files.
+
+        Raises:
+            InputError: the settings or members cannot be read.
+            StoreError: a disk operation failed.
+        """
+        with self._reading:
+            if self._snapshot is None or self._snapshot.marks != self._marks():
+                self._snapshot = self._read()
+            return self._snapshot
+
+    def _read(self) -> Snapshot:
+        marks = self._marks()  # first, so that a concurrent change triggers another reload
+        office = Office.open(self.folder)
+        return Snapshot(office, {person.id: person for person in read_people(self.folder)}, marks)
+
+    def _marks(self) -> Marks:
+        """Return the inode, size and modification time of each file, to detect changes."""
+        ledger = self.folder / LEDGER / DATABASE
+        log = ledger.with_name(f"{DATABASE}-wal")
+        periods = sorted((self.folder / DOCUMENTS).glob("*"))  # deliveries are recorded there
+        files = map(self.folder.joinpath, FILES)
+        profiles = sorted(self.folder.glob("*.toml"))
+        return tuple(_file_signature(path) for path in (ledger, log, *files, *profiles, *periods))
+
+
+FILES = (SETTINGS, OFFICE_DATABASE, REVISION, DOCUMENTS, FOLDER)
+
+
+def _file_signature(path: Path) -> tuple[int, int, int] | None:
+    try:
+        status = path.stat()
+    except FileNotFoundError:
+        return None
+    return status.st_ino, status.st_size, status.st_mtime_ns

@@ -1,0 +1,1 @@
+"""The demo village, and guests who take a role in it or in a simulation."""

@@ -1,0 +1,103 @@
+"""Error responses: pages for people, and JSON for the API."""
+
+from __future__ import annotations
+
+from typing import Any
+from urllib.parse import urlencode, urlsplit
+
+import structlog
+from litestar import MediaType, Response
+from litestar.exceptions import HTTPException, NotAuthorizedException
+from litestar.response import Redirect
+
+from gridpact.apps.web.addresses import own_path
+from gridpact.apps.web.api.problems import input_problems, request_problems
+from gridpact.apps.web.data.jobs import PageError
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+API = "/api/"
+STARTING = 503
+_FAILED = Message("That did not work")
+_EXPLANATIONS = {
+    403: Message("Your account cannot open this page."),
+    404: Message("This page does not exist, or has expired."),
+    413: Message("The form or file is too large."),
+}
+_UNREADABLE_REQUEST = Message("The request could not be read. Reload the page and try again.")
+_log = structlog.get_logger(__name__)
+
+
+def render_error(
+    request: WebRequest,
+    text: Message,
+    status: int,
+    problems: list[Problem] | None = None,
+    title: Message = _FAILED,
+) -> Response[str]:
+    """Render an error page, with a link to the page from which the request came."""
+    referrer = urlsplit(request.headers.get("referer", ""))._replace(scheme="", netloc="")
+    is_starting = status == STARTING
+    return render(
+        request,
+        "error.html",
+        status=status,
+        title=title,
+        text=text,
+        tone="wait" if is_starting else "bad",
+        problems=problems or [],
+        back="" if is_starting else own_path(referrer.geturl()),
+    )
+
+
+def list_problems(request: WebRequest, error: Exception) -> list[Problem]:
+    """Return the reasons why an operation failed."""
+    if isinstance(error, PageError):
+        return [Problem("", get_context(request).words(error.key, *error.values))]
+    if isinstance(error, InputError):
+        return list(error.problems)
+    return [Problem("", line) for line in str(error).splitlines()]
+
+
+def explain_http_error(request: WebRequest, error: HTTPException) -> Response[Any]:
+    """Render an HTTP error, or send a visitor to the sign-in page."""
+    status = error.status_code
+    if request.url.path.startswith(API):
+        return Response(request_problems(error), status_code=status, headers=error.headers)
+    if isinstance(error, NotAuthorizedException):
+        query = urlencode({"back": request.url.path}, safe="/")
+        return Redirect(f"/sign-in?{query}", status_code=303)
+    if status == STARTING:
+        text = Message("This page reloads by itself in a few seconds.")
+        response = render_error(request, text, status, title=Message("The market is starting"))
+        response.headers["refresh"] = "1"
+        return response
+    return render_error(request, _EXPLANATIONS.get(status, _UNREADABLE_REQUEST), status)
+
+
+def explain_rejection(request: WebRequest, error: Exception) -> Response[Any]:
+    """Show the office why its request was rejected."""
+    text = Message("Nothing was changed.")
+    return render_error(request, text, 422, list_problems(request, error))
+
+
+def explain_input_error(request: WebRequest, error: InputError) -> Response[Any]:
+    """Render an InputError, listing all problems for API routes.
+
+    Pages handle invalid user input themselves, so on a page this error means that a file on the
+    server is unreadable. Its details may name other members, and go only to the log.
+    """
+    if request.url.path.startswith(API):
+        return Response(input_problems(error), status_code=422)
+    _log.error("cannot read the data of a page", path=request.url.path, reason=str(error))
+    text = Message("The community's files could not be read. Please tell the office.")
+    return render_error(request, text, 500)
+
+
+def explain_bug(request: WebRequest, error: Exception) -> Response[Any]:
+    """Log an unexpected exception and respond with status 500, without details."""
+    _log.error("request failed", path=request.url.path, exc_info=error)
+    text = "The server could not complete this request. Its log has the details."
+    return Response(text, status_code=500, media_type=MediaType.TEXT)

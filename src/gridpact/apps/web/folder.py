@@ -1,0 +1,58 @@
+"""The market folder behind a site, and the sections that it can fill."""
+
+from __future__ import annotations
+
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from datetime import UTC, datetime, tzinfo
+from pathlib import Path
+
+from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.data.ledger import LedgerSource
+from gridpact.apps.web.data.simulation import SimulationSource
+from gridpact.community.office import LEDGER
+from gridpact.energy.tables.calendar import parse_zone
+from gridpact.ledger.rules.terms import get_terms
+from gridpact.operations.overdue import read_market_time_s
+from gridpact.operations.view import StoreView, read_ledger
+
+
+@dataclass(frozen=True, slots=True)
+class MarketFolder:
+    """A folder with a ledger: a community, a validator or a running simulation."""
+
+    path: Path
+    node: LedgerSource | None = None
+    """Connection to the node that runs the ledger; None if members share or are simulated."""
+    community: Community | None = None
+    """The office's records; None if the folder has no office."""
+    simulation: SimulationSource | None = None
+    """The scenario that trades in this process, if any."""
+    is_demo: bool = False
+    """Whether the members are invented, so that guests may see and act as any of them."""
+
+    @property
+    def has_market(self) -> bool:
+        """Whether a market runs on the ledger, as opposed to an office that shares by a key."""
+        return self.node is not None or self.simulation is not None
+
+    def read_ledger(self) -> AbstractContextManager[StoreView]:
+        """Open a snapshot of the ledger. Keep it briefly, because a reader blocks checkpoints."""
+        if self.simulation is not None:
+            self.simulation.require_started()
+        return read_ledger(self.path / LEDGER)
+
+    def read_time(self, wall_s: int) -> datetime:
+        """Return the market time in the members' time zone."""
+        if self.simulation is not None:
+            return datetime.fromtimestamp(self.simulation.market.now().time_s, self.simulation.zone)
+        with self.read_ledger() as view:
+            is_rehearsal = view.genesis.rehearsal is not None
+            now_s = read_market_time_s(view) if is_rehearsal else wall_s
+            terms = get_terms(view, view.genesis.markets[0].market, now_s)
+        zone: tzinfo = UTC
+        if terms is not None:
+            zone = parse_zone(terms.time_zone)
+        elif self.community is not None:
+            zone = self.community.read().office.settings.zone
+        return datetime.fromtimestamp(now_s, zone)

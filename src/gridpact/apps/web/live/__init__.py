@@ -1,1 +1,0 @@
-"""Pages of a live market simulation."""

@@ -1,0 +1,1 @@
+"""The public page of the market or the community."""

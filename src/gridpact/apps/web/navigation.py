@@ -1,0 +1,59 @@
+"""Navigation links, which depend on the user's role and on what the folder contains."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.request_context import RequestContext
+from gridpact.core.text.translation import Message
+
+
+class Link(NamedTuple):
+    """An entry of the main navigation."""
+
+    path: str
+    label: Message
+    icon: str
+
+
+_ENERGY = Link("/me", Message("Energy", context="navigation"), "bolt")
+_INVOICES = Link("/me/invoices", Message("Bills", context="navigation"), "invoice")
+_ACCOUNT = Link("/account", Message("Account", context="navigation"), "person")
+_MARKET = Link("/", Message("Market", context="navigation"), "exchange")
+_COMMUNITY = Link("/", Message("Community", context="navigation"), "sun")
+_NETWORK = Link("/network", Message("Network", context="navigation"), "network")
+_AUDIT = Link("/record", Message("Audit", context="navigation"), "shield")
+_JOIN = Link("/apply", Message("Become a member", context="navigation"), "plus")
+_SETTINGS = Link("/office/settings", Message("Settings", context="navigation"), "settings")
+_OFFICE = (
+    Link("/office", Message("Overview", context="navigation"), "home"),
+    Link("/office/members", Message("Members", context="navigation"), "people"),
+    Link("/office/readings", Message("Readings", context="navigation"), "meter"),
+    Link("/office/closing", Message("Billing", context="navigation"), "invoice"),
+    Link("/office/payments", Message("Payments", context="navigation"), "bank"),
+    Link("/office/reports", Message("Reports", context="navigation"), "chart"),
+)
+
+
+def list_links(context: RequestContext) -> list[Link]:
+    """Return the main navigation of the current user."""
+    folder = context.folder
+    home, has_office = _MARKET if folder.has_market else _COMMUNITY, folder.community is not None
+    if context.role is Role.MEMBER:
+        return [_ENERGY, home, _INVOICES, _ACCOUNT]
+    if context.role is Role.OPERATOR and has_office:
+        return [*_OFFICE, home, _NETWORK, _SETTINGS]
+    if context.role is not None:
+        return [home, _NETWORK, _AUDIT]
+    return [home, _NETWORK, _JOIN] if has_office else [home, _NETWORK]
+
+
+def find_current(links: list[Link], path: str) -> str:
+    """Return the path of the link whose section contains a page; empty if there is none.
+
+    >>> find_current(list(_OFFICE), "/office/members/m7"), find_current([_MARKET], "/sign-in")
+    ('/office/members', '')
+    """
+    sections = (link.path for link in links if f"{path}/".startswith(f"{link.path}/"))
+    return max(sections, key=len, default="/" if path == "/" else "")

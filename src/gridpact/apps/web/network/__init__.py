@@ -1,0 +1,1 @@
+"""Validators, blocks, transactions and the audit."""

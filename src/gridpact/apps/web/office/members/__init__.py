@@ -1,0 +1,1 @@
+"""Members, applications and invitations."""

@@ -1,0 +1,1 @@
+"""Open amounts, bank files, statements and reminders."""

@@ -1,0 +1,55 @@
+"""Page that shows a job's progress and then its result."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from litestar import Response, get
+from litestar.params import FromQuery
+from litestar.response import Redirect
+
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.errors import list_problems
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.core.errors import Problem
+from gridpact.core.text.translation import Message
+
+PATH = "/office/job"
+FIRST_S, LATER_S = 1.0, 4.0
+"""Seconds that the first and each later request wait for the job to finish.
+
+The first wait is short because most jobs finish within it. Later waits are longer so that reloads
+do not keep interrupting screen readers.
+"""
+_BUG = Message("An unexpected error occurred. The server's log has the details.")
+
+
+def to_job() -> Redirect:
+    """Redirect to the progress page of the latest job."""
+    return Redirect(PATH, status_code=303)
+
+
+@get("/job", sync_to_thread=True)
+def show_job(request: WebRequest, later: FromQuery[bool] = False) -> Response[Any]:
+    """Show the progress of the latest job, then its warnings or errors, or return with a toast."""
+    job = get_context(request).community.jobs.latest
+    if job is None:
+        return redirect(request, "/office")
+    has_ended, next_path = job.ended.wait(LATER_S if later else FIRST_S), job.back
+    if has_ended and isinstance(job.result, JobResult):
+        next_path = job.result.path or job.back
+        if not job.result.warnings:
+            return redirect(request, next_path, job.result.summary, job.result.undo)
+    problems = [Problem("", _BUG)] if job.error is None else list_problems(request, job.error)
+    response = render(
+        request,
+        "office/job.html",
+        job=job,
+        has_ended=has_ended,
+        next_path=next_path,
+        problems=problems,
+    )
+    if not has_ended:
+        response.headers["refresh"] = f"1; url={PATH}?later=true"
+    return response

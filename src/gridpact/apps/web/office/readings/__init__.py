@@ -1,0 +1,1 @@
+"""Meter readings: completeness, uploads and the inbox."""

@@ -1,0 +1,78 @@
+"""Responses of pages: rendered templates, redirects with a confirmation, and downloads."""
+
+from __future__ import annotations
+
+from urllib.parse import quote
+
+from litestar import MediaType, Response
+from litestar.datastructures import Cookie
+from litestar.response import Redirect
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.navigation import find_current, list_links
+from gridpact.apps.web.request_context import TOAST, WebRequest, get_context
+from gridpact.apps.web.templating import build_environment
+from gridpact.apps.web.toasts import Toast
+from gridpact.core.text.translation import Message
+
+TOAST_S = 60
+_LAYOUTS = {None: "public", Role.MEMBER: "member", Role.OPERATOR: "office", Role.AUDITOR: "office"}
+
+
+def render(
+    request: WebRequest, template: str, /, *, status: int = 200, **values: object
+) -> Response[str]:
+    """Render a page.
+
+    Besides `values`, the template receives the request's `context`, its `site` and `folder`, and
+    the name of the `layout` for the user's role.
+    """
+    context = get_context(request)
+    links = list_links(context)
+    # A page's own periodic refresh must not use up a confirmation that is meant for another tab.
+    is_refresh = "x-refresh" in request.headers
+    query = request.url.query
+    page = build_environment(context.words).get_template(template)
+    text = page.render(
+        context=context,
+        site=context.site,
+        folder=context.folder,
+        layout=f"layouts/{_LAYOUTS[context.role]}.html",
+        links=links,
+        current_section=find_current(links, context.path),
+        # After a rejected form, the page's own address may only accept POST.
+        own_address=f"{context.path}?{query}".rstrip("?") if request.method == "GET" else "",
+        toast=None if is_refresh else context.site.toasts.pop(request.cookies.get(TOAST, "")),
+        **values,
+    )
+    return Response(text, media_type=MediaType.HTML, status_code=status)
+
+
+def redirect(
+    request: WebRequest, path: str, confirmation: Message | None = None, undo: str = ""
+) -> Redirect:
+    """Redirect after a form, and confirm its result in a toast on the next page.
+
+    Args:
+        undo: path to which the toast's Undo button posts.
+    """
+    cookies = []
+    if confirmation is not None:
+        context = get_context(request)
+        key = context.site.toasts.add(Toast(context.translator.render(confirmation), undo))
+        cookies.append(make_cookie(request, TOAST, key, TOAST_S))
+    return Redirect(path, cookies=cookies, status_code=303)
+
+
+def download(data: bytes, name: str, media_type: str, *, inline: bool = False) -> Response[bytes]:
+    """Send a file. Its name is percent-encoded, so it may contain any text."""
+    disposition = f"{'inline' if inline else 'attachment'}; filename*=UTF-8''{quote(name, safe='')}"
+    return Response(data, media_type=media_type, headers={"content-disposition": disposition})
+
+
+def make_cookie(request: WebRequest, name: str, value: str, seconds: int) -> Cookie:
+    """Return a cookie that scripts cannot read and cross-site forms do not send."""
+    secure = request.url.scheme == "https"
+    return Cookie(
+        name, value=value, max_age=seconds, httponly=True, samesite="lax", secure=secure, path="/"
+    )

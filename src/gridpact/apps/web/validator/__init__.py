@@ -1,1 +1,0 @@
-"""Pages and HTTP API for a validator that runs in another process."""

@@ -1,0 +1,55 @@
+"""Invitations to a validator's site, for members of its ledger and for auditors."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.data.ledger_reader import reading
+from gridpact.apps.web.invitations import invite as invite_person
+from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.model import Party
+from gridpact.core.model import Role as PartyRole
+from gridpact.ledger.rules.keys import party_key
+from gridpact.node.devnet import LEDGER
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.apps.web.accounts import Accounts
+
+
+def invite(accounts: Accounts, home: Path, name: str, role: Role, now_s: int) -> tuple[str, str]:
+    """Invite a person and return the sign-in name and the invitation path.
+
+    Args:
+        accounts: the site's account store.
+        home: the validator's folder.
+        name: sign-in name: a member's ledger id, or an auditor's e-mail address, which cannot
+            collide with an id.
+        role: role of the account.
+        now_s: current time in Unix seconds.
+
+    Raises:
+        InputError: the member id is unknown, the auditor's name is not an e-mail address, or the
+            site has no pages for the role.
+    """
+    if role is Role.OPERATOR:
+        text = "'office' has pages in communities only; give member or auditor"
+        raise InputError([Problem("--role", text)])
+    if role is Role.AUDITOR:
+        if "@" not in name:
+            text = f"{name!r} is no e-mail address; auditors sign in with theirs"
+            raise InputError([Problem("NAME", text)])
+        return invite_person(accounts, [], name, role, now_s)
+    with reading(home / LEDGER) as ledger:
+        parties = ledger.beginning(Party, party_key(""))
+    members = [
+        key.removeprefix(party_key(""))
+        for key, party in parties.items()
+        if party.roles & PartyRole.MEMBER
+    ]
+    if name not in members:
+        text = f"no member on this ledger has the id {name!r}{closest(name, members)}"
+        raise InputError([Problem("NAME", text)])
+    return name, f"/invitation/{accounts.invite(name, role, name, now_s)}"
