@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
+from gridpact.community.demo_guard import require_real
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.directory import seal_for_office
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
@@ -66,6 +67,7 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
     """
     if not (folder / SETTINGS).is_file():
         raise InputError([Problem(str(folder), f"has no {SETTINGS}; name a community's folder")])
+    require_real(folder)
     if target.resolve().is_relative_to(folder.resolve()):
         raise InputError([Problem(str(target), "is in the community's folder; choose another")])
     place = target / f"{folder.resolve().name}-{now.strftime(NAME)}"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -98,7 +97,12 @@ def serve(
         _announce(site, place)
         serve_site(site, place)
         return
-    _serve_market(what, speed, begin, place)
+    if what is not None:
+        _serve_scenario(what, speed, begin, place)
+        return
+    from gridpact.apps.demo.server import serve_demo
+
+    serve_demo(place, speed, begin, typer.echo)
 
 
 def _announce(site: Site, place: Place) -> None:
@@ -143,19 +147,16 @@ def _serve_node(
         serve_site(replace(site, parts=[*site.parts, health_route(service)]), place)
 
 
-def _serve_market(file: Path | None, speed: int, begin: int, place: Place) -> None:
-    """Serve a live market for a scenario file, or for the built-in demo without one."""
+def _serve_scenario(file: Path, speed: int, begin: int, place: Place) -> None:
+    """Serve a live market for a scenario file."""
     from functools import partial
 
     from gridpact.apps.web.demo.scenario_site import live_site
     from gridpact.apps.web.server import serve as serve_site
     from gridpact.simulation.live import RunningClock
-    from gridpact.simulation.live.demo import demo_scenario
     from gridpact.simulation.scenario import load_scenario
 
-    with TemporaryDirectory() as aside:
-        scenario = demo_scenario() if file is None else load_scenario(file)
-        folder = Path(aside) if file is None else file.with_suffix(".live")
-        site = live_site(folder, scenario, partial(RunningClock, speed=speed), begin)
-        typer.echo(f"{site.name} trades: {place.address}")
-        serve_site(site, place)
+    clock_at = partial(RunningClock, speed=speed)
+    site = live_site(file.with_suffix(".live"), load_scenario(file), clock_at, begin)
+    typer.echo(f"{site.name} trades: {place.address}")
+    serve_site(site, place)

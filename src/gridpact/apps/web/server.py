@@ -5,11 +5,14 @@ from __future__ import annotations
 import errno
 import os
 import socket
+import sys
 from dataclasses import dataclass
+from threading import Timer
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 import uvicorn
+from uvicorn.main import STARTUP_FAILURE
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.addresses import LOCAL, is_local
@@ -99,9 +102,9 @@ def first_invitation(site: Site) -> str:
     return f"/invitation/{token}"
 
 
-def serve(site: Site, place: Place) -> None:
-    """Serve until the process is told to stop."""
-    uvicorn.run(
+def serve(site: Site, place: Place, lifetime_s: float | None = None) -> bool:
+    """Serve until the process is told to stop, or for a time; return whether that time ran out."""
+    config = uvicorn.Config(
         make_app(site, place.hosts, "" if is_local(place.address) else place.address),
         host=place.host,
         port=place.port,
@@ -112,3 +115,17 @@ def serve(site: Site, place: Place) -> None:
         ssl_certfile=place.certificate,
         ssl_keyfile=place.key,
     )
+    server = uvicorn.Server(config)
+    timer = Timer(lifetime_s or 0, setattr, (server, "should_exit", True))
+    if lifetime_s is not None:
+        timer.start()
+    try:
+        server.run()
+    except KeyboardInterrupt:
+        return False
+    finally:
+        has_expired = timer.finished.is_set()
+        timer.cancel()
+    if not server.started:
+        sys.exit(STARTUP_FAILURE)
+    return has_expired

@@ -47,5 +47,7 @@ class Site:
     toasts: ToastStore = field(default_factory=ToastStore)
     currency: str = "EUR"
     is_rehearsal: bool = False
+    is_preparing: Callable[[], bool] = bool
+    """Returns whether a demo is still entering its past months."""
     count_tasks: Callable[[], Mapping[str, int]] = dict
     """Returns the number of the office's open tasks by section path, without waiting."""

@@ -31,6 +31,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 from msgspec import UNSET
 
+from gridpact.community.demo_guard import require_real
 from gridpact.community.invoicing.labels import REHEARSAL, format_title, mark_rehearsal
 from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.json_lists import read_list, write_list
@@ -232,6 +233,7 @@ def send_text(
 
 def _sender_of(office: Office) -> re.Match[str]:
     """Return the sender's local part and domain, after checking the mail settings."""
+    require_real(office.folder)
     mail = office.settings.mail
     sender = _ADDRESS.fullmatch(mail.sender or office.settings.sender.email)
     if not mail.server or sender is None:

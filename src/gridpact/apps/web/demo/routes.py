@@ -2,32 +2,57 @@
 
 from __future__ import annotations
 
+from itertools import groupby
+from secrets import token_hex
 from typing import Any
 
 from litestar import Response, get, post
+from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.demo.village import read_registers_wh
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.api.problems import refusal
 from gridpact.apps.web.auth import signed_in
+from gridpact.apps.web.demo.homes import Home, list_homes
 from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
-from gridpact.simulation.live import LiveMarket, MeterRegisters
+from gridpact.simulation.live import MeterRegisters
+
+_ROLES = {"office": Role.OPERATOR, "auditor": Role.AUDITOR}
 
 
 def build_demo_parts(folder: MarketFolder) -> list[Part]:
     """Return the guests' routes; a real market has none."""
-    return [Part([take_over, read_meter])] if folder.is_demo else []
+    return [Part([show_roles, take_role, take_over, read_meter])] if folder.is_demo else []
 
 
-@post("/homes/{name:str}")
-async def take_over(request: WebRequest, name: FromPath[str]) -> Response[Any]:
+@get("/demo", sync_to_thread=True)
+def show_roles(request: WebRequest) -> Response[Any]:
+    """Offer the roles and the homes that a guest can take."""
+    homes = list_homes(get_context(request).folder)
+    streets = [(street, list(group)) for street, group in groupby(homes, lambda home: home.street)]
+    seller = next((home for home in homes if home.has_solar), None)
+    buyer = next((home for home in homes if not home.has_solar), None)
+    return render(request, "demo/roles.html", streets=streets, seller=seller, buyer=buyer)
+
+
+@post("/demo/{role:str}", sync_to_thread=True)
+def take_role(request: WebRequest, role: FromPath[str]) -> Response[Any]:
+    """Sign a guest in as the office or as an auditor."""
+    if role not in _ROLES or (role == "office" and get_context(request).folder.community is None):
+        raise NotFoundException
+    return _sign_in(request, role, _ROLES[role], "")
+
+
+@post("/homes/{name:str}", sync_to_thread=True)
+def take_over(request: WebRequest, name: FromPath[str]) -> Response[Any]:
     """Sign a guest in as one of the simulated households."""
-    _find_market(request, name)
-    account = get_context(request).site.accounts.guest(name, Role.MEMBER, name)
-    return signed_in(request, account, "")
+    home = _find_home(request, name)
+    return _sign_in(request, home.label, Role.MEMBER, home.member)
 
 
 @get(
@@ -37,11 +62,26 @@ async def take_over(request: WebRequest, name: FromPath[str]) -> Response[Any]:
 )
 async def read_meter(request: WebRequest, name: FromPath[str]) -> MeterRegisters:
     """Show what a simulated home's meter shows, for a program that plays its device."""
-    return _find_market(request, name).registers(name)
+    context = get_context(request)
+    if (simulation := context.folder.simulation) is not None:
+        # A live market belongs to the event loop.
+        return simulation.market.registers(_find_home(request, name).member)
+
+    def read_registers() -> MeterRegisters:
+        home, now_s = _find_home(request, name), int(context.now.timestamp())
+        return MeterRegisters(now_s, *read_registers_wh(home.profile, now_s))
+
+    return await sync_to_thread(read_registers)
 
 
-def _find_market(request: WebRequest, member: str) -> LiveMarket:
-    simulation = get_context(request).folder.simulation
-    if simulation is None or member not in simulation.market.members:
-        raise NotFoundException
-    return simulation.market
+def _find_home(request: WebRequest, name: str) -> Home:
+    for home in list_homes(get_context(request).folder):
+        if name in {home.member, home.profile}:
+            return home
+    raise NotFoundException
+
+
+def _sign_in(request: WebRequest, name: str, role: Role, member: str) -> Response[Any]:
+    # Each guest has an account of its own, so that one who sets a password locks nobody out.
+    accounts = get_context(request).site.accounts
+    return signed_in(request, accounts.guest(f"{name} (guest {token_hex(3)})", role, member), "")

@@ -1,0 +1,40 @@
+"""The demo's background processes, which `processes.run_village` starts."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import sys
+from pathlib import Path
+from threading import Thread
+
+import structlog
+
+
+def _exit_with_parent() -> None:
+    os.read(sys.stdin.fileno(), 1)  # returns when the parent closes the pipe, or dies
+    os._exit(0)  # the folder is thrown away, so nothing has to be finished
+
+
+def _run(part: str, folder: str, *numbers: str) -> None:
+    structlog.configure(
+        wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING),
+        logger_factory=structlog.WriteLoggerFactory(file=sys.stderr),
+    )
+    Thread(target=_exit_with_parent, daemon=True).start()
+    if part == "market":
+        from gridpact.apps.demo.founding import found_village
+
+        service = found_village(Path(folder), *map(int, numbers))
+        print("founded", flush=True)  # noqa: T201 - read by the parent
+        asyncio.run(service.run_forever())
+    else:
+        from gridpact.apps.demo.history import write_history
+
+        os.nice(10)  # the market and the pages come first
+        write_history(Path(folder))
+
+
+if __name__ == "__main__":
+    _run(*sys.argv[1:])

@@ -1,0 +1,206 @@
+"""The founding of the demo's community, up to the moment at which its clock takes over."""
+
+from __future__ import annotations
+
+import asyncio
+import csv
+import time
+from contextlib import AsyncExitStack, nullcontext
+from datetime import timedelta
+from functools import partial
+from random import Random
+from typing import TYPE_CHECKING
+
+from stdnum import iban
+
+from gridpact.apps.demo.meters import (
+    SimulatedMeters,
+    derive_meter_seed,
+    measure_days,
+)
+from gridpact.apps.demo.village import (
+    FIRST_DAY,
+    POST_CODE,
+    SEED,
+    TOWN,
+    TRADING_DAY,
+    ZONE,
+    list_households,
+)
+from gridpact.community.agents import office_agents, read_instructions, send_instructions
+from gridpact.community.demo_guard import DEMO
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.registration import apply_update, update_of
+from gridpact.community.office import KEY, LEDGER, Office
+from gridpact.community.readings.updates import plan_reports
+from gridpact.community.trading.creation import Founding, create_trading_community
+from gridpact.community.trading.meters import plan_meter_key
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.energy.tables.calendar import midnight_s
+from gridpact.ledger.rules.genesis import Rehearsal
+from gridpact.node.duty_key import open_duty_author
+from gridpact.node.engine.embedded import EmbeddedEngine
+from gridpact.node.rpc import LocalApi, door_path
+from gridpact.node.rpc.server import build_status
+from gridpact.node.signer.keyfile import unlock
+from gridpact.node.storage.store import LedgerStore
+from gridpact.operations.clocks import SteppedClock
+from gridpact.operations.loop import Loop
+from gridpact.operations.roles import assign_duties
+from gridpact.operations.service import NodeService
+from gridpact.operations.view import StateView
+from gridpact.simulation.scenario import simbench
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.apps.demo.village import Household
+    from gridpact.node.signer.keyfile import SigningKey
+
+NAME = "Sonnfeld Energie"
+GRID_G_PER_KWH = 363
+"""Carbon of the German mix in 2024, by the Umweltbundesamt."""
+FOUNDING_S = 8
+"""Real time that founding usually takes. The clock shows the hour of `begin` after it."""
+TRADED_HOURS = 3
+"""Hours before the beginning that are traded at once. Earlier slots lapse, and are shared."""
+FORECAST_DAYS = 2
+"""Days of readings from which the agents forecast the first day."""
+_OPENING_HOURS = 2
+_TERMS = {"readings": "devices", "opening": f"{_OPENING_HOURS}h", "wait": "1h"}
+"""A day is forecast and made final at night, when the work delays no visitor's trade."""
+
+
+def build_iban(account: int) -> str:
+    """Return a valid IBAN at a bank code that no German bank has."""
+    return f"DE{iban.calc_check_digits(f'DE0099999999{account:010}')}99999999{account:010}"
+
+
+_SETTINGS = f"""\
+name = "{NAME}"
+country = "DE"
+time_zone = "{ZONE.key}"
+language = "en"
+market = "auction"
+sharing_from = {FIRST_DAY}
+netting = true
+grid_co2_g_per_kwh = {GRID_G_PER_KWH}
+
+[prices]
+fee_per_month = 1.5
+
+[sender]
+street = "Kirchgasse 1"
+post_code = "{POST_CODE}"
+town = "{TOWN}"
+tax_number = "000/000/00000"
+iban = "{build_iban(1000)}"
+creditor_id = "DE98ZZZ09999999999"
+email = "office@sonnfeld.example"
+"""
+
+
+class _FoundingEngine(EmbeddedEngine):
+    """An engine whose blocks carry an earlier time than the rehearsal's clock."""
+
+    time_s = 0
+
+    def read_time_s(self) -> int:
+        return self.time_s
+
+
+def found_village(folder: Path, speed: int, begin_hour: int) -> NodeService:
+    """Create the community and trade its first hours; return the node that continues from there.
+
+    Args:
+        speed: market seconds per second, or 0 for a stepped clock.
+    """
+    day_s = midnight_s(TRADING_DAY, ZONE)
+    begin_s = day_s + begin_hour * SECONDS_PER_HOUR
+    opening_s = max(day_s - SECONDS_PER_HOUR, begin_s - TRADED_HOURS * SECONDS_PER_HOUR)
+    founding = Founding(
+        mechanism="auction",
+        first_day=TRADING_DAY,
+        terms=_TERMS,
+        rehearsal_speed=speed,
+        rehearsal_clock=_set_clock(opening_s, begin_s, speed),
+        grid_g_per_kwh=GRID_G_PER_KWH,
+        grid=simbench.REFERENCE,
+    )
+    create_trading_community(folder, _SETTINGS, founding, None, lambda new: (new / DEMO).touch())
+    return asyncio.run(_start_trading(folder, opening_s, begin_s))
+
+
+def _set_clock(opening_s: int, begin_s: int, speed: int) -> Rehearsal:
+    """Return a clock that is dated back, so that the hours before `begin_s` are part of it."""
+    if not speed:
+        return Rehearsal(opening_s, int(time.time()), 0)
+    lead_s = (begin_s - opening_s) // speed + 1
+    return Rehearsal(begin_s - lead_s * speed, int(time.time()) + FOUNDING_S - lead_s, speed)
+
+
+async def _start_trading(folder: Path, opening_s: int, begin_s: int) -> NodeService:
+    key = unlock(folder / KEY)
+    async with AsyncExitStack() as stack:
+        engine = await _FoundingEngine.start(LedgerStore.open(folder / LEDGER))
+        stack.push_async_callback(engine.close)
+        engine.time_s = opening_s
+        genesis, state = engine.application.genesis, engine.application.state
+        operator = open_duty_author(folder, state.entries)
+        # The office writes through this socket, or its blocks would carry the rehearsal's time.
+        server = LocalApi(engine, partial(build_status, engine, operator.party))
+        stack.push_async_callback(server.close)
+        await server.start(door_path(folder))
+        await asyncio.to_thread(_admit_households, folder, key)
+        agents, duties = office_agents(folder, key), assign_duties(folder, genesis, operator)
+        clock = SteppedClock(opening_s, partial(setattr, engine, "time_s"))
+        read = partial(nullcontext, StateView(genesis, state))
+        await Loop(engine, read, clock, agents, lambda _: duties, strict=True).run(begin_s)
+        # The meters join last, because one report of all slots is faster than one for each.
+        meters = SimulatedMeters(folder, genesis.markets[0], key, operator)
+        await Loop(engine, read, clock, meters, lambda _: duties, strict=True).run(begin_s)
+    return NodeService(folder, agents, meters)
+
+
+def _admit_households(folder: Path, key: SigningKey) -> None:
+    """Register the members with their meters, price limits and latest readings."""
+    office, table = Office.open(folder), folder / "members.csv"
+    rows = list(map(_describe_household, list_households()))
+    with table.open("w", encoding="utf-8", newline="") as file:
+        writer = csv.DictWriter(file, rows[0])
+        writer.writeheader()
+        writer.writerows(rows)
+    apply_update(office, update_of(office, table), key)
+    table.unlink()
+    people = read_people(folder)
+    days = [TRADING_DAY - timedelta(days=age + 1) for age in range(FORECAST_DAYS)]
+    tasks = [plan_meter_key(office, person, derive_meter_seed(person.id, key)) for person in people]
+    office.write([*tasks, *plan_reports(measure_days(office, days))], key)
+    rng = Random(SEED)
+    limits = [(person, read_instructions(office, person) | _draw_limits(rng)) for person in people]
+    send_instructions(office, limits, key)
+
+
+def _draw_limits(rng: Random) -> dict[str, float]:
+    return {"buy_below": rng.randint(28, 54) / 2, "sell_above": rng.randint(18, 36) / 2}
+
+
+def _describe_household(household: Household) -> dict[str, object]:
+    """Return a household's row of the member table."""
+    plant, has_mandate = household.plant, household.number % 3 > 0
+    return {
+        "member number": household.number,
+        "Name": household.name,
+        "street": household.street,
+        "house number": household.house_number,
+        "postcode": POST_CODE,
+        "town": TOWN,
+        "E-Mail": f"member{household.number}@sonnfeld.example",
+        "consumption point": household.import_point,
+        "generation point": household.export_point if plant else "",
+        "from": FIRST_DAY,
+        "plant kW": plant.nominal_w / 1000 if plant else "",
+        "bus": household.load.bus,
+        "IBAN": build_iban(household.number),
+        "mandate date": FIRST_DAY if has_mandate else "",
+    }

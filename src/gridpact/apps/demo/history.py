@@ -1,0 +1,73 @@
+"""The village's past: shared days, invoices and payments, entered after the market has started."""
+
+from __future__ import annotations
+
+import csv
+from datetime import date, timedelta
+from pathlib import Path
+from random import Random
+from typing import TYPE_CHECKING
+
+from gridpact.apps.demo.founding import build_iban
+from gridpact.apps.demo.meters import measure_days
+from gridpact.apps.demo.village import SEED, TRADING_DAY
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import KEY, Office, alone
+from gridpact.community.payments.balances import dues
+from gridpact.community.payments.bookings import book
+from gridpact.community.periods.close import close
+from gridpact.community.readings.settlement import settling
+from gridpact.community.readings.updates import plan_reports
+from gridpact.energy.tables.calendar import days_between
+from gridpact.node.signer.keyfile import unlock
+
+if TYPE_CHECKING:
+    from gridpact.node.signer.keyfile import SigningKey
+
+INVOICED = ("2026-03", "2026-04")
+"""May is left for a guest in the office to bill."""
+LATE_PAYERS = 3
+
+
+def write_history(folder: Path) -> None:
+    """Settle the days before trading began, and invoice and collect the first months."""
+    key = unlock(folder / KEY)
+    with alone(folder):
+        office = Office.open(folder)
+        for period in (*INVOICED, "2026-05", "2026-06"):
+            first, last = office.settings.days_of(period)
+            _share_days(office, first, min(last, TRADING_DAY - timedelta(days=1)), key)
+        for period in INVOICED:
+            issue_date = office.settings.days_of(period)[1] + timedelta(days=4)
+            close(office, period, key, issue_date)
+            _collect(office, issue_date, key, is_last=period == INVOICED[-1])
+
+
+def _share_days(office: Office, first: date, last: date, key: SigningKey) -> None:
+    days = days_between(first, last)
+    energies = measure_days(office, days)
+    settlement = settling(office, read_people(office.folder), days, energies)
+    office.write([*plan_reports(energies), *settlement.tasks], key)
+
+
+def _collect(office: Office, issue_date: date, key: SigningKey, *, is_last: bool) -> None:
+    """Book the bank statement of a period. The last one leaves the office some work."""
+    items, rng = [due.item for due in dues(office)], Random(SEED)
+    rows = []
+    if is_last:
+        by_transfer = [item for item in items if item.open_cents > 0 and item.mandate is None]
+        *late, careless = rng.sample(by_transfer, LATE_PAYERS + 1)
+        items = [item for item in items if item not in (*late, careless)]
+        # One member rounds the amount up, pays from another account and forgets the reference.
+        cents = (careless.open_cents // 100 + 1) * 100
+        rows.append((careless.due, cents, careless.member.name, build_iban(2000), "Electricity"))
+    for item in items:
+        day = issue_date + timedelta(days=rng.randint(2, office.settings.due_days))
+        rows.append((day, item.open_cents, item.member.name, item.member.iban, item.reference))
+    statement = office.folder / f"statement-{issue_date:%Y-%m}.csv"
+    with statement.open("w", encoding="utf-8", newline="") as file:
+        writer = csv.writer(file)
+        writer.writerow(("booking date", "amount", "name", "counterparty iban", "reference"))
+        writer.writerows((day, f"{cents / 100:.2f}", *rest) for day, cents, *rest in sorted(rows))
+    book(office, [statement], key, TRADING_DAY)
+    statement.unlink()

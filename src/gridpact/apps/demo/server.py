@@ -1,0 +1,53 @@
+"""`gridpact serve --demo`: the ordinary site over a village that is founded anew now and then."""
+
+from __future__ import annotations
+
+import signal
+import sys
+from dataclasses import replace
+from functools import partial
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+from gridpact.apps.demo.processes import run_village
+from gridpact.core.units import SECONDS_PER_DAY
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gridpact.apps.demo.processes import Village
+    from gridpact.apps.web.server import Place
+    from gridpact.apps.web.site import Site
+
+LIFETIME_DAYS = 10
+"""Market days after which the village starts again, which bounds its disk and memory."""
+
+
+def serve_demo(place: Place, speed: int, begin_hour: int, echo: Callable[[str], None]) -> None:
+    """Serve villages until the process is told to stop."""
+    from gridpact.apps.web.server import serve
+
+    # By default this signal would end the process without deleting the village's folder.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    import_pages = partial(import_module, "gridpact.apps.web.sites")
+    has_expired = True
+    while has_expired:
+        echo("Founding the village; this takes a few seconds.")
+        with run_village(speed, begin_hour, import_pages) as village:
+            site = open_village_site(village)
+            echo(f"{site.name} trades: {place.address}")
+            has_expired = serve(site, place, LIFETIME_DAYS * SECONDS_PER_DAY / speed)
+            site.accounts.close()
+
+
+def open_village_site(village: Village) -> Site:
+    """Create the site in which guests can be any member, the office or an auditor."""
+    from gridpact.apps.web.health import health_route
+    from gridpact.apps.web.sites import open_site
+    from gridpact.community.office import KEY
+    from gridpact.node.signer.keyfile import unlock
+    from gridpact.operations.service import NodeService
+
+    site = open_site(village.folder, unlock(village.folder / KEY), is_demo=True)
+    parts = [*site.parts, health_route(NodeService(village.folder))]
+    return replace(site, parts=parts, is_preparing=village.is_preparing)

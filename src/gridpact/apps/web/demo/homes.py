@@ -1,0 +1,36 @@
+"""The simulated homes that a guest can take over, in the demo village or in a scenario."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from gridpact.apps.demo.village import match_households
+from gridpact.apps.web.folder import MarketFolder
+
+
+class Home(NamedTuple):
+    """A simulated member."""
+
+    member: str
+    """Id on the ledger."""
+    profile: str
+    """Name of its load in the scenario or the grid model, which `/homes/NAME` also accepts."""
+    street: str
+    """Empty in a scenario, whose members have no address."""
+    label: str
+    has_solar: bool
+
+
+def list_homes(folder: MarketFolder) -> list[Home]:
+    """Return the homes street by street."""
+    if folder.simulation is not None:
+        return [
+            Home(name, name, "", name, bool(member.pv_column))
+            for member in folder.simulation.scenario.members
+            for name in [member.participant_id]
+        ]
+    people = folder.community.read().members if folder.community else []
+    return [
+        Home(person.id, home.load.name, home.street, home.address, home.plant is not None)
+        for person, home in match_households(people)
+    ]

@@ -1,0 +1,17 @@
+"""The mark of a demo's folder, in which anonymous guests act as the office."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+DEMO = "demo"
+"""Name of an empty file in the folder."""
+
+
+def require_real(folder: Path) -> None:
+    """Raise InputError in a demo. Call it before using a host or a path that the office chose."""
+    if (folder / DEMO).exists():
+        raise InputError([Problem("", Message("The demo sends no e-mail and makes no backups."))])
