@@ -99,7 +99,7 @@ def settling(
             elif not (readings.allocated_wh or readings.sold_wh):
                 stated = False
         if missing:
-            if _awaits_files(office, day):
+            if awaits_files(office, day):
                 waiting[day] = list(missing.values())
             continue
         if not office.is_shared(day):
@@ -114,7 +114,7 @@ def settling(
     return Settling(tasks, waiting)
 
 
-def _awaits_files(office: Office, day: date) -> bool:
+def awaits_files(office: Office, day: date) -> bool:
     """Return whether a day is billed, and by the readings in the grid operator's files."""
     if office.is_shared(day):
         return True

@@ -11,12 +11,14 @@ from gridpact.community.periods.issue_log import DOCUMENTS, exclude_forgotten, l
 from gridpact.community.periods.market_days import get_first_day, list_unbilled_days
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.readings.quality import explain_wait_for_final_values
+from gridpact.core.text.translation import DayRange
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from gridpact.apps.web.data.snapshot import Snapshot
     from gridpact.community.database.invoices import ClosedBill
+    from gridpact.community.invoicing import Document
 
 
 class State(StrEnum):
@@ -46,7 +48,22 @@ class Period(NamedTuple):
     first_day: date
     last_day: date
     state: State
-    papers: Sequence[ClosedBill]
+    bills: Sequence[ClosedBill]
+
+    @property
+    def title(self) -> DayRange:
+        """The period as people name it, such as "May 2026"."""
+        return DayRange(self.first_day, self.last_day)
+
+    @property
+    def path(self) -> str:
+        """The address of the period's page."""
+        return f"/office/closing/{self.name}"
+
+    @property
+    def documents(self) -> list[Document]:
+        """The issued documents, in the order of their numbers."""
+        return [document for bill in self.bills for document in bill.documents]
 
 
 def periods_of(snapshot: Snapshot, today: date) -> Iterator[Period]:
@@ -60,8 +77,8 @@ def periods_of(snapshot: Snapshot, today: date) -> Iterator[Period]:
     while firsts and last_day >= min(firsts):
         name = settings.period(last_day)
         first_day, last_day = settings.days_of(name)
-        papers = plans.get(name, [])
-        yield Period(name, first_day, last_day, _find_state(snapshot, name, papers, today), papers)
+        bills = plans.get(name, [])
+        yield Period(name, first_day, last_day, _find_state(snapshot, name, bills, today), bills)
         last_day = first_day - timedelta(days=1)
 
 
@@ -73,21 +90,21 @@ def list_open_days(snapshot: Snapshot, name: str) -> list[date]:
     ]
 
 
-def _find_state(snapshot: Snapshot, name: str, papers: Sequence[ClosedBill], today: date) -> State:
+def _find_state(snapshot: Snapshot, name: str, bills: Sequence[ClosedBill], today: date) -> State:
     office = snapshot.office
-    if papers:
-        folder, remaining = office.folder / DOCUMENTS / name, exclude_forgotten(office, papers)
-        numbers = [paper.number for item in remaining for paper in item.documents]
+    if bills:
+        folder, remaining = office.folder / DOCUMENTS / name, exclude_forgotten(office, bills)
+        numbers = [document.number for bill in remaining for document in bill.documents]
         if any(item.issued_as(name) not in office.entries for item in remaining) or not all(
             (folder / f"{number}.pdf").exists() for number in numbers
         ):
             return State.INTERRUPTED
         members = {item.id for item in snapshot.members}
-        replaces = any(item.member in members for item, _ in list_unreplaced({name: papers}, name))
+        replaces = any(item.member in members for item, _ in list_unreplaced({name: bills}, name))
         return State.REPLACING if replaces else State.ISSUED
     if office.settings.days_of(name)[1] >= today:
         return State.RUNNING
-    if list_open_days(snapshot, name):
-        return State.NOT_FINAL if office.is_trading else State.WAITING
+    if open_days := list_open_days(snapshot, name):
+        return State.WAITING if all(map(office.is_shared, open_days)) else State.NOT_FINAL
     waits = explain_wait_for_final_values(office, snapshot.members, name)
     return State.PROVISIONAL if waits else State.READY

@@ -1,0 +1,73 @@
+"""The billing section's entries of the office's to-do list."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.office.billing.periods import Period, State, periods_of
+from gridpact.apps.web.office.tasks import Task
+from gridpact.community.periods.mail import by_hand, letters_of
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from datetime import datetime
+
+    from gridpact.apps.web.data.snapshot import Snapshot
+
+RECENT = 3
+"""Number of recent periods that are checked for undelivered documents."""
+
+
+def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
+    """List the periods to bill, the oldest first, and the documents to deliver."""
+    periods = list(periods_of(snapshot, now.date())) if snapshot.members else []
+    tasks = [task for period in reversed(periods) if (task := _find_step(period))]
+    if not any(period.state is State.INTERRUPTED for period in periods):
+        for period in [period for period in periods if period.documents][:RECENT]:
+            tasks += _list_deliveries(snapshot, period)
+    return tasks
+
+
+def _find_step(period: Period) -> Task | None:
+    name, preview, issue = period.title, f"{period.path}/preview", Message("Issue invoices")
+    match period.state:
+        case State.READY:
+            title = Message("{period} is ready to bill", period=name)
+            detail = Message("All readings are there. You see a preview first.")
+            return Task(title, detail, issue, preview, "invoice", "ok")
+        case State.REPLACING:
+            title = Message("A cancelled document needs a replacement")
+            detail = Message("Correct the mistake, then bill {period} again.", period=name)
+            return Task(title, detail, issue, preview, "invoice")
+        case State.INTERRUPTED:
+            title = Message("Billing {period} was interrupted", period=name)
+            detail = Message("Continue to write the remaining documents.")
+            return Task(title, detail, Message("Continue"), period.path, "invoice", "bad")
+        case State.PROVISIONAL:
+            title = Message("{period} waits for final readings", period=name)
+            detail = Message("Some of the grid operator's values are provisional.")
+        case State.NOT_FINAL:
+            title = Message("{period} waits for the market", period=name)
+            detail = Message("Some days are not final yet.")
+        case _:
+            return None
+    return Task(title, detail, Message("Show details"), "/office/closing", "clock")
+
+
+def _list_deliveries(snapshot: Snapshot, period: Period) -> Iterator[Task]:
+    letters = letters_of(snapshot.office, period.name)
+    printed = sum(len(letter.documents) for letter in by_hand(snapshot.office, letters))
+    detail = Message("Billing period: {period}", period=period.title)
+    if mailed := sum(len(letter.documents) for letter in letters) - printed:
+        title = Message(
+            "{count} document is not sent yet", "{count} documents are not sent yet", count=mailed
+        )
+        yield Task(title, detail, Message("Send invoices"), period.path, "mail", "ok")
+    if printed:
+        title = Message(
+            "{count} document is to be printed",
+            "{count} documents are to be printed",
+            count=printed,
+        )
+        yield Task(title, detail, Message("Print invoices"), period.path, "invoice", "ok")

@@ -1,0 +1,66 @@
+"""The readings section's entries of the office's to-do list."""
+
+from __future__ import annotations
+
+from datetime import date, datetime, timedelta
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.office.tasks import Task
+from gridpact.community.readings.completeness import assess_days, find_first_day
+from gridpact.community.readings.inbox import list_held
+from gridpact.community.readings.settlement import awaits_files
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.apps.web.data.snapshot import Snapshot
+
+PATH = "/office/readings"
+_UPLOAD = Message("Upload readings")
+
+
+def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
+    """List missing readings, and files that wait in the inbox."""
+    tasks = list(_list_gaps(snapshot, now.date())) if snapshot.members else []
+    if held := list_held(snapshot.office.folder):
+        title = Message(
+            "{count} file waits in the inbox", "{count} files wait in the inbox", count=len(held)
+        )
+        tasks.append(
+            Task(title, held[0].reason.describe(), Message("Check files"), f"{PATH}#inbox", "meter")
+        )
+    return tasks
+
+
+def _list_gaps(snapshot: Snapshot, today: date) -> Iterator[Task]:
+    office = snapshot.office
+    if find_first_day(office) is None:
+        detail = Message("Upload the grid operator's files to start billing.")
+        yield Task(Message("There are no readings yet"), detail, _UPLOAD, f"{PATH}#upload", "meter")
+        return
+    days = assess_days(office, snapshot.members, date.min, today - timedelta(1), today)
+    silent_since = None
+    # The latest days usually lack all readings, because the next file has not come yet.
+    while days and len(days[-1].missing) == days[-1].meter_count:
+        silent_since = days.pop().day
+    if gaps := [coverage for coverage in days if coverage.missing]:
+        count = len({meter for coverage in gaps for meter in coverage.missing})
+        detail = Message(
+            "On {first}", "On {count} days from {first} on", count=len(gaps), first=gaps[0].day
+        )
+        yield Task(
+            Message("{count} meter has gaps", "{count} meters have gaps", count=count),
+            detail,
+            Message("Fill gaps"),
+            f"{PATH}?month={gaps[0].day:%Y-%m}",
+            "meter",
+        )
+    if silent_since is not None and awaits_files(office, silent_since):
+        yield Task(
+            Message("New readings are due"),
+            Message("All readings are missing since {day}.", day=silent_since),
+            _UPLOAD,
+            f"{PATH}#upload",
+            "meter",
+        )
