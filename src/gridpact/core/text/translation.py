@@ -42,7 +42,14 @@ class Energy(NamedTuple):
     energy_wh: int
 
 
-Parameter: TypeAlias = "str | int | Decimal | date | Money | Energy | Message"
+class DayRange(NamedTuple):
+    """A range of days as a message parameter, both included; a whole month is shown by name."""
+
+    first_day: date
+    last_day: date
+
+
+Parameter: TypeAlias = "str | int | Decimal | date | DayRange | Money | Energy | Message"
 """Strings are inserted unchanged. All other values are formatted for the reader's language."""
 
 
@@ -106,6 +113,8 @@ class Translator(Formatter):
                 return self.format_money(value.amount_nano, value.currency)
             case Energy():
                 return self.format_energy(value.energy_wh)
+            case DayRange():
+                return self.format_period(*value)
             case datetime():
                 return f"{self.format_date(value.date())}, {self.format_time(value)}"
             case date():

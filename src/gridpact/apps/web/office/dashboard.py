@@ -9,34 +9,27 @@ from litestar import Request, Response, get
 from litestar.concurrency import sync_to_thread
 
 from gridpact.apps.web.layout import page
-from gridpact.apps.web.office.billing.close import close_button
-from gridpact.apps.web.office.billing.periods import TO_CLOSE, State, periods_of
+from gridpact.apps.web.office.billing import tasks as billing
 from gridpact.apps.web.office.components import button_link, format_count
 from gridpact.apps.web.office.context import now_of, today_of
 from gridpact.apps.web.office.health import health
 from gridpact.apps.web.office.payments.balances import list_unmatched_tasks
 from gridpact.apps.web.office.progress import PATH as JOB
-from gridpact.apps.web.office.readings.upload import missing
+from gridpact.apps.web.office.readings import tasks as readings
 from gridpact.apps.web.office.settings.sender_fields import is_complete
 from gridpact.apps.web.request_context import get_context
 from gridpact.community.payments.batches import SIGNS, files_for_bank
-from gridpact.community.periods.mail import by_hand, letters_of
 from gridpact.core.errors import InputError
 from gridpact.core.text.markup import Html, tag
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator
 
     from litestar.handlers import HTTPRouteHandler
 
     from gridpact.apps.web.data.community import Community
     from gridpact.apps.web.data.snapshot import Snapshot
-    from gridpact.apps.web.office.billing.periods import Period
     from gridpact.apps.web.request_context import RequestContext
-
-
-RECENT = 3
-"""Number of recent periods that are checked for unsent invoices."""
 
 
 def start_pages(community: Community) -> list[HTTPRouteHandler]:
@@ -84,44 +77,18 @@ def _list_tasks(
         step = button_link(words("office.members.change"), "/office/members")
         yield words("office.todo.no_members"), step
         return
-    periods = list(periods_of(snapshot, today_of(context, snapshot)))
     job = community.jobs.running
     if job is not None:
         yield words("office.todo.running", job.title), button_link(words("office.progress"), JOB)
-    for period in periods:
-        if period.state in TO_CLOSE and job is None:  # the job may be closing this period
-            name = words.writing.period(period.first_day, period.last_day)
-            yield words(f"office.todo.{period.state}", name), close_button(words, period)
-        elif period.state in {State.PROVISIONAL, State.NOT_FINAL}:
-            name = words.writing.period(period.first_day, period.last_day)
-            text = f"{name} {words(f'office.closing.{period.state}')}"
-            yield text, button_link(words("office.closing.link"), "/office/closing")
-    for text in missing(context, snapshot):
-        yield text, button_link(words("office.readings.send"), "/office/readings")
-    if not any(item.state is State.INTERRUPTED for item in periods):
-        yield from _list_mail_tasks(context, snapshot, periods)
+    for section in (billing, readings):
+        for task in section.list_tasks(snapshot, context.now):
+            title, detail, action = map(words.translator.render, task[:3])
+            yield f"{title}. {detail}", button_link(action, task.path)
     yield from _list_payment_tasks(context, snapshot)
     waiting = [holding for item in snapshot.members for holding in item.member.outside]
     if number := sum(holding.state in {"requested", "awaiting consent"} for holding in waiting):
         text = format_count(words, "todo.consent", number)
         yield text, button_link(words("office.members.link"), "/office/members")
-
-
-def _list_mail_tasks(
-    context: RequestContext, snapshot: Snapshot, periods: Sequence[Period]
-) -> Iterator[tuple[str, Html]]:
-    """Yield a task for each recent period with unsent invoices."""
-    words = context.words
-    for period in [item for item in periods if item.papers][:RECENT]:
-        letters = letters_of(snapshot.office, period.name)
-        papers = by_hand(snapshot.office, letters)
-        mailed = [item for item in letters if item not in papers]
-        name = words.writing.period(period.first_day, period.last_day)
-        for key, group in (("letters", mailed), ("papers", papers)):
-            if number := sum(len(item.documents) for item in group):
-                text = words(f"office.todo.{key}", name, format_count(words, "documents", number))
-                address = f"/office/closing/{period.name}"
-                yield text, button_link(words("office.closing.open"), address)
 
 
 def _list_payment_tasks(context: RequestContext, snapshot: Snapshot) -> Iterator[tuple[str, Html]]:

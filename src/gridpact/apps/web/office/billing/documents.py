@@ -88,14 +88,14 @@ def document_pages(community: Community) -> list[HTTPRouteHandler]:
 
 def _find_period(context: RequestContext, snapshot: Snapshot, name: str) -> Period:
     for period in periods_of(snapshot, today_of(context, snapshot)):
-        if period.name == name and period.papers:
+        if period.name == name and period.bills:
             return period
     raise NotFoundException
 
 
 def _list_paths(snapshot: Snapshot, period: Period, numbers: set[str] | None = None) -> list[Path]:
     folder = snapshot.office.folder / DOCUMENTS / period.name
-    all_numbers = [paper.number for item in period.papers for paper in item.documents]
+    all_numbers = [paper.number for item in period.bills for paper in item.documents]
     paths = [folder / f"{item}.pdf" for item in all_numbers if numbers is None or item in numbers]
     return [path for path in paths if path.exists()]
 
@@ -130,7 +130,7 @@ def _render_page(
 ) -> Response[Any]:
     words, writing = context.words, context.words.writing
     address = f"{PATH}/{period.name}"
-    papers = [paper for item in period.papers for paper in item.documents]
+    papers = [paper for item in period.bills for paper in item.documents]
     cancelled = {item.cancels for item in papers}
     return page(
         context,

@@ -44,13 +44,13 @@ def gain_pages(community: Community) -> list[HTTPRouteHandler]:
 
 def _render_page(context: RequestContext, snapshot: Snapshot) -> Response[Any]:
     words, writing = context.words, context.words.writing
-    periods = [item for item in periods_of(snapshot, today_of(context, snapshot)) if item.papers][
+    periods = [item for item in periods_of(snapshot, today_of(context, snapshot)) if item.bills][
         :PERIODS_MAX
     ]
     title = words("office.gains.title")
     if not periods:
         return page(context, title, tag("p", words("office.gains.none")))
-    gains = [gains_cents(item.papers) for item in periods]
+    gains = [gains_cents(item.bills) for item in periods]
     names = [writing.period(item.first_day, item.last_day) for item in periods]
     rows = [
         [
