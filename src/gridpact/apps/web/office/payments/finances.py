@@ -1,0 +1,135 @@
+"""The office's money on one day, computed once for each version of its database."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import date, datetime, time
+from functools import cached_property
+from threading import Lock
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.office.payments.open_amounts import OpenAmount, list_open_amounts
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.banking import SepaFiles
+from gridpact.community.books.cash_flow import Flows, sum_flows
+from gridpact.community.books.entries import EntryRow, list_entries
+from gridpact.community.books.invoice_list import InvoiceRow, label_namesakes, list_invoices
+from gridpact.community.books.records import Records, read_records
+from gridpact.community.database.bank import PENDING, Entry
+from gridpact.community.database.connection import DATABASE, REVISION, read_database
+from gridpact.community.database.reminders import Reminder, select_reminders
+from gridpact.community.invoicing.types import NANO_PER_CENT
+from gridpact.community.payments.balances import booked_until, dues, entries_of
+from gridpact.community.payments.batches import files_for_bank
+from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Money
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.data.snapshot import Snapshot
+    from gridpact.community.office import Office
+    from gridpact.community.periods.issue_log import MemberDocument
+
+
+@dataclass(frozen=True)
+class Finances:
+    """Documents, payments and all that follows from them. Each part is read on first use."""
+
+    office: Office = field(compare=False)
+    today: date
+    version: tuple[object, ...]
+    """Changes with the database and the settings, but not with the trades on the ledger."""
+
+    def as_money(self, cents: int) -> Money:
+        """Return cents as a parameter of a message."""
+        return Money(cents * NANO_PER_CENT, self.office.settings.currency)
+
+    @cached_property
+    def records(self) -> Records:
+        """The journal with its vouchers."""
+        return read_records(self.office)
+
+    @cached_property
+    def documents(self) -> dict[str, MemberDocument]:
+        """The latest document of each payment reference."""
+        return {item.document.reference: item for item in self.records.documents.values()}
+
+    @cached_property
+    def invoices(self) -> list[InvoiceRow]:
+        """All documents with their payment state."""
+        return label_namesakes(list_invoices(self.office, self.records, self.today), self.records)
+
+    @cached_property
+    def entries(self) -> dict[int, Entry]:
+        """Bank entries, cash payments and write-offs by id."""
+        return entries_of(self.office)
+
+    @cached_property
+    def unmatched(self) -> list[Entry]:
+        """The bank entries that wait for a decision."""
+        return [entry for entry in self.entries.values() if entry.state in PENDING]
+
+    @cached_property
+    def other_entries(self) -> dict[str, EntryRow]:
+        """The entries that pay no invoice, by voucher."""
+        return {row.voucher: row for row in list_entries(self.records)}
+
+    @cached_property
+    def booked_until(self) -> date | None:
+        """The day up to which payments are known."""
+        return booked_until(self.office)
+
+    @cached_property
+    def books(self) -> Reconciliation:
+        """The open items with their index for suggestions. Pages must not change them."""
+        return Reconciliation(self.office)
+
+    @cached_property
+    def reminders(self) -> list[Reminder]:
+        """All reminders, the oldest first."""
+        with read_database(self.office.folder) as db:
+            return select_reminders(db)
+
+    @cached_property
+    def next_files(self) -> SepaFiles:
+        """The SEPA files that would be created today; wrong settings leave everything out."""
+        try:
+            return files_for_bank(self.office, datetime.combine(self.today, time()))
+        except InputError as error:
+            return SepaFiles(b"", b"", (), tuple(error.problems))
+
+    @cached_property
+    def open_amounts(self) -> list[OpenAmount]:
+        """The open amounts, problems first."""
+        batches = self.next_files.batches
+        return list_open_amounts(
+            dues(self.office), self.records, batches, self.reminders, self.today
+        )
+
+    @cached_property
+    def flows(self) -> Flows:
+        """The movements of the bank account."""
+        return sum_flows(self.records.journal)
+
+
+_latest: list[Finances] = []
+_lock = Lock()
+
+
+def read_finances(snapshot: Snapshot, today: date) -> Finances:
+    """Return the finances, reusing the last result while the records have not changed."""
+    office = snapshot.office
+    files = (office.folder / name for name in (DATABASE, REVISION))
+    stats = [path.stat() for path in files if path.exists()]
+    signatures = [(stat.st_ino, stat.st_size, stat.st_mtime_ns) for stat in stats]
+    finances = Finances(office, today, (office.folder, office.settings, signatures))
+    with _lock:
+        if finances not in _latest:
+            _latest[:] = [finances]
+        return _latest[0]
+
+
+def get_finances(request: WebRequest) -> Finances:
+    """Return the finances of the served community."""
+    context = get_context(request)
+    return read_finances(context.community.read(), context.today)

@@ -1,0 +1,103 @@
+"""The office's tasks about money."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.office.payments.finances import Finances, read_finances
+from gridpact.apps.web.office.payments.open_amounts import PATH
+from gridpact.apps.web.office.tasks import Task
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from datetime import datetime
+
+    from gridpact.apps.web.data.snapshot import Snapshot
+
+
+def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
+    """Return the tasks for open amounts, SEPA files and bank entries."""
+    finances = read_finances(snapshot, now.date())
+    return [*_list_amount_tasks(finances), *_list_bank_tasks(finances)]
+
+
+def _list_amount_tasks(finances: Finances) -> Iterator[Task]:
+    amounts = finances.open_amounts
+    overdue = [amount for amount in amounts if amount.state == "overdue"]
+    # Nothing is to be done while a reminder's deadline runs, or if the next SEPA file collects it.
+    if any(
+        not amount.is_planned and (amount.reminder is None or amount.reminder.due < finances.today)
+        for amount in overdue
+    ):
+        can_remind = any(amount.can_remind for amount in overdue)
+        yield Task(
+            Message(
+                "{count} invoice is overdue", "{count} invoices are overdue", count=len(overdue)
+            ),
+            Message(
+                "{amount} in total, due since {day}",
+                amount=finances.as_money(sum(amount.due.cents for amount in overdue)),
+                day=min(amount.due.item.due for amount in overdue),
+            ),
+            Message("Send reminders") if can_remind else Message("Review"),
+            f"{PATH}/reminders" if can_remind else f"{PATH}?filter=overdue",
+            "clock",
+            "bad",
+        )
+    if overpaid := [amount.due.cents for amount in amounts if amount.state == "overpaid"]:
+        count = len(overpaid)
+        yield Task(
+            Message("{count} invoice is overpaid", "{count} invoices are overpaid", count=count),
+            Message(
+                "{amount} waits for your confirmation", amount=finances.as_money(-sum(overpaid))
+            ),
+            Message("Review refunds"),
+            f"{PATH}?filter=payouts",
+            "exchange",
+        )
+
+
+def _list_bank_tasks(finances: Finances) -> Iterator[Task]:
+    if unmatched := finances.unmatched:
+        yield Task(
+            Message(
+                "{count} payment matches no invoice",
+                "{count} payments match no invoice",
+                count=len(unmatched),
+            ),
+            Message(
+                "{amount} in total, the latest on {day}",
+                amount=finances.as_money(sum(entry.row.cents for entry in unmatched)),
+                day=max(entry.row.day for entry in unmatched),
+            ),
+            Message("Match payments"),
+            f"{PATH}/unmatched",
+            "bank",
+        )
+    if batches := finances.next_files.batches:
+        yield Task(
+            Message("Payments are ready for the bank"),
+            Message(
+                "{debits} to collect and {payouts} to pay out. You see a preview first.",
+                debits=finances.as_money(sum(max(0, batch.cents) for batch in batches)),
+                payouts=finances.as_money(sum(max(0, -batch.cents) for batch in batches)),
+            ),
+            Message("Create SEPA files"),
+            f"{PATH}/files",
+            "bank",
+            "ok",
+        )
+    days = [day for a in finances.open_amounts if (day := a.due.sent) and day < finances.today]
+    if days:
+        yield Task(
+            Message(
+                "{count} SEPA payment is on no statement yet",
+                "{count} SEPA payments are on no statement yet",
+                count=len(days),
+            ),
+            Message("Due at the bank on {day}", day=min(days)),
+            Message("Import statement"),
+            f"{PATH}/statements",
+            "upload",
+        )
