@@ -32,7 +32,7 @@ class Validator(ABC):
         """The first fatal error; None while the validator runs, and after a requested stop."""
         self._over = asyncio.Event()
         self._name, self._engine = name, engine
-        self._local_api = LocalApi(engine, self.status, waited_for)
+        self._local_api = LocalApi(engine, self.status, waited_for, self._report_peers)
         self._metrics = Metrics(self.status, self._counts, self.health)
 
     @abstractmethod
@@ -45,6 +45,12 @@ class Validator(ABC):
 
     @abstractmethod
     def _counts(self) -> Counts: ...
+
+    @abstractmethod
+    def _list_connected_peers(self) -> list[str]: ...
+
+    def _report_peers(self) -> tuple[bool, list[str]]:
+        return self.health().is_well, self._list_connected_peers()
 
     def status(self, number: int) -> NodeStatus:
         """Return this validator's status as the response to the request with this id."""

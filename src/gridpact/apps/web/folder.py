@@ -5,8 +5,10 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from datetime import UTC, datetime, tzinfo
+from functools import cached_property
 from pathlib import Path
 
+from gridpact.apps.web.data.audits import AuditRunner
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.data.simulation import SimulationSource
@@ -17,7 +19,7 @@ from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import StoreView, read_ledger
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class MarketFolder:
     """A folder with a ledger: a community, a validator or a running simulation."""
 
@@ -30,6 +32,11 @@ class MarketFolder:
     """The scenario that trades in this process, if any."""
     is_demo: bool = False
     """Whether the members are invented, so that guests may see and act as any of them."""
+
+    @cached_property
+    def audits(self) -> AuditRunner:
+        """The audits of the ledger."""
+        return AuditRunner(self.path)
 
     @property
     def has_market(self) -> bool:

@@ -18,7 +18,7 @@ from gridpact.apps.web.demo.routes import build_demo_parts
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.market.routes import build_market_parts
 from gridpact.apps.web.member.routes import build_member_parts
-from gridpact.apps.web.network.routes import build_network_parts
+from gridpact.apps.web.network.routes import NETWORK
 from gridpact.apps.web.office.routes import build_office_parts
 from gridpact.apps.web.passkeys.pages import PASSKEYS
 from gridpact.apps.web.site import Part, Site
@@ -76,7 +76,7 @@ def build_site(
         parts=[
             *(Part([], source.running) for source in sources if source is not None),
             *build_market_parts(folder),
-            *build_network_parts(folder),
+            NETWORK,
             *build_member_parts(folder),
             *build_office_parts(folder),
             *build_api_parts(folder),

@@ -137,6 +137,9 @@ class CometbftValidator(Validator):
             asyncio.get_running_loop().remove_reader(signer)
             await asyncio.to_thread(signer.stop)
 
+    def _list_connected_peers(self) -> list[str]:
+        return sorted(self.link.mesh.counts.reached)
+
     def _counts(self) -> Counts:
         return {**verdict_counts(self.engine.transactions), **link_counts(self.link.mesh.counts)}
 

@@ -68,6 +68,8 @@ class Counts:
     """Connection attempts that ended before a greeting, without a protocol violation."""
     missing: dict[str, str] = field(default_factory=dict)
     """Address and failure reason of each peer whose last connection attempt failed, by name."""
+    reached: frozenset[str] = frozenset()
+    """Peers with an outbound connection. It is replaced whole, because other threads read it."""
     refusals: Counter[tuple[str, Reason]] = field(default_factory=Counter)
     """Rejected connections by peer (or `UNKNOWN`) and reason."""
 
@@ -357,6 +359,7 @@ class Mesh:
         finally:
             connection.abort()
             self._outbound.pop(peer.name, None)
+            self.counts.reached -= {peer.name}
         return 0.0
 
     def _mark_unreachable(self, peer: Member, reason: str) -> None:
@@ -364,6 +367,7 @@ class Mesh:
 
     def _mark_reachable(self, peer: str) -> None:
         self.counts.missing.pop(peer, None)
+        self.counts.reached |= {peer}
         if peer in self._logged_unreachable:
             self._logged_unreachable.remove(peer)
             _log.info("peer is reached again", peer=peer)

@@ -137,6 +137,9 @@ class ReplicaValidator(Validator):
             return Health(is_well=True, reason="; ".join(away), voters=sorted(weights))
         return Health(is_well=False, reason="; ".join([fact, *away]), voters=sorted(weights))
 
+    def _list_connected_peers(self) -> list[str]:
+        return [] if self._network.links is None else sorted(self._network.links.reached)
+
     def _counts(self) -> Counts:
         counts = verdict_counts(self.engine.transactions)
         counts["blocks_passed_over", ()] = self.ledger.passed_over

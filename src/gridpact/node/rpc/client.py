@@ -148,6 +148,10 @@ class RemoteEngine:
         """Return the node's status."""
         return await self._ask(NodeStatus, api.Status)
 
+    async def read_peers(self) -> api.PeerStatus:
+        """Return the node's view of its network."""
+        return await self._ask(api.PeerStatus, api.Peers)
+
     async def wait_for_block(self, height: int) -> int:
         """Wait until the node's ledger is higher than `height`, and return its height."""
         return (await self._ask(NodeStatus, partial(api.NextBlock, height=height))).height

@@ -74,7 +74,11 @@ class Erase(_Message, frozen=True, tag=8):
     participant: str
 
 
-Request = Submit | Receipts | Values | Query | Status | WhoAcknowledged | NextBlock | Erase
+class Peers(_Message, frozen=True, tag=9):
+    """Request for the node's connections to other validators."""
+
+
+Request = Submit | Receipts | Values | Query | Status | WhoAcknowledged | NextBlock | Erase | Peers
 
 
 class Verdicts(_Message, frozen=True, tag=11):
@@ -147,8 +151,20 @@ class Erasure(_Message, frozen=True, tag=18):
     report: Forgotten
 
 
+class PeerStatus(_Message, frozen=True, tag=19):
+    """A node's view of its network."""
+
+    name: str
+    leader: str
+    is_well: bool
+    """Whether the node can commit transactions now."""
+    connected: list[str]
+    """Names of the peers to which it has a connection."""
+
+
 Answer = (
-    Erasure
+    PeerStatus
+    | Erasure
     | Verdicts
     | Outcomes
     | StateValues

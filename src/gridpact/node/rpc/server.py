@@ -71,15 +71,18 @@ class LocalApi(OwnerServer):
         engine: EnginePort,
         status: Callable[[int], NodeStatus],
         waited_for: Callable[[str, int], Sequence[str]] = lambda _market, _round: (),
+        health: Callable[[], tuple[bool, Sequence[str]]] = lambda: (True, ()),
     ) -> None:
         """Prepare the server, which listens only after `start`.
 
         Args:
             status: builds the status response for a request id.
             waited_for: answers `WhoAcknowledged`, given the market and the round.
+            health: returns whether the node can commit, and the names of its connected peers.
         """
         super().__init__()
         self._engine, self._status, self._waited_for = engine, status, waited_for
+        self._health = health
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._clients.add(writer)
@@ -142,6 +145,9 @@ class LocalApi(OwnerServer):
                     return self._status(number)
                 case api.Status():
                     return self._status(number)
+                case api.Peers():
+                    own, (is_well, connected) = self._status(number), self._health()
+                    return api.PeerStatus(number, own.name, own.leader, is_well, [*connected])
                 case api.WhoAcknowledged(market=market, round=round_number):
                     own, names = self._status(number), self._waited_for(market, round_number)
                     return api.Acknowledgements(number, own.name, own.height, [*names])

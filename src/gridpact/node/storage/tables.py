@@ -237,6 +237,23 @@ class LedgerTables:
             return height, Receipt(*receipt)
         return None
 
+    def search_transaction(self, prefix: str) -> StoredTransaction | None:
+        """Return the first transaction whose id starts with up to 64 hexadecimal digits."""
+        bounds = (bytes.fromhex(prefix.ljust(64, digit)) for digit in "0f")
+        rows = self._rows(f"{_TRANSACTIONS} WHERE t.id BETWEEN ? AND ? LIMIT 1", *bounds)
+        return StoredTransaction(*rows[0]) if rows else None
+
+    def search_block(self, prefix: str) -> int:
+        """Return the height of the block whose hash starts with hexadecimal digits, or 0."""
+        # Hashes are not stored, but each record contains its parent's, so SQLite can scan for it.
+        whole_bytes = bytes.fromhex(prefix[: len(prefix) // 2 * 2])
+        query = "SELECT height - 1 FROM blocks WHERE instr(record, ?) LIMIT 100"
+        for height in (self.height(), *(row[0] for row in self._rows(query, whole_bytes))):
+            stored = self.record_bytes(height)
+            if stored is not None and record_hash(self.record(height)).hex().startswith(prefix):
+                return height
+        return 0
+
     def events(self, height: int) -> list[tuple[str, int]]:
         """Return (subject, verdict) of the deferred transactions resolved at a block's barriers."""
         query = "SELECT subject, verdict FROM events WHERE height = ? ORDER BY seq"

@@ -12,6 +12,7 @@ import pytest
 from litestar.testing import TestClient
 from tests.unit.apps.cli.small_run import call
 from tests.unit.apps.web.conftest import PASSWORD
+from tests.unit.apps.web.office_client import words_of
 from typer.testing import CliRunner
 
 from gridpact import verify_bill
@@ -21,10 +22,8 @@ from gridpact.apps.web.data import engine as timely
 from gridpact.apps.web.sites import open_site
 from gridpact.core.model import Phase
 from gridpact.lab.workload import Signed, Workload, send
-from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.node import EmbeddedEngine, LedgerStore
 from gridpact.node.rpc import LocalApi, NodeStatus, door_path
-from gridpact.node.runtime.metrics import Health, Metrics
 from gridpact.node.runtime.ports import free_ports
 
 
@@ -119,13 +118,13 @@ def reason(answer) -> str:
 def test_signed_orders_come_to_the_ledger(client, validator, members):
     assert "two-valleys" in client.get("/").text
     assert verdicts(hand_in(client, members.orders(3))) == ["accepted"] * 3
-    assert "Blocks: 3." in client.get("/").text
+    assert "Block height 3" in words_of(client.get("/network"))
 
 
 def test_a_validator_that_is_away_is_named_at_once(client, members):
     assert "does not run" in reason(hand_in(client, members.orders(1)))
     assert client.post("/api/ledger/values", json={"keys": ["clock"]}).json()["values"] != [None]
-    assert "Blocks: 2." in client.get("/").text
+    assert "Block height 2" in words_of(client.get("/network"))
 
 
 def test_without_a_quorum_nobody_waits_for_ever_and_nothing_is_lost(
@@ -147,7 +146,7 @@ def test_another_transaction_with_a_used_nonce_is_refused(client, validator, mem
     assert verdicts(hand_in(client, members.orders(2)[1:])) == ["nonce_used"]
 
 
-def test_visitors_see_the_last_day_and_the_code_of_a_block(client, validator, members):
+def test_visitors_see_the_last_day(client, validator, members):
     client.blocking_portal.call(send, validator.engine, members.orders(8))
     assert "traded" not in client.get("/").text
     for phase in (Phase.CLOSED, Phase.CLEARED):
@@ -157,30 +156,6 @@ def test_visitors_see_the_last_day_and_the_code_of_a_block(client, validator, me
     assert slot.traded_wh > 0
     assert f"traded {slot.traded_wh / 1000}\N{NO-BREAK SPACE}kWh" in page
     assert "Not all of it is settled yet." in page
-    record = client.blocking_portal.call(validator.engine.query, "clock").record
-    assert record_hash(record).hex() in page
-    assert record_hash(record).hex() in client.get(f"/?block={record.height}").text
-    for block in (-1, record.height + 1, 2**70):
-        assert f"There is no block {block} here." in client.get(f"/?block={block}").text
-
-
-def test_visitors_see_who_is_away_but_no_addresses(client, tmp_path):
-    health = Health(
-        is_well=True, reason="val-2 at 10.0.0.2:7101: refused", voters=["val-1", "val-2"]
-    )
-    metrics = Metrics(
-        lambda number: NodeStatus(number, *["val-1", "pbft", b"", 0, b"", b"", "", 0, 0]),
-        dict,
-        lambda: health,
-    )
-    (port,) = free_ports("127.0.0.1", 1)
-    metrics.start("127.0.0.1", port)
-    (tmp_path / "node.json").write_text(f'{{"metrics_port": {port}}}')
-    page = client.get("/").text
-    metrics.close()
-    assert "<li>val-1</li><li>val-2 (away)</li>" in page
-    assert "10.0.0.2" not in page
-    assert "<li>validator-a</li>" in client.get("/").text  # from the ledger, when nobody says more
 
 
 def test_auditors_are_invited_and_replay_the_ledger(client, tmp_path):
@@ -192,7 +167,7 @@ def test_auditors_are_invited_and_replay_the_ledger(client, tmp_path):
     page = client.post("/record/replay")
     while "refresh" in page.headers:
         page = client.get("/record")
-    assert "everything is right. Blocks: 2" in page.text
+    assert "checked 2 blocks" in page.text
 
 
 @pytest.mark.parametrize(
@@ -229,7 +204,7 @@ def test_a_member_checks_its_bill_against_the_code_of_another_validator(
     assert page.url.path == "/me"
     assert "1\N{NO-BREAK SPACE}January 2025" in page.text
     answer = client.get("/documents/2025-01-01.proof")
-    (code,) = re.findall(r"<code>(\w{64})</code>", client.get("/").text)
+    (code,) = re.findall(r"<code>(\w{64})</code>", client.get("/network").text)
     proved = verify_bill(answer.content, code)
     assert proved.key == "bill/member-0000/2025-01-01"
     assert f"-block-{proved.height}.proof" in answer.headers["content-disposition"]

@@ -16,7 +16,7 @@ from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
 from gridpact.node.devnet import LEDGER
 from gridpact.node.rpc import RemoteEngine, door_path
-from gridpact.node.rpc.messages import LocalApiError
+from gridpact.node.rpc.messages import LocalApiError, PeerStatus
 from gridpact.node.runtime.ports import unix_address
 
 if TYPE_CHECKING:
@@ -88,6 +88,14 @@ class TimelyEngine:
         """Query the validator for a state entry, waiting up to the timeout."""
         self._require_running()
         return await self._in_time(self._remote.query(key))
+
+    async def read_peers(self) -> PeerStatus | None:
+        """Return the node's view of its network; None if it is stopped or does not respond."""
+        try:
+            self._require_running()
+            return await self._in_time(self._remote.read_peers())
+        except ServiceUnavailableException:
+            return None
 
     def _require_running(self) -> None:
         """Fail at once if the validator is down, since the remote engine would submit later.

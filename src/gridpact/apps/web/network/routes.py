@@ -1,14 +1,73 @@
-"""Routes of the network and audit pages."""
+"""The network page, and the routes of its section."""
 
 from __future__ import annotations
 
-from gridpact.apps.web.folder import MarketFolder
-from gridpact.apps.web.network import old_community, old_validator
+from datetime import datetime
+from typing import Any
+
+from litestar import Response, get
+from litestar.concurrency import sync_to_thread
+
+from gridpact.apps.web.network import audit, lookup
+from gridpact.apps.web.network.contents import list_blocks, summarize_block
+from gridpact.apps.web.network.validators import read_validators
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
+from gridpact.consensus.engines import ENGINES
+from gridpact.node.duty_key import has_duties
+from gridpact.node.rpc.messages import PeerStatus
+from gridpact.operations.overdue import read_overdue_work
+
+LATEST_BLOCKS = 8
 
 
-def build_network_parts(folder: MarketFolder) -> list[Part]:
-    """Return the routes of the network and audit pages."""
-    if folder.community is not None:
-        return [old_community.auditor_pages(folder.community.source)]
-    return [] if folder.node is None else [old_validator.auditor_pages(folder.node)]
+@get("/network")
+async def show_network(request: WebRequest) -> Response[Any]:
+    """Show the validators, the latest blocks, the last audit and overdue work."""
+    node = get_context(request).folder.node
+    peers = None if node is None else await node.engine.read_peers()
+    return await sync_to_thread(_render_network, request, peers)
+
+
+def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[Any]:
+    context = get_context(request)
+    folder, zone = context.folder, context.now.tzinfo
+    with folder.read_ledger() as view:
+        height, validators = view.store.height(), read_validators(view, peers)
+        blocks = list_blocks(view.store, height, LATEST_BLOCKS, zone)
+        # Bills are proved under the last block that has transactions.
+        latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
+    is_auditor, is_replicated = context.role in audit.AUDITORS, ENGINES[validators.engine].network
+    overdue = None
+    if is_auditor and has_duties(folder.path):  # The details can name members and files.
+        items = read_overdue_work(folder.path)
+        overdue = [(item, datetime.fromtimestamp(item.since_s, zone)) for item in items]
+    return render(
+        request,
+        "network/index.html",
+        height=height,
+        blocks=blocks,
+        latest_filled=latest_filled,
+        validators=validators,
+        peers=peers,
+        is_replicated=is_replicated,
+        needs_node=is_replicated or has_duties(folder.path),
+        is_auditor=is_auditor,
+        audited_at=audit.get_audit_time(context),
+        overdue=overdue,
+    )
+
+
+NETWORK = Part(
+    [
+        show_network,
+        lookup.show_blocks,
+        lookup.show_block,
+        lookup.show_transaction,
+        lookup.search,
+        audit.show_audit,
+        audit.start_audit,
+        audit.download_ledger,
+    ]
+)

@@ -7,8 +7,8 @@ from datetime import datetime, timedelta
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
+from gridpact.apps.web.data.audits import FILE, AuditResult
 from gridpact.apps.web.network.audit import PATH as AUDIT
-from gridpact.apps.web.network.replays import FILE, Finding
 from gridpact.community.backup import LAST, Backup
 from gridpact.community.json_lists import read_list
 from gridpact.core.text.markup import Html, joined, tag
@@ -55,7 +55,7 @@ def _list_status_lines(
         yield "backup", writing.day(backup_time.date()), now - backup_time > timedelta(BACKUP_DAYS)
     else:
         yield "backup", words("office.health.no_backup"), True
-    if audits := read_list(folder / FILE, Finding):
+    if audits := read_list(folder / FILE, AuditResult):
         day = writing.day(datetime.fromtimestamp(audits[-1].ended_s, zone).date())
         yield "audit", tag("a", day, href=AUDIT), bool(audits[-1].violations)
     else:

@@ -1,0 +1,126 @@
+"""Summaries of blocks and transactions, without any payload."""
+
+from __future__ import annotations
+
+from collections import Counter
+from datetime import datetime, tzinfo
+from typing import NamedTuple
+
+from gridpact.core.codec import decode
+from gridpact.core.model import Verdict
+from gridpact.core.text.translation import Message
+from gridpact.ledger.kernel.blocks import Record, record_hash
+from gridpact.ledger.kernel.envelope import Envelope
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.storage.store import LedgerStore
+from gridpact.node.storage.tables import StoredTransaction
+
+CACHED_BLOCKS = 1000
+_CATEGORIES = (
+    (
+        Message("Market phases"),
+        "BARRIER PHASE CLEARING BLOCK_PROPOSAL SLOT_QUOTES CURTAILMENT ROUTES PATHS LINE_FAULT",
+    ),
+    (
+        Message("Orders"),
+        "ORDER CANCEL SEALED_ORDER REVEAL BID STEPPED_BID REQUEST SUPPLY_OFFER BLOCK_ORDER",
+    ),
+    (Message("Contracts"), "CONTRACT CONTRACT_END CONTRACT_OFFER BINDING_OFFER ACCEPT_OFFER"),
+    (Message("Meter readings"), "READING READING_BATCH DAY_ENERGY MARKED_DAY_ENERGY"),
+    (Message("Settlement"), "SETTLE_DAY SETTLE_TIMED_DAY BILL_DAY END_DAY"),
+    (Message("Invoices"), "ISSUE_DOCUMENTS"),
+    (Message("Payments"), "DEPOSIT WITHDRAW PAYOUT"),
+    (Message("Prices"), "TARIFF DAY_TARIFF MARKET_TERMS"),
+    (Message("Members' instructions"), "STANDING_INSTRUCTIONS PREFERENCE"),
+    (
+        Message("Members and keys"),
+        (
+            "REGISTER_PARTICIPANT REGISTER_METER GRANT_ROLE ROTATE_KEY CLOSE_ACCOUNT MEMBERSHIP "
+            "PARTICIPATION MEMBER_KEY METER_SERVICE REPLACE_METER REQUEST_KEY"
+        ),
+    ),
+    (
+        Message("Carbon"),
+        (
+            "MEMBER_CARBON SLOT_CARBON TRACE_REQUEST TRACE_PACKAGE TRACE_RESULT TRACE_JUDGEMENT "
+            "TRACE_RATES"
+        ),
+    ),
+    (
+        Message("Green certificates"),
+        (
+            "OPEN_ZONE REGISTER_DEVICE DEVICE_READINGS ISSUE_CERTIFICATES TRANSFER_CERTIFICATES "
+            "RETIRE_CERTIFICATES LOCK_CERTIFICATES FREE_CERTIFICATES CORRECT_READING "
+            "REPORT_OFFICIAL EXPIRE_CERTIFICATES CERTIFICATE_PREMIUM"
+        ),
+    ),
+    (Message("Other transactions"), ""),
+)
+_CATEGORY_OF = {
+    int(Kind[name]): index for index, (_, names) in enumerate(_CATEGORIES) for name in names.split()
+}
+_contents_by_hash: dict[bytes, list[tuple[Message, int]]] = {}
+"""Cache of blocks' contents, since a block can have 10,000 transactions and never changes."""
+
+
+class BlockSummary(NamedTuple):
+    """A block as the pages show it."""
+
+    record: Record
+    hash: str
+    time: datetime | None
+    """Header time; None in simulations, whose blocks have none."""
+    contents: list[tuple[Message, int]]
+    """Number of transactions by category, the most frequent first."""
+
+
+class TransactionSummary(NamedTuple):
+    """The public part of a committed transaction, with its result."""
+
+    id: str
+    height: int
+    category: Message
+    kind: str
+    sender: str
+    nonce: int
+    rejection: str
+    """Name of the result code; empty if the transaction was accepted."""
+
+
+def summarize_block(store: LedgerStore, height: int, zone: tzinfo | None) -> BlockSummary | None:
+    """Return a block's summary; None if this ledger does not have the block."""
+    if not 0 < height <= store.height() or store.record_bytes(height) is None:
+        return None
+    record = store.record(height)
+    block_hash = record_hash(record)
+    if (contents := _contents_by_hash.get(block_hash)) is None:
+        kinds = (decode(Envelope, stored.envelope).kind for stored in store.transactions(height))
+        counts = Counter(_CATEGORY_OF.get(kind, -1) for kind in kinds)
+        contents = [(_CATEGORIES[index][0], count) for index, count in counts.most_common()]
+        if len(_contents_by_hash) >= CACHED_BLOCKS:
+            _contents_by_hash.clear()
+        _contents_by_hash[block_hash] = contents
+    time = datetime.fromtimestamp(record.time_s, zone) if record.time_s else None
+    return BlockSummary(record, block_hash.hex(), time, contents)
+
+
+def list_blocks(
+    store: LedgerStore, last: int, count: int, zone: tzinfo | None
+) -> list[BlockSummary]:
+    """Return up to `count` blocks that end at a height, the latest first."""
+    blocks = (summarize_block(store, height, zone) for height in range(last, last - count, -1))
+    return [block for block in blocks if block is not None]
+
+
+def summarize_transaction(stored: StoredTransaction) -> TransactionSummary:
+    """Return the summary of a committed transaction."""
+    envelope = decode(Envelope, stored.envelope)
+    return TransactionSummary(
+        stored.id.hex(),
+        stored.height,
+        _CATEGORIES[_CATEGORY_OF.get(envelope.kind, -1)][0],
+        Kind(envelope.kind).name,
+        envelope.sender,
+        envelope.nonce,
+        "" if stored.verdict == Verdict.ACCEPTED else Verdict(stored.verdict).name,
+    )
