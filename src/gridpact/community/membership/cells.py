@@ -8,6 +8,7 @@ from functools import cache, lru_cache
 
 from gridpact.community.invoicing.tax_profile import TaxProfile, get_shipped_profile
 from gridpact.core.model import IntervalLabel
+from gridpact.core.spreadsheets import FORMULA
 from gridpact.core.text.amounts import HIGHEST_PRICES
 from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide
 from gridpact.energy.metering.detection.vocabulary import TWO_SIDED, role_in
@@ -24,6 +25,20 @@ DAY_RULE = "a day such as 2026-11-30 or 30.11.2026"
 
 Directions = tuple[bool, bool]
 """Whether a metering point consumes, and whether it feeds in."""
+
+
+def escape_formula(text: str) -> str:
+    """Protect a CSV cell that a spreadsheet would evaluate, so that reading it can undo that.
+
+    >>> escape_formula("=1+1"), unescape_formula(escape_formula("'=1")), escape_formula("'t Hof")
+    ("'=1+1", "'=1", "'t Hof")
+    """
+    return f"'{text}" if re.match(FORMULA, text.lstrip("'")) else text
+
+
+def unescape_formula(text: str) -> str:
+    """Remove the apostrophe with which `escape_formula` protects a cell."""
+    return text.removeprefix("'") if re.match(FORMULA, text.lstrip("'")) else text
 
 
 def parse_point(text: str) -> str | None:

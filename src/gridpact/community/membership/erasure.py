@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.database.connection import compact_database, write_database
 from gridpact.community.database.members import erase_member
 from gridpact.community.database.migration import erase_archived_member
+from gridpact.community.membership.applications import erase_applications
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.office import LEDGER, MARKET, Task
 from gridpact.community.periods.issue_log import issued_documents
@@ -58,12 +59,15 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     person = next((person for person in people if person.id == name), None)
     person = person or person_named(people, name, name)
     if closure_key(person.id) not in office.entries:
-        if obstacles := [Problem(person.member.name, text) for text in _check(office, person)]:
+        if obstacles := [
+            Problem(person.member.name, text) for text in list_obstacles(office, person)
+        ]:
             raise InputError(obstacles)
         office.write([Task(Kind.CLOSE_ACCOUNT, CloseAccount(person.id, 0), None, name)], key)
     ledger = office.folder / LEDGER
     removed = None if runs_by_itself(ledger) else erase_closed(ledger, person.id)
     remove_bus(office.folder, person.id)
+    erase_applications(office.folder, person)
     office.read()
     with write_database(office.folder) as db:
         erase_archived_member(office.folder, person.id)
@@ -82,7 +86,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     return Erasure(person.id, removed, paths, date(last_year + years + 1, 1, 1))
 
 
-def _check(office: Office, person: Person) -> Iterator[Message]:
+def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
     """Yield the reasons why a member cannot be erased yet."""
     view = EntriesView(office.genesis, office.entries)
     slots = view.scan("slot/", SlotState).values()

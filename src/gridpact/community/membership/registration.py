@@ -33,13 +33,16 @@ from gridpact.ledger.certificates.transactions import OpenZone, RegisterDevice
 from gridpact.ledger.days.types import ReportDay, SetMembership, SettleDay
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import RegisterMeter, RegisterParticipant
+from gridpact.operations.carbon import read_buses
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from pathlib import Path
 
-    from gridpact.community.membership.table import MemberTable
+    from gridpact.community.membership.table import MemberTable, TableEntry
     from gridpact.community.membership.types import Member, Person
     from gridpact.community.office import Office, Task
+    from gridpact.community.settings import Settings
     from gridpact.node.signer.keyfile import SigningKey
 
 
@@ -78,16 +81,33 @@ def update_of(office: Office, path: Path) -> Update:
     Raises:
         InputError: the table is invalid or ambiguous.
     """
-    settings, known = office.settings, read_people(office.folder)
-    has_vat_id = bool(settings.sender.vat_id or settings.sender.register_id)
+    settings = office.settings
     table = read_members(
         path,
         settings.country,
         settings.tax_profile,
-        has_vat_id=has_vat_id,
+        has_vat_id=has_vat_id(settings),
         with_sites=office.is_trading,
     )
-    people = _identify(office, known, table)
+    known = read_people(office.folder)
+    people = identify_entries(office, known, table.entries)
+    update = plan_update(office, known, people, table.entries)
+    return update._replace(remarks=[*_warn_about_table(office, table, people), *update.remarks])
+
+
+def has_vat_id(settings: Settings) -> bool:
+    """Return whether the community has the identifier that reverse charge requires."""
+    return bool(settings.sender.vat_id or settings.sender.register_id)
+
+
+def plan_update(
+    office: Office, known: list[Person], people: list[Person], entries: Sequence[TableEntry]
+) -> Update:
+    """Plan the change from the `known` members to `people`, who start with those of `entries`.
+
+    Raises:
+        InputError: the members' terms or buses are invalid.
+    """
     tasks = plan_enrolment(office, people)
     with_new_terms = {
         task.body.participant for task in tasks if isinstance(task.body, SetMembership)
@@ -96,16 +116,16 @@ def update_of(office: Office, path: Path) -> Update:
     # One member's terms change the shares of all others, so new terms settle every open day again.
     if not tasks:
         days -= open_days - find_stale_days(office, people).keys()
-    remarks = _warn_about_table(office, table, people)
+    remarks: list[str | Message | Problem] = []
     buses: dict[str, str] = {}
     instructions: list[tuple[Person, dict[str, Any]]] = []
     if office.is_trading:
         instructions = [
             (person, wanted)
-            for person, entry in zip(people, table.entries, strict=False)
+            for person, entry in zip(people, entries, strict=False)
             if (wanted := plan_site_instructions(office, person, entry.site.plant_w))
         ]
-        connecting, buses, warnings = plan_connections(office, people, table.entries)
+        connecting, buses, warnings = plan_connections(office, people, entries)
         tasks += connecting
         remarks += warnings
     try:
@@ -125,6 +145,8 @@ def update_of(office: Office, path: Path) -> Update:
         for person, wanted in instructions
         if wanted.get("plant_kw") != read_instructions(office, person).get("plant_kw")
     }
+    old_buses = read_buses(office.folder) if buses else {}
+    moves = {key: f"; bus {bus}" for key, bus in buses.items() if bus != old_buses.get(key)}
     waiting = {day: names for day, names in settlement.waiting.items() if day in open_days}
     return Update(
         people=people,
@@ -137,6 +159,7 @@ def update_of(office: Office, path: Path) -> Update:
                 (
                     differences := describe_differences(before[person.id], person.member)
                     + plants.get(person.id, "")
+                    + moves.get(person.id, "")
                 )
                 or person.id in with_new_terms
             )
@@ -153,7 +176,15 @@ def update_of(office: Office, path: Path) -> Update:
     )
 
 
-def _identify(office: Office, known: list[Person], table: MemberTable) -> list[Person]:
+def identify_entries(
+    office: Office, known: list[Person], entries: Sequence[TableEntry]
+) -> list[Person]:
+    """Return the member of each entry, followed by the known members without one.
+
+    Raises:
+        InputError: as `identify_members`.
+    """
+
     @cache
     def list_printed_numbers() -> set[tuple[str, str]]:
         bills = (bill for bills in plans(office).values() for bill in bills)
@@ -162,7 +193,7 @@ def _identify(office: Office, known: list[Person], table: MemberTable) -> list[P
     def is_number_fixed(person: Person) -> bool:
         return (person.id, person.member.party.id) in list_printed_numbers()
 
-    people = identify_members(known, table.entries, office.public_key, is_number_fixed)
+    people = identify_members(known, entries, office.public_key, is_number_fixed)
     return recover_members(office, {person.id for person in known}, people)
 
 

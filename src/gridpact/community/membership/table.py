@@ -93,10 +93,11 @@ def read_members(
         raise InputError([Problem(path.name, message + header)])
     problem_log = ProblemLog(path.name, table.row_term)
     rows, skipped, warnings = [], [], []
-    for line, *texts in filled_rows(table, list(columns.values()), problem_log).iter_rows():
-        row = Row(
-            line, dict(zip(columns, map(str.strip, texts), strict=True)), columns, problem_log
-        )
+    for line, *raw in filled_rows(table, list(columns.values()), problem_log).iter_rows():
+        texts = [text.strip() for text in raw]
+        if table.row_term == "line":
+            texts = list(map(cells.unescape_formula, texts))
+        row = Row(line, dict(zip(columns, texts, strict=True)), columns, problem_log)
         if row.is_filler(point_columns):
             skipped.append(str(line))
         else:
@@ -106,7 +107,7 @@ def read_members(
         warnings.append(Message("Skipped as totals or instructions: row {rows}", rows=text))
     for key in ("percent", "share"):
         warnings += mark_percentages(rows, key, is_text=table.row_term == "line")
-    reader = _MemberReader(country, profile, has_vat_id, warnings)
+    reader = MemberReader(country, profile, has_vat_id, warnings)
     entries, terms = [], defaultdict(list)
     for name, group in group_rows(rows):
         holdings = []
@@ -149,7 +150,7 @@ def _check_overlaps(terms: Sequence[tuple[Holding, str, Row]]) -> None:
         row.reject(f"{message}; give one a last day and the other a first")
 
 
-class _MemberReader:
+class MemberReader:
     """Reads a member's own details, which may be in any of its rows."""
 
     def __init__(

@@ -1,0 +1,102 @@
+"""Adding or changing one member, with the checks and the registration of a member table."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.field_reader import read_fields
+from gridpact.community.membership.fields import Fields, read_sites
+from gridpact.community.membership.registration import Update, identify_entries, plan_update
+from gridpact.community.membership.sites import Site
+from gridpact.community.membership.table import TableEntry
+from gridpact.community.membership.types import Member, Person, key_of, normalize_number
+from gridpact.community.office import Office
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+
+class Edit(NamedTuple):
+    """The planned change of one member; `apply_update` carries out its update."""
+
+    person: Person
+    """The member after the change."""
+    site: Site
+    update: Update
+
+
+def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
+    """Plan the member table in which only this member differs, without writing anything.
+
+    Args:
+        member_id: the member to change; empty to add one.
+    Raises:
+        InputError: a problem's `where` is the name of a field, if it concerns only that one.
+    """
+    known = read_people(office.folder)
+    members = [person for person in known if not person.is_forgotten]
+    ids = [person.id for person in members]
+    if member_id and member_id not in ids:
+        raise InputError([Problem(member_id, Message("This member no longer exists."))])
+    others = [person.member for person in members if person.id != member_id]
+    entry = read_fields(office.settings, fields, others)
+    if not member_id:
+        _require_new(entry.member, others)
+    _require_free_number(entry.member, others)
+    _require_bus(office, entry)
+    sites = read_sites(office, members)
+    entries = [
+        TableEntry(person.member, 0, person.member.name, sites[person.id]) for person in members
+    ]
+    position = ids.index(member_id) if member_id else len(ids)
+    entries[position : position + 1] = [entry._replace(place="id")]
+    people = identify_entries(office, known, entries)
+    person = people[position]
+    if member_id and person.id != member_id:
+        text = Message("Change the name and the metering points in two separate steps.")
+        raise InputError([Problem("name", text)])
+    update = plan_update(office, known, people, entries)
+    update = update._replace(
+        instructions=[pair for pair in update.instructions if pair[0].id == person.id],
+        # Plain texts are standing remarks about the plants and readings of single members.
+        remarks=[
+            remark
+            for remark in update.remarks
+            if not isinstance(remark, str) or person.member.name in remark
+        ],
+    )
+    return Edit(person, entry.site, update)
+
+
+def _require_new(member: Member, others: list[Member]) -> None:
+    """Reject a form that is sent twice, even if its metering points do not take part yet."""
+    points = {key_of(holding.point) for holding in member.points}
+    for other in others:
+        if other.name == member.name and points & {key_of(old.point) for old in other.points}:
+            text = Message(
+                "{name} is already member {number} with this metering point. Edit that member.",
+                name=other.name,
+                number=other.party.id,
+            )
+            raise InputError([Problem("name", text)])
+
+
+def _require_free_number(member: Member, others: list[Member]) -> None:
+    for other in others:
+        if normalize_number(other.party.id) == normalize_number(member.party.id):
+            text = Message("{name} has this member number.", name=other.name)
+            raise InputError([Problem("id", text)])
+
+
+def _require_bus(office: Office, entry: TableEntry) -> None:
+    if entry.member.holdings and (buses := list_buses(office)) and entry.site.bus not in buses:
+        raise InputError([Problem("bus", Message("Choose one of the options."))])
+
+
+def list_buses(office: Office) -> list[str]:
+    """Return the buses at which a member can be connected; none without a grid model."""
+    if not office.genesis.network:
+        return []
+    from gridpact.energy.grid.reference import load_network  # slow to import, and rarely needed
+
+    return [bus.bus_id for bus in load_network(office.genesis.network, office.folder).buses]

@@ -1,0 +1,154 @@
+"""A member's data as text fields, from which forms and exported tables are filled.
+
+Fields have the keys of `COLUMNS`. Those of a metering point end with its index, as in `from-0`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from datetime import date
+from decimal import Decimal
+
+from gridpact.community.agents import read_instructions
+from gridpact.community.membership.sites import DEFAULT_TECHNOLOGY, PLANT_KW_MAX, Site
+from gridpact.community.membership.types import Holding, Member, Person
+from gridpact.community.office import MARKET, Office
+from gridpact.core.errors import InputError
+from gridpact.core.model.certificates import Device
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
+from gridpact.ledger.certificates.keys import device_key, zone_key
+from gridpact.operations.agents.standard_profile import W_PER_KW
+from gridpact.operations.carbon import read_buses
+
+Fields = Mapping[str, str]
+MEMBER_LABELS = {
+    "id": Message("Member number"),
+    "name": Message("Name"),
+    "street": Message("Street and number"),
+    "postcode": Message("Postcode"),
+    "town": Message("Town"),
+    "country": Message("Country"),
+    "email": Message("E-mail address"),
+    "iban": Message("IBAN"),
+    "bic": Message("BIC"),
+    "holder": Message("Account holder"),
+    "signed": Message("Mandate signed on"),
+    "mandate": Message("Mandate reference"),
+    "last_used": Message("Last direct debit before gridpact"),
+    "vat": Message("VAT status"),
+    "vat_id": Message("VAT id"),
+    "tax_number": Message("Tax number"),
+}
+SITE_LABELS = {
+    "plant": Message("Power of the plant"),
+    "technology": Message("Technology"),
+    "bus": Message("Bus in the grid model"),
+}
+POINT_LABELS = {
+    "point": Message("Metering point"),
+    "direction": Message("Direction"),
+    "state": Message("State"),
+    "from": Message("First day"),
+    "to": Message("Last day"),
+    "percent": Message("Participation factor"),
+    "share": Message("Fixed share"),
+    "tariff": Message("Tariff"),
+    "price": Message("Own price"),
+}
+LABELS = MEMBER_LABELS | SITE_LABELS | POINT_LABELS
+_DIRECTIONS = {(True, False): "consumption", (False, True): "generation", (True, True): "both"}
+
+
+def format_member(member: Member, site: Site) -> dict[str, str]:
+    """Return the fields of a member and of all its metering points."""
+    points = {
+        f"{key}-{index}": text
+        for index, holding in enumerate(member.points)
+        for key, text in format_point(member, holding).items()
+    }
+    return format_details(member, site) | points
+
+
+def format_details(member: Member, site: Site) -> dict[str, str]:
+    """Return the fields that a member has once."""
+    party, mandate = member.party, member.mandate
+    return {
+        "id": party.id,
+        "name": party.name,
+        "street": party.street,
+        "postcode": party.post_code,
+        "town": party.town,
+        "country": party.country,
+        "email": party.email,
+        "iban": party.iban,
+        "bic": party.bic,
+        "holder": member.account_holder,
+        "signed": _format_day(mandate.signed if mandate else None),
+        "mandate": mandate.reference if mandate else "",
+        "last_used": _format_day(member.mandate_last_used),
+        "vat": member.vat,
+        "vat_id": party.vat_id,
+        "tax_number": party.tax_number,
+        "plant": _format_number(site.plant_w, 3) if site.plant_w else "",
+        "technology": site.technology if site.plant_w else "",
+        "bus": site.bus,
+    }
+
+
+def format_point(member: Member, holding: Holding) -> dict[str, str]:
+    """Return the fields of a metering point, with shares in percent and the price in cents."""
+    price = holding.price_micro_per_kwh
+    return {
+        "point": "" if holding.point == member.name else holding.point,
+        "direction": _DIRECTIONS[holding.takes, holding.gives],
+        "state": holding.state,
+        "from": _format_day(holding.first_day),
+        "to": _format_day(holding.last_day),
+        "percent": str(holding.percent),
+        "share": _format_number(holding.share_ppm, 4) if holding.share_ppm else "",
+        "tariff": holding.tariff,
+        "price": "" if price is None else _format_number(price, 4),
+    }
+
+
+def count_points(fields: Fields) -> int:
+    """Return the number of metering points that have fields."""
+    count = 0
+    while f"point-{count}" in fields:
+        count += 1
+    return count
+
+
+def read_sites(office: Office, people: list[Person]) -> dict[str, Site]:
+    """Return members' plants and buses by id, as a table must give them to change nothing."""
+    if not office.is_trading:
+        return {person.id: Site() for person in people}
+    buses, sites = read_buses(office.folder), {}
+    has_certificates = zone_key(MARKET, MARKET) in office.entries
+    for person in people:
+        device = office.value(device_key(person.id, f"{person.id}-plant"), Device)
+        plant_w = device.terms.capacity_w if device else 0
+        # A power that a member entered for forecasts must not register a plant for certificates.
+        if device or not has_certificates:
+            plant_w = _read_instructed_power_w(office, person) or plant_w
+        technology = device.terms.technology if device else DEFAULT_TECHNOLOGY
+        sites[person.id] = Site(plant_w, technology, buses.get(person.id, ""))
+    return sites
+
+
+def _read_instructed_power_w(office: Office, person: Person) -> int:
+    with suppress(InputError):  # A member with its own key can store anything.
+        kilowatts = read_instructions(office, person).get("plant_kw")
+        if isinstance(kilowatts, int | float) and 0 < kilowatts <= PLANT_KW_MAX:
+            return round(kilowatts * W_PER_KW)
+    return 0
+
+
+def _format_day(day: date | None) -> str:
+    return "" if day in {None, FIRST_DATE, LAST_DATE} else str(day)
+
+
+def _format_number(units: int, decimals: int) -> str:
+    return f"{Decimal(units).scaleb(-decimals).normalize():f}"
