@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, tzinfo
 from functools import cached_property
 from pathlib import Path
 
 from gridpact.apps.web.data.audits import AuditRunner
 from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.data.history.service import History
 from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.data.simulation import SimulationSource
 from gridpact.community.office import LEDGER
@@ -32,6 +33,13 @@ class MarketFolder:
     """The scenario that trades in this process, if any."""
     is_demo: bool = False
     """Whether the members are invented, so that guests may see and act as any of them."""
+    history: History = field(init=False)
+    """The members' energy and money over time."""
+
+    def __post_init__(self) -> None:
+        source = self.community.source if self.community else None
+        history = History(self.path / LEDGER, self.read_ledger, source, is_demo=self.is_demo)
+        object.__setattr__(self, "history", history)
 
     @cached_property
     def audits(self) -> AuditRunner:

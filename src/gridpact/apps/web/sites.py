@@ -63,7 +63,7 @@ def build_site(
     folder: MarketFolder, name: str, currency: str, language: str = "en", country: str = ""
 ) -> Site:
     """Create the site of an opened folder."""
-    sources = (folder.node, folder.simulation)
+    sources = (folder.node, folder.simulation, folder.history)
     return Site(
         name=name,
         language=language,

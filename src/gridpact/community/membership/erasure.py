@@ -23,6 +23,7 @@ from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.node.client.submission import erase_closed, runs_by_itself
+from gridpact.node.storage.store import delete_cache
 from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
@@ -66,6 +67,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
         office.write([Task(Kind.CLOSE_ACCOUNT, CloseAccount(person.id, 0), None, name)], key)
     ledger = office.folder / LEDGER
     removed = None if runs_by_itself(ledger) else erase_closed(ledger, person.id)
+    delete_cache(ledger)  # also where validators erase their ledgers later
     remove_bus(office.folder, person.id)
     erase_applications(office.folder, person)
     office.read()

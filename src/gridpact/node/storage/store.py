@@ -38,6 +38,8 @@ from gridpact.node.storage.writer_versions import last_writer, note_writer
 DATABASE = "ledger.sqlite"
 GENESIS = "genesis.json"
 LOCK = "lock"
+CACHE = ".cache"
+"""Folder for data that readers derive from the ledger. It may be deleted at any time."""
 _NO_LEDGER_HINT = "runs with the engine memory leave none, with others, such as embedded, they do"
 CACHE_KIB = 32_768
 """Writer's page cache. Index access is random, and a year's data exceeds the default of 2 MB."""
@@ -343,6 +345,7 @@ class LedgerStore(LedgerTables):
             self._db.execute(f"PRAGMA busy_timeout = {WIPE_WAITS_MS}")
             self._db.execute("VACUUM")
             busy, _, _ = self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
+            delete_cache(self.folder)
         if busy:
             raise StoreError(
                 f"{self.folder}: another program reads this ledger, so old bytes are still in its "
@@ -367,6 +370,12 @@ class LedgerStore(LedgerTables):
             os.close(self._lock)
             self._lock = None
             raise StoreError(f"{self.folder}: another process writes this ledger; stop it first")
+
+
+def delete_cache(folder: Path) -> None:
+    """Delete the derived data in a ledger's folder, which may describe an erased participant."""
+    for path in (folder / CACHE).glob("*"):
+        path.unlink(missing_ok=True)
 
 
 def _connect(path: Path, mode: str) -> sqlite3.Connection:

@@ -14,7 +14,7 @@ import msgspec
 
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.errors import InputError, Problem, StoreError
-from gridpact.core.model import LineKind
+from gridpact.core.model import LineKind, Verdict
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Document, Entry
 from gridpact.ledger.kernel.blocks import Receipt, Record, read_record, record_hash
@@ -226,6 +226,25 @@ class LedgerTables:
         with store_errors(self.folder):
             for row in self._db.execute(f"{_TRANSACTIONS} ORDER BY t.seq"):
                 yield StoredTransaction(*row)
+
+    def accepted_envelopes(self, after_height: int) -> Iterator[tuple[int, bytes]]:
+        """Read the sequence number and envelope of each accepted transaction after a block."""
+        query = (
+            "SELECT seq, envelope FROM transactions WHERE height > ? AND verdict = ? "
+            "ORDER BY height, seq"
+        )
+        with store_errors(self.folder):
+            yield from self._db.execute(query, (after_height, int(Verdict.ACCEPTED)))
+
+    def sealed_payload(self, seq: int) -> bytes | None:
+        """Return a transaction's sealed payload, or None if there is none or it was erased."""
+        sealed: bytes | None = self._value("SELECT sealed FROM private_payloads WHERE seq = ?", seq)
+        return sealed
+
+    def public_rows(self, first: str, last: str) -> list[tuple[str, bytes]]:
+        """Return the undecoded public entries in an inclusive range of keys, sorted."""
+        query = "SELECT key, value FROM state WHERE key BETWEEN ? AND ? ORDER BY key"
+        return self._rows(query, first, last)
 
     def find_transaction(self, transaction_id: bytes) -> tuple[int, Receipt] | None:
         """Return height and receipt of a transaction that is in a block."""

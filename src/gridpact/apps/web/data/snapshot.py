@@ -9,6 +9,7 @@ from threading import Lock
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.data.energy import Energies
+from gridpact.apps.web.data.history.totals import OfficeTerms
 from gridpact.apps.web.data.public_sums import sum_public_days
 from gridpact.community.database.bank import PENDING
 from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
@@ -43,6 +44,12 @@ class Snapshot:
     def members(self) -> list[Person]:
         """Members whose data has not been erased."""
         return [person for person in self.people.values() if not person.is_forgotten]
+
+    @cached_property
+    def terms(self) -> OfficeTerms:
+        """The records on which members' savings depend."""
+        vat = {person.id: person.member.vat for person in self.members}
+        return OfficeTerms(self.office.settings, vat)
 
     @cached_property
     def plans(self) -> dict[str, list[ClosedBill]]:

@@ -1,0 +1,216 @@
+"""The history that pages read, kept current with the ledger."""
+
+from __future__ import annotations
+
+import asyncio
+import sqlite3
+from collections.abc import AsyncIterator, Callable
+from contextlib import AbstractContextManager, asynccontextmanager, suppress
+from datetime import date
+from pathlib import Path
+from threading import Event, RLock, Thread
+from typing import TYPE_CHECKING, TypeVar
+
+from litestar.exceptions import ServiceUnavailableException
+
+from gridpact.apps.web.data.history import cache
+from gridpact.apps.web.data.history.builder import Builder
+from gridpact.apps.web.data.history.changes import ForeignCacheError, follow_ledger, follow_office
+from gridpact.apps.web.data.history.totals import OfficeTerms
+from gridpact.apps.web.data.history.types import Slot, Totals, add_totals
+from gridpact.core.errors import GridpactError
+from gridpact.ledger.rules.terms import is_real_market
+from gridpact.node.storage.store import CACHE, delete_cache
+from gridpact.operations.view import StoreView
+
+if TYPE_CHECKING:
+    from litestar import Litestar
+
+    from gridpact.apps.web.data.snapshot import CommunitySource
+
+RECENT_DAYS = 21
+"""Number of latest days whose slots are computed before a page asks for them."""
+IDLE_S, BUSY_S = 5.0, 0.02
+"""Pauses of the background thread; the short one lets waiting pages take the lock."""
+_Result = TypeVar("_Result")
+
+
+class History:
+    """Energy and money of a ledger's members, by day and by slot.
+
+    Ranges include both ends, and omit days and members without settled energy. Every method
+    reflects the ledger's latest block and may compute for a while, so call it from a worker thread.
+    Only `read_public_slots` is fit for visitors of a real community.
+    """
+
+    def __init__(
+        self,
+        ledger: Path,
+        read_ledger: Callable[[], AbstractContextManager[StoreView]],
+        community: CommunitySource | None,
+        *,
+        is_demo: bool,
+    ) -> None:
+        self._ledger, self._read_ledger, self._community = ledger, read_ledger, community
+        self._is_demo = is_demo
+        self._lock = RLock()
+        self._db: sqlite3.Connection | None = None
+        self._followed_office: OfficeTerms | None = None
+
+    def list_days(self, member: str, first: date, last: date) -> dict[date, Totals]:
+        """Return a member's totals of each day, in chronological order."""
+        return self._query(first, last, lambda b: cache.select_days(b.db, member, first, last))
+
+    def sum_member(self, member: str, first: date, last: date) -> Totals:
+        """Return a member's totals over a range of days."""
+        return add_totals(self.list_days(member, first, last).values())
+
+    def sum_members(self, first: date, last: date) -> dict[str, Totals]:
+        """Return each member's totals over a range of days."""
+        return self._query(first, last, lambda builder: cache.sum_members(builder.db, first, last))
+
+    def sum_days(self, first: date, last: date) -> dict[date, Totals]:
+        """Return the community's totals of each day, in chronological order."""
+        return self.list_days(cache.COMMUNITY, first, last)
+
+    def find_span(self, member: str = cache.COMMUNITY) -> tuple[date, date] | None:
+        """Return the first and last day with data of a member, or by default of any member."""
+
+        def find(builder: Builder, order: str) -> date | None:
+            query = f"SELECT day FROM days ORDER BY day {order}"  # noqa: S608
+            for (name,) in builder.db.execute(query).fetchall():
+                day = date.fromisoformat(name)
+                if builder.list_stale_days(day, day):
+                    builder.build_totals(name)
+                if cache.select_days(builder.db, member, day, day):
+                    return day
+            return None
+
+        first, last = self._run(lambda builder: (find(builder, "ASC"), find(builder, "DESC")))
+        return (first, last) if first and last else None
+
+    def read_slots(self, member: str, day: date) -> list[Slot]:
+        """Return a member's settled slots of a day, in chronological order."""
+        return self.read_days_slots(member, [day])[day]
+
+    def read_days_slots(self, member: str, days: list[date]) -> dict[date, list[Slot]]:
+        """Return a member's settled slots of several days, from one snapshot of the ledger."""
+
+        def read(builder: Builder, day: date) -> list[Slot]:
+            for stale in builder.list_stale_days(day, day):
+                builder.build_totals(stale)
+            builder.build_slots(day.isoformat())
+            name = member
+            if member == cache.PUBLIC and self._shows_everything(builder.view):
+                name = cache.COMMUNITY
+            return cache.select_slots(builder.db, name, day)
+
+        return self._run(lambda builder: {day: read(builder, day) for day in days})
+
+    def read_community_slots(self, day: date) -> list[Slot]:
+        """Return the exact sums of all members, which are for the office and auditors only."""
+        return self.read_slots(cache.COMMUNITY, day)
+
+    def read_public_slots(self, day: date) -> list[Slot]:
+        """Return the community's sums for visitors and members.
+
+        In a real community, a sum is zero if it would describe fewer than five members or was
+        corrected, and a day has no slots if all its sums are zero or it has ended.
+        """
+        slots = self.read_slots(cache.PUBLIC, day)
+        return slots if any(slot.import_wh or slot.export_wh for slot in slots) else []
+
+    @property
+    def shows_everything(self) -> bool:
+        """Whether the members are invented, so that the public sums are complete."""
+        with self._read_ledger() as view:
+            return self._shows_everything(view)
+
+    def _shows_everything(self, view: StoreView) -> bool:
+        # A ledger with neither an office nor market terms is the result of a scenario.
+        market = view.genesis.markets[0].market
+        is_real = is_real_market(view, market) or view.store.keys_with_prefix("membership/")
+        return self._is_demo or not (self._community or is_real)
+
+    def update(self) -> bool:
+        """Do one step of the work that pages would otherwise wait for; return whether any was."""
+
+        def step(builder: Builder) -> bool:
+            if stale := builder.list_stale_days(date.min, date.max):
+                builder.build_totals(stale[0])
+                return True
+            days = [day for (day,) in builder.db.execute("SELECT day FROM community_days")]
+            if any(map(builder.build_slots, sorted(days, reverse=True)[:RECENT_DAYS])):
+                return True
+            for month in {day[:7] for day in days}:
+                cache.sum_month(builder.db, month)
+            return False
+
+        return self._run(step)
+
+    def _query(self, first: date, last: date, select: Callable[[Builder], _Result]) -> _Result:
+        def work(builder: Builder) -> _Result:
+            for day in builder.list_stale_days(first, last):
+                builder.build_totals(day)
+            return select(builder)
+
+        return self._run(work)
+
+    def _run(self, work: Callable[[Builder], _Result]) -> _Result:
+        """Run work on a current cache, which is replaced if it is outdated or unusable."""
+        office = self._community.read().terms if self._community else None
+        with self._lock:
+            try:
+                return self._transact(work, office, self._ledger / CACHE)
+            except (ForeignCacheError, sqlite3.Error, OSError):
+                self.close()
+            try:
+                delete_cache(self._ledger)
+                return self._transact(work, office, self._ledger / CACHE)
+            except (ForeignCacheError, sqlite3.Error, OSError):  # the disk is read-only or full
+                self.close()
+            return self._transact(work, office, None)
+
+    def _transact(
+        self, work: Callable[[Builder], _Result], office: OfficeTerms | None, folder: Path | None
+    ) -> _Result:
+        if self._db is None:
+            with self._read_ledger():  # the cache's folder must not precede a simulation's ledger
+                self._db, self._followed_office = cache.connect(folder), None
+        # Locking the cache first keeps another server from moving it beyond this snapshot.
+        self._db.execute("BEGIN IMMEDIATE")
+        with self._db, self._read_ledger() as view:
+            follow_ledger(self._db, view)
+            if office is not self._followed_office:
+                follow_office(self._db, office)
+            result = work(Builder(self._db, view, office))
+        self._followed_office = office
+        return result
+
+    def close(self) -> None:
+        """Close the cache; the next call opens it again."""
+        with self._lock:
+            if self._db is not None:
+                self._db.close()
+                self._db = None
+
+    @asynccontextmanager
+    async def running(self, _: Litestar) -> AsyncIterator[None]:
+        """Keep the cache current in the background while the server runs."""
+        stop = Event()
+        thread = Thread(target=self._keep_current, args=(stop,), name="history", daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            stop.set()
+            await asyncio.to_thread(thread.join)
+            self.close()
+
+    def _keep_current(self, stop: Event) -> None:
+        is_busy = False
+        while not stop.wait(BUSY_S if is_busy else IDLE_S):
+            is_busy = False
+            # Pages report a folder that cannot be read, or a market that has not started.
+            with suppress(GridpactError, ServiceUnavailableException):
+                is_busy = self.update()
