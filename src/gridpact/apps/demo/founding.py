@@ -6,6 +6,7 @@ import asyncio
 import csv
 import time
 from contextlib import AsyncExitStack, nullcontext
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from functools import partial
 from random import Random
@@ -38,6 +39,7 @@ from gridpact.community.trading.meters import plan_meter_key
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
 from gridpact.ledger.rules.genesis import Rehearsal
+from gridpact.ledger.rules.transactions import PlaceOrder
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.rpc import LocalApi, door_path
@@ -45,6 +47,7 @@ from gridpact.node.rpc.server import build_status
 from gridpact.node.signer.keyfile import unlock
 from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.clocks import SteppedClock
+from gridpact.operations.duty import Request
 from gridpact.operations.loop import Loop
 from gridpact.operations.roles import assign_duties
 from gridpact.operations.service import NodeService
@@ -52,18 +55,20 @@ from gridpact.operations.view import StateView
 from gridpact.simulation.scenario import simbench
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
     from gridpact.apps.demo.village import Household
     from gridpact.node.signer.keyfile import SigningKey
+    from gridpact.operations.duty import Context, Duty
 
 NAME = "Sonnfeld Energie"
 GRID_G_PER_KWH = 363
-"""Carbon of the German mix in 2024, by the Umweltbundesamt."""
-FOUNDING_S = 8
+"""Assumed carbon of a kWh from the public grid."""
+FOUNDING_S = 5
 """Real time that founding usually takes. The clock shows the hour of `begin` after it."""
-TRADED_HOURS = 3
-"""Hours before the beginning that are traded at once. Earlier slots lapse, and are shared."""
+SUNRISE_HOUR = 5
+"""The first day is traded from this hour. Earlier slots lapse, and have nothing to sell anyway."""
 FORECAST_DAYS = 2
 """Days of readings from which the agents forecast the first day."""
 _OPENING_HOURS = 2
@@ -109,6 +114,25 @@ class _FoundingEngine(EmbeddedEngine):
         return self.time_s
 
 
+@dataclass(slots=True)
+class _OpeningOrders:
+    """An agent that orders once, and only the slots up to a time.
+
+    Orders take most of the founding's time, so the node sends the others when the pages are open.
+    """
+
+    agent: Duty
+    until_s: int
+    has_ordered: bool = False
+
+    def __call__(self, context: Context) -> Iterator[Request]:
+        for step in () if self.has_ordered else self.agent(context):
+            if isinstance(step, Request) and isinstance(step.body, PlaceOrder):
+                self.has_ordered = True
+                if step.body.slot_start_s <= self.until_s:
+                    yield step
+
+
 def found_village(folder: Path, speed: int, begin_hour: int) -> NodeService:
     """Create the community and trade its first hours; return the node that continues from there.
 
@@ -117,7 +141,7 @@ def found_village(folder: Path, speed: int, begin_hour: int) -> NodeService:
     """
     day_s = midnight_s(TRADING_DAY, ZONE)
     begin_s = day_s + begin_hour * SECONDS_PER_HOUR
-    opening_s = max(day_s - SECONDS_PER_HOUR, begin_s - TRADED_HOURS * SECONDS_PER_HOUR)
+    opening_s = day_s + (min(begin_hour, SUNRISE_HOUR) - 1) * SECONDS_PER_HOUR
     founding = Founding(
         mechanism="auction",
         first_day=TRADING_DAY,
@@ -152,14 +176,18 @@ async def _start_trading(folder: Path, opening_s: int, begin_s: int) -> NodeServ
         stack.push_async_callback(server.close)
         await server.start(door_path(folder))
         await asyncio.to_thread(_admit_households, folder, key)
-        agents, duties = office_agents(folder, key), assign_duties(folder, genesis, operator)
+        duties = assign_duties(folder, genesis, operator)
+        early_agents = [
+            replace(agent, duty=_OpeningOrders(agent.duty, begin_s + SECONDS_PER_HOUR))
+            for agent in office_agents(folder, key)(StateView(genesis, state))
+        ]
         clock = SteppedClock(opening_s, partial(setattr, engine, "time_s"))
         read = partial(nullcontext, StateView(genesis, state))
-        await Loop(engine, read, clock, agents, lambda _: duties, strict=True).run(begin_s)
+        await Loop(engine, read, clock, lambda _: early_agents + duties, strict=True).run(begin_s)
         # The meters join last, because one report of all slots is faster than one for each.
         meters = SimulatedMeters(folder, genesis.markets[0], key, operator)
         await Loop(engine, read, clock, meters, lambda _: duties, strict=True).run(begin_s)
-    return NodeService(folder, agents, meters)
+    return NodeService(folder, office_agents(folder, key), meters)
 
 
 def _admit_households(folder: Path, key: SigningKey) -> None:

@@ -1,0 +1,172 @@
+"""The demo village on a stepped clock: its addresses, its market, its guests and its history."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+import socket
+from collections import Counter
+from datetime import date, datetime
+from itertools import pairwise
+
+import pytest
+from litestar.testing import TestClient
+from tests.support.trading_community import run
+
+from gridpact.apps.demo.founding import found_village
+from gridpact.apps.demo.history import write_history
+from gridpact.apps.demo.processes import Village
+from gridpact.apps.demo.server import open_village_site
+from gridpact.apps.demo.village import TRADING_DAY, ZONE, list_households
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.sites import open_site
+from gridpact.community.backup import back_up
+from gridpact.community.membership.directory import read_people
+from gridpact.community.office import MARKET, SETTINGS, Office
+from gridpact.community.payments.balances import dues
+from gridpact.community.payments.bookings import list_unmatched
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.periods.mail import send_text
+from gridpact.core.errors import InputError
+from gridpact.core.model import SlotState
+from gridpact.ledger.days.trading import TradedDay, traded_key
+from gridpact.ledger.rules.keys import slot_key
+from gridpact.simulation.scenario import simbench
+
+SELLER = "m3"
+
+
+def at(hour, minute=0):
+    return int(datetime(2026, 6, 30, tzinfo=ZONE).timestamp()) + 3600 * hour + 60 * minute
+
+
+def list_slots(folder, member):
+    return Office.open(folder).value(traded_key(member, MARKET, str(TRADING_DAY)), TradedDay).slots
+
+
+@pytest.fixture(scope="module")
+def founded(tmp_path_factory):
+    """The village's node, and a copy of its folder at 8 o'clock."""
+    parent = tmp_path_factory.mktemp("demo")
+    node = found_village(parent / "running", 0, 8)
+    return node, shutil.copytree(parent / "running", parent / "copy")
+
+
+@pytest.fixture(scope="module")
+def folder(founded):
+    return founded[1]
+
+
+@pytest.fixture(scope="module")
+def site(folder):
+    site = open_village_site(Village(folder, is_preparing=lambda: True))
+    yield site
+    site.accounts.close()
+
+
+@pytest.fixture(scope="module")
+def client(site):
+    with TestClient(make_app(site, ["testserver.local"])) as client:
+        yield client
+
+
+def test_house_numbers_rise_along_each_cable():
+    homes, lines = list_households(), simbench.lines_of_bus()
+    assert (len({home.address for home in homes}), len({home.name for home in homes})) == (99, 99)
+    assert sum(home.plant is not None for home in homes) == 8
+    for home, following in pairwise(homes):
+        if following.street == home.street:
+            assert following.house_number == home.house_number + 1
+            assert following.load.bus in {home.load.bus, *(bus for _, bus in lines[home.load.bus])}
+
+
+def test_the_morning_is_traded_and_settled_when_the_pages_open(folder):
+    slots = list_slots(folder, SELLER)
+    assert (len(slots), slots[-1].start_s, slots[-1].by_device) == (32, at(7, 45), 1)
+    assert Office.open(folder).value(slot_key(MARKET, at(8)), SlotState).trades
+
+
+@pytest.mark.parametrize(
+    ("path", "role", "member"),
+    [
+        ("/homes/m3", Role.MEMBER, "m3"),
+        (f"/homes/{list_households()[2].load.name}", Role.MEMBER, "m3"),
+        ("/demo/office", Role.OPERATOR, ""),
+        ("/demo/auditor", Role.AUDITOR, ""),
+    ],
+)
+def test_a_guest_takes_a_role_without_a_password(site, client, path, role, member):
+    token = client.post(path, follow_redirects=False).cookies["session"]
+    account = site.accounts.session(token, site.now_s())
+    assert (account.role, account.member) == (role, member)
+    page = client.get("/demo").text
+    assert ("Move into Mühlweg 3" in page, "still being entered" in page) == (True, True)
+
+
+@pytest.mark.parametrize("path", ["/homes/m100", "/homes/office", "/demo/member"])
+def test_other_names_sign_nobody_in(client, path):
+    response = client.post(path)
+    assert (response.status_code, "session" in response.cookies) == (404, False)
+
+
+def test_the_same_folder_has_no_guests_if_it_is_served_as_a_community(folder):
+    site = open_site(folder)
+    with TestClient(make_app(site, ["testserver.local"])) as client:
+        assert {client.post(path).status_code for path in ("/demo/office", "/homes/m3")} == {404}
+    site.accounts.close()
+
+
+def test_a_meter_shows_the_sum_of_its_readings(folder, client):
+    slots = list_slots(folder, SELLER)
+    assert client.get(f"/api/homes/{SELLER}/meter").json() == {
+        "time_s": at(8),
+        "import_wh": sum(slot.import_wh for slot in slots),
+        "export_wh": sum(slot.export_wh for slot in slots),
+    }
+
+
+def test_the_demo_sends_no_mail_and_makes_no_backup(folder, tmp_path):
+    copy = shutil.copytree(folder, tmp_path / "copy")
+    member, now = read_people(copy)[0].member.party, datetime.fromtimestamp(at(8), ZONE)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        with (copy / SETTINGS).open("a", encoding="utf-8") as file:
+            file.write(f'[mail]\nserver = "127.0.0.1"\nport = {server.getsockname()[1]}\n')
+        with pytest.raises(InputError, match="The demo sends no e-mail"):
+            send_text(Office.open(copy), member, "Subject", "Text", "", now)
+    with pytest.raises(InputError, match="makes no backups"):
+        back_up(copy, tmp_path / "backups", now)
+    assert not (tmp_path / "backups").exists()
+
+
+@pytest.mark.slow
+def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
+    node, _ = founded
+    folder = node.folder
+    write_history(folder)
+    office = Office.open(folder)
+    assert office.issued_periods() == {"2026-03", "2026-04"}
+    assert Counter(due.item.due for due in dues(office)) == {date(2026, 5, 18): 4}
+    assert len(list_unmatched(office)) == 1
+
+    run("community", "instruct", folder, SELLER, "--set", "sell_above=8")
+    run("community", "instruct", folder, "m1", "--set", "buy_below=8")
+    run("community", "meter", folder, "m2", "--revoke")
+    asyncio.run(node.run_until(at(9, 10)))
+    # The silent meter gets a substitute, so the slot is settled for everybody.
+    silent = list_slots(folder, "m2")[-1]
+    assert (silent.start_s, silent.estimated) == (at(8, 45), 1)
+    asyncio.run(node.run_until(at(26)))
+    assert not any(slot.bought_wh for slot in list_slots(folder, "m1") if slot.start_s > at(8, 15))
+    sold_wh = sum(slot.sold_wh for slot in list_slots(folder, SELLER))
+
+    for period in ("2026-05", "2026-06"):
+        run("community", "close", folder, period)
+    traded = [
+        line
+        for period, member, document in issued_documents(Office.open(folder))
+        for line in document.lines
+        if (period, member) == ("2026-06", SELLER) and line.what == "Energy sold, from your orders"
+    ]
+    assert [line.quantity_milli for line in traded] == [sold_wh]
+    run("audit", folder)
