@@ -7,7 +7,7 @@ import csv
 import time
 from contextlib import AsyncExitStack, nullcontext
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from random import Random
 from typing import TYPE_CHECKING
@@ -30,12 +30,15 @@ from gridpact.apps.demo.village import (
 )
 from gridpact.community.agents import office_agents, read_instructions, send_instructions
 from gridpact.community.demo_guard import DEMO
+from gridpact.community.membership.admission import compose_mandate
+from gridpact.community.membership.applications import set_accepting, store_application
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.registration import apply_update, update_of
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.readings.updates import plan_reports
 from gridpact.community.trading.creation import Founding, create_trading_community
 from gridpact.community.trading.meters import plan_meter_key
+from gridpact.core.text.translation import Translator
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s
 from gridpact.ledger.rules.genesis import Rehearsal
@@ -191,7 +194,7 @@ async def _start_trading(folder: Path, opening_s: int, begin_s: int) -> NodeServ
 
 
 def _admit_households(folder: Path, key: SigningKey) -> None:
-    """Register the members with their meters, price limits and latest readings."""
+    """Register the members with their meters, limits and latest readings; add an applicant."""
     office, table = Office.open(folder), folder / "members.csv"
     rows = list(map(_describe_household, list_households()))
     with table.open("w", encoding="utf-8", newline="") as file:
@@ -207,6 +210,30 @@ def _admit_households(folder: Path, key: SigningKey) -> None:
     rng = Random(SEED)
     limits = [(person, read_instructions(office, person) | _draw_limits(rng)) for person in people]
     send_instructions(office, limits, key)
+    _receive_application(office)
+
+
+def _receive_application(office: Office) -> None:
+    """Open the application form, and store that of a new home at the end of the last street."""
+    last = list_households()[-1]
+    newcomer = replace(last, number=last.number + 1, house_number=last.house_number + 1)
+    fields = {
+        "name": "Marta Sommer",
+        "street": newcomer.address,
+        "postcode": POST_CODE,
+        "town": TOWN,
+        "email": "marta@sonnfeld.example",
+        "iban": build_iban(newcomer.number),
+        "bus": newcomer.load.bus,
+        "point-0": newcomer.import_point,
+        "direction-0": "consumption",
+        "from-0": str(TRADING_DAY + timedelta(days=1)),
+    }
+    settings = office.settings
+    mandate = compose_mandate(settings, Translator(settings.language, settings.country))
+    received = datetime.fromtimestamp(midnight_s(TRADING_DAY, ZONE), ZONE) - timedelta(hours=5)
+    set_accepting(office.folder, is_on=True)
+    store_application(office.folder, fields, mandate, received)
 
 
 def _draw_limits(rng: Random) -> dict[str, float]:

@@ -31,8 +31,11 @@ TRADING_DAY = date(2026, 6, 30)
 """The day on which the demo begins. It ends a month, so a guest's trades are soon invoiced."""
 SEED = 2026
 
+_INTERVALS_PER_DAY = SECONDS_PER_DAY // simbench.INTERVAL_S
 _PROFILE_SHIFT_S = 522 * 7 * SECONDS_PER_DAY
 """From SimBench's year 2016 to 2026, which keeps weekdays and the dates of the clock changes."""
+_SUN_SHIFT_DAYS = 26
+"""The sun comes from a few weeks later, so that trading begins amid five clear days."""
 _STREET_OF_FIRST_BUS = {
     "bus-55": "Mühlweg",
     "bus-68": "Lindenweg",
@@ -135,9 +138,11 @@ def measure_wh(household: Household, start_s: int, end_s: int) -> tuple[list[int
     # SimBench has five household profiles. Each home lives its own week of one, up to three weeks
     # away, so that neighbours do not cook in step. The sun is the same for all.
     weeks = household.number % 7 - 3
-    net_wh = _read_wh(household.load, intervals + weeks * 7 * 96)
+    net_wh = _read_wh(household.load, intervals + weeks * 7 * _INTERVALS_PER_DAY)
     if household.plant is not None:
-        net_wh = net_wh - _read_wh(household.plant, intervals)
+        net_wh = net_wh - _read_wh(
+            household.plant, intervals + _SUN_SHIFT_DAYS * _INTERVALS_PER_DAY
+        )
     return np.maximum(net_wh, 0).tolist(), np.maximum(-net_wh, 0).tolist()
 
 

@@ -22,6 +22,8 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
 from gridpact.community.backup import back_up
+from gridpact.community.membership.admission import plan_approval, propose_fields
+from gridpact.community.membership.applications import list_pending
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import MARKET, SETTINGS, Office
 from gridpact.community.payments.balances import dues
@@ -84,7 +86,13 @@ def test_house_numbers_rise_along_each_cable():
 def test_the_morning_is_traded_and_settled_when_the_pages_open(folder):
     slots = list_slots(folder, SELLER)
     assert (len(slots), slots[-1].start_s, slots[-1].by_device) == (32, at(7, 45), 1)
-    assert Office.open(folder).value(slot_key(MARKET, at(8)), SlotState).trades
+    assert Office.open(folder).value(slot_key(MARKET, at(8)), SlotState).trades > 20
+
+
+def test_the_application_can_be_approved_as_it_is(folder):
+    (application,) = list_pending(folder)
+    edit = plan_approval(Office.open(folder), application, propose_fields(application))
+    assert edit.update.joined == ["Marta Sommer"]
 
 
 @pytest.mark.parametrize(
