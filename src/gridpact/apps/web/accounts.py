@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 FILE = "accounts.sqlite"
 INVITED_S, SIGNED_IN_S, KNOWN_S = 14 * SECONDS_PER_DAY, 30 * SECONDS_PER_DAY, 365 * SECONDS_PER_DAY
 """Lifetimes of invitation, session and known-browser tokens, in seconds."""
+HOUSEHOLD_S = 100 * KNOWN_S
+"""A read-only token does not expire, because nobody would notice until a device stops."""
 PASSWORD_LETTERS, PASSWORD_LETTERS_MAX = 10, 200
 PASSWORD_BYTES_MAX = 4 * PASSWORD_LETTERS_MAX
 _SCHEMA = """
@@ -43,6 +45,7 @@ CREATE TABLE IF NOT EXISTS passkeys (
 
 
 _SELECT = "SELECT id, name, role, member, password FROM accounts"
+_REVOKE_TOKEN = "DELETE FROM tokens WHERE account = ? AND use = 'household'"  # noqa: S105
 
 
 class Role(StrEnum):
@@ -181,6 +184,29 @@ class Accounts:
         """Return whether a browser token belongs to the account with this name."""
         account = self._holder(token, "browser", now_s)
         return account is not None and account.name.casefold() == name.strip().casefold()
+
+    def create_token(self, account: Account, now_s: int) -> str:
+        """Return a new read-only token for home automation, in place of any earlier one.
+
+        Like all tokens, it ends when the password is reset or the account is removed.
+        """
+        with self._lock, self._db:
+            self._db.execute(_REVOKE_TOKEN, (account.id,))
+            return self._token(account.id, "household", now_s + HOUSEHOLD_S)
+
+    def read_token_created_s(self, account: Account) -> int | None:
+        """Return when the account's read-only token was created, or None if it has none."""
+        query = "SELECT until_s FROM tokens WHERE account = ? AND use = 'household'"
+        return next((until_s - HOUSEHOLD_S for (until_s,) in self._all(query, (account.id,))), None)
+
+    def revoke_token(self, account: Account) -> None:
+        """End the account's read-only token."""
+        with self._lock, self._db:
+            self._db.execute(_REVOKE_TOKEN, (account.id,))
+
+    def find_token_holder(self, token: str) -> Account | None:
+        """Return the account of a valid read-only token, or None."""
+        return self._holder(token, "household", 0)
 
     def remove_member(self, member: str) -> None:
         """Delete a member's accounts with their sessions."""

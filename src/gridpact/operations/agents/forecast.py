@@ -60,7 +60,7 @@ def _predict_from_previous_day(days: Mapping[int, Profile]) -> Profile:
     return _overlay(days.values())
 
 
-def _predict_from_recent_days(days: Mapping[int, Profile]) -> Profile:
+def predict_from_recent_days(days: Mapping[int, Profile]) -> Profile:
     """Predict a two-week weighted mean that favours recent days and the same weekday."""
     ages = list(days)[:_RECENT_DAYS]
     weights = [
@@ -82,7 +82,7 @@ NAIVE, _PREVIOUS_DAY = "last week", "the previous day"
 RULES: Mapping[str, Rule] = {
     NAIVE: _predict_from_last_week,
     _PREVIOUS_DAY: _predict_from_previous_day,
-    "a mean of recent days": _predict_from_recent_days,
+    "a mean of recent days": predict_from_recent_days,
 }
 
 

@@ -15,6 +15,7 @@ _SCALARS: dict[type, str] = {
     types.BoolType: "boolean",
     types.BytesType: "Base64",
     types.DateType: "date",
+    types.DateTimeType: "time with offset",
     types.FloatType: "number",
     types.IntType: "integer",
     types.StrType: "text",

@@ -27,12 +27,18 @@ def describe_routes() -> Iterator[str]:
 
 def _list_handlers() -> list[Any]:
     # Imported here, because the web app needs optional packages.
+    from gridpact.apps.web.api.household import HOUSEHOLD_API
     from gridpact.apps.web.api.ledger import ledger_api
     from gridpact.apps.web.api.member import member_api
     from gridpact.apps.web.demo.routes import build_demo_parts
 
     # The handlers are only inspected, never called, so they need no ledger and no market.
     absent: Any = SimpleNamespace(is_demo=True)
-    parts = [ledger_api(absent, absent), member_api(absent), *build_demo_parts(absent)]
+    parts = [
+        ledger_api(absent, absent),
+        member_api(absent),
+        HOUSEHOLD_API,
+        *build_demo_parts(absent),
+    ]
     handlers: list[Any] = [handler for part in parts for handler in part.handlers]
     return [handler for handler in handlers if handler.include_in_schema is True]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from gridpact.apps.web.api.household import HOUSEHOLD_API
 from gridpact.apps.web.api.ledger import ledger_api
 from gridpact.apps.web.api.member import member_api
 from gridpact.apps.web.api.page import API_PAGES
@@ -11,7 +12,7 @@ from gridpact.apps.web.site import Part
 
 def build_api_parts(folder: MarketFolder) -> list[Part]:
     """Return the API's routes and their description."""
-    parts = [API_PAGES]
+    parts = [API_PAGES, HOUSEHOLD_API]
     if (node := folder.node) is not None:
         parts += [ledger_api(node.describe, lambda: node.engine), member_api(node)]
     elif (simulation := folder.simulation) is not None:

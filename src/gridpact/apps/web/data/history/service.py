@@ -91,19 +91,16 @@ class History:
 
     def read_slots(self, member: str, day: date) -> list[Slot]:
         """Return a member's settled slots of a day, in chronological order."""
-        return self.read_days_slots(member, [day])[day]
+        return self.read_days(member, [day])[day]
 
-    def read_days_slots(self, member: str, days: list[date]) -> dict[date, list[Slot]]:
+    def read_days(self, member: str, days: list[date]) -> dict[date, list[Slot]]:
         """Return a member's settled slots of several days, from one snapshot of the ledger."""
 
         def read(builder: Builder, day: date) -> list[Slot]:
             for stale in builder.list_stale_days(day, day):
                 builder.build_totals(stale)
             builder.build_slots(day.isoformat())
-            name = member
-            if member == cache.PUBLIC and self._shows_everything(builder.view):
-                name = cache.COMMUNITY
-            return cache.select_slots(builder.db, name, day)
+            return cache.select_slots(builder.db, member, day)
 
         return self._run(lambda builder: {day: read(builder, day) for day in days})
 
@@ -117,20 +114,25 @@ class History:
         In a real community, a sum is zero if it would describe fewer than five members or was
         corrected, and a day has no slots if all its sums are zero or it has ended.
         """
-        slots = self.read_slots(cache.PUBLIC, day)
-        return slots if any(slot.import_wh or slot.export_wh for slot in slots) else []
+        return self.read_public_days([day])[day]
+
+    def read_public_days(self, days: list[date]) -> dict[date, list[Slot]]:
+        """Return `read_public_slots` for several days, from one snapshot of the ledger."""
+        name = cache.COMMUNITY if self.shows_everything else cache.PUBLIC
+        return {
+            day: slots if any(slot.import_wh or slot.export_wh for slot in slots) else []
+            for day, slots in self.read_days(name, days).items()
+        }
 
     @property
     def shows_everything(self) -> bool:
         """Whether the members are invented, so that the public sums are complete."""
+        if self._is_demo or self._community:
+            return self._is_demo
+        # A ledger with neither market terms nor memberships is the result of a scenario.
         with self._read_ledger() as view:
-            return self._shows_everything(view)
-
-    def _shows_everything(self, view: StoreView) -> bool:
-        # A ledger with neither an office nor market terms is the result of a scenario.
-        market = view.genesis.markets[0].market
-        is_real = is_real_market(view, market) or view.store.keys_with_prefix("membership/")
-        return self._is_demo or not (self._community or is_real)
+            market = view.genesis.markets[0].market
+            return not (is_real_market(view, market) or view.keys("membership/"))
 
     def update(self) -> bool:
         """Do one step of the work that pages would otherwise wait for; return whether any was."""

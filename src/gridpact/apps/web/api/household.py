@@ -1,0 +1,125 @@
+"""HTTP API from which a member's home automation reads, with a token that opens nothing else."""
+
+from __future__ import annotations
+
+from datetime import date, datetime
+
+import msgspec
+from litestar import get
+from litestar.exceptions import NotAuthorizedException
+
+from gridpact.apps.web.api.problems import refusal
+from gridpact.apps.web.data.forecast import ForecastHour, forecast
+from gridpact.apps.web.data.history.types import Totals
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.site import Part
+
+PATH = "/api/household"
+
+
+class DayEnergy(msgspec.Struct):
+    """The member's settled energy of one day."""
+
+    day: date
+    import_kwh: float
+    from_neighbours_kwh: float
+    export_kwh: float
+    to_neighbours_kwh: float
+    share_percent: float | None
+    """Part of the import that came from neighbours; null without import."""
+    saved: float
+    """Gain against the retail price and the feed-in tariff."""
+
+
+class Rate(msgspec.Struct):
+    """Expected values of one hour."""
+
+    start: datetime
+    end: datetime
+    value: float
+    """Price per kWh of imported energy, with the network fee and any VAT."""
+    share_percent: float
+    """Part of the import that neighbours cover."""
+    surplus_kwh: float | None
+    """The community's export minus its import; null if too few members take part."""
+
+
+class Household(msgspec.Struct):
+    """A member's energy and forecast."""
+
+    time: datetime
+    currency: str
+    price: float | None
+    """`value` of the current hour; null without a forecast."""
+    share_percent: float | None
+    """`share_percent` of the current hour; null without a forecast."""
+    best_start: datetime | None
+    """Start of the cheapest hours; null if prices hardly differ."""
+    best_end: datetime | None
+    today: DayEnergy | None
+    """Null until a slot of today is settled, which needs a market and a device."""
+    latest: DayEnergy | None
+    """The last settled day before today, with the same keys."""
+    forecast: list[Rate]
+    """The next 24 hours; empty with fewer than three recent days of readings."""
+
+
+@get(
+    PATH,
+    sync_to_thread=True,
+    include_in_schema=True,
+    responses={401: refusal("The token is missing or was revoked.")},
+)
+def read_household(request: WebRequest) -> Household:
+    """Read your own energy and forecast, with the header `Authorization: Bearer TOKEN`."""
+    context = get_context(request)
+    scheme, _, token = request.headers.get("authorization", "").partition(" ")
+    account = context.site.accounts.find_token_holder(token.strip())
+    if scheme.lower() != "bearer" or account is None or not account.member:
+        raise NotAuthorizedException(
+            "Send a valid token as `Authorization: Bearer TOKEN`. Create one at /account.",
+            headers={"www-authenticate": "Bearer"},
+        )
+    now, history = context.now, context.folder.history
+    days = history.list_days(account.member, date.min, now.date())
+    today = days.pop(now.date(), None)
+    expected = forecast(context.folder, now, account.member)
+    rates = [_build_rate(hour, now) for hour in expected.hours] if expected else []
+    best = [_build_rate(hour, now) for hour in expected.best] if expected else []
+    return Household(
+        time=now,
+        currency=context.site.currency,
+        price=rates[0].value if rates else None,
+        share_percent=rates[0].share_percent if rates else None,
+        best_start=best[0].start if best else None,
+        best_end=best[-1].end if best else None,
+        today=_build_day(now.date(), today) if today else None,
+        latest=_build_day(*days.popitem()) if days else None,
+        forecast=rates,
+    )
+
+
+def _build_day(day: date, totals: Totals) -> DayEnergy:
+    share = totals.bought_wh / totals.import_wh if totals.import_wh else None
+    return DayEnergy(
+        day,
+        totals.import_wh / 1000,
+        totals.bought_wh / 1000,
+        totals.export_wh / 1000,
+        totals.sold_wh / 1000,
+        None if share is None else round(100 * share, 1),
+        round(totals.saved_nano / 1e9, 2),
+    )
+
+
+def _build_rate(hour: ForecastHour, now: datetime) -> Rate:
+    return Rate(
+        datetime.fromtimestamp(hour.start_s, now.tzinfo),
+        datetime.fromtimestamp(hour.end_s, now.tzinfo),
+        round(hour.price_micro_per_kwh / 1e6, 4),
+        hour.share_permille / 10,
+        None if hour.surplus_wh is None else hour.surplus_wh / 1000,
+    )
+
+
+HOUSEHOLD_API = Part([read_household])

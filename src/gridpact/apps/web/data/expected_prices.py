@@ -1,0 +1,105 @@
+"""The prices that a member can expect in a coming hour, from neighbours and from the grid."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from statistics import fmean
+from typing import TYPE_CHECKING
+
+from gridpact.apps.web.data.public_sums import MEMBERS_MIN
+from gridpact.community.tariffs.prices import get_price
+from gridpact.community.tariffs.time_of_day import STEP_S
+from gridpact.core.errors import InputError
+from gridpact.core.model import FeePayer, Phase, SlotState, SlotTariff
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.ledger.days.types import Membership, membership_key, midnight_s
+from gridpact.ledger.rules.keys import slot_key, tariff_key
+from gridpact.ledger.rules.terms import get_terms
+from gridpact.ledger.settlement.network_fees import price_limits
+
+if TYPE_CHECKING:
+    from gridpact.community.settings import Settings
+    from gridpact.operations.view import LedgerView
+
+
+@dataclass(frozen=True, slots=True)
+class ExpectedPrices:
+    """Combines agreed prices, cleared slots and past prices."""
+
+    view: LedgerView
+    settings: Settings | None
+    member: str
+    shows_everything: bool
+
+    def predict(self, time: datetime, usual_price: float | None) -> tuple[int, int] | None:
+        """Return the all-in prices of an hour from neighbours and from the grid.
+
+        Args:
+            time: start of the hour in the members' time zone.
+            usual_price: the net price that was paid at this time on recent days.
+
+        Returns:
+            None if the tariff or the tax rate is unknown.
+        """
+        settings, day, with_vat = self.settings, time.date(), 1.0
+        if settings is not None:
+            try:
+                vat = settings.general_profile.get_vat(settings.vat, day, settings.language)
+            except InputError:
+                return None
+            with_vat += vat.rate_permille / 1000
+            if not settings.is_trading:
+                comparison = settings.get_comparison(day)  # it includes VAT already
+                local = self._get_agreed_price(settings, time) * with_vat + comparison.network_fee
+                return round(local), comparison.retail
+        start_s, length_s = int(time.timestamp()), self.view.genesis.markets[0].slot_length_s
+        starts = range(start_s - start_s % length_s, start_s + SECONDS_PER_HOUR, length_s)
+        slots = [prices for at_s in starts if (prices := self._predict_slot(at_s, usual_price))]
+        if not slots:
+            return None
+        local, retail = (fmean(prices) * with_vat for prices in zip(*slots, strict=True))
+        return round(local), round(retail)
+
+    def _get_agreed_price(self, settings: Settings, time: datetime) -> float:
+        """Return a sharing community's mean net price of an hour."""
+        day, market = time.date(), self.view.genesis.markets[0].market
+        membership = self.view.get(membership_key(self.member, market), Membership)
+        own = [
+            price.price_micro_per_kwh
+            for price in (membership.prices if membership else ())
+            if price.since_s <= midnight_s(day.isoformat()) < price.until_s
+        ]
+        # With several metering points, the membership does not say which of them consume.
+        if own and membership and len({term.meter for term in membership.participations}) == 1:
+            return own[0]
+        timed = [price for price in settings.time_of_day.values() if price.applies_on(day)]
+        clocks = (f"{time:%H}:{minute:02}" for minute in range(0, 60, STEP_S // 60))
+        return fmean(
+            get_price(next((p for p in timed if p.includes(clock)), settings.prices).shared, day)
+            for clock in clocks
+        )
+
+    def _predict_slot(self, start_s: int, usual_price: float | None) -> tuple[float, int] | None:
+        """Return a market slot's net prices from neighbours, with the fee, and from the grid."""
+        market = self.view.genesis.markets[0].market
+        slot = self.view.get(slot_key(market, start_s), SlotState)
+        tariff = slot.tariff if slot else self._find_tariff(market, start_s)
+        if tariff is None:
+            return None
+        lowest, highest = price_limits(FeePayer.BUYER, tariff)
+        price = (lowest + highest) / 2 if usual_price is None else usual_price
+        is_cleared = slot is not None and slot.phase >= Phase.CLEARED and slot.traded_wh > 0
+        if slot and is_cleared and (self.shows_everything or slot.trades >= MEMBERS_MIN):
+            price = slot.turnover_nano / slot.traded_wh
+        price = min(max(price, lowest), highest)
+        return price + tariff.network_fee_micro_per_kwh, tariff.retail_micro_per_kwh
+
+    def _find_tariff(self, market: str, start_s: int) -> SlotTariff | None:
+        """Return the tariff of a slot that is not open: published, standing or yesterday's."""
+        if tariff := self.view.get(tariff_key(market, start_s), SlotTariff):
+            return tariff
+        if terms := get_terms(self.view, market, start_s):
+            return terms.build_tariff(terms.first_day)
+        earlier = self.view.get(slot_key(market, start_s - 24 * SECONDS_PER_HOUR), SlotState)
+        return earlier.tariff if earlier else None

@@ -1,0 +1,166 @@
+"""Forecast of the next 24 hours from recent days: surplus, share from neighbours and price.
+
+It needs no device and no weather service. It reads only the public sums and the member's own
+slots, so it reveals nothing that the member cannot see already.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from datetime import date, datetime, timedelta, tzinfo
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.apps.web.data.expected_prices import ExpectedPrices
+from gridpact.apps.web.data.history.types import Slot
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.operations.agents.forecast import predict_from_recent_days
+
+if TYPE_CHECKING:
+    from gridpact.apps.web.folder import MarketFolder
+
+HOURS = 24
+DAYS_MIN, DAYS_MAX = 3, 14
+"""Numbers of days with data that a forecast needs and uses."""
+AGE_DAYS_MAX = 45
+"""Grid operators may deliver readings monthly. Older days belong to another season."""
+WINDOW_TOLERANCE = 0.15
+"""The best window extends over hours within this part of the price range above the lowest."""
+SAVING_MICRO_PER_KWH_MIN = 10_000
+"""No window is recommended for less than one cent per kWh."""
+
+
+class ForecastHour(NamedTuple):
+    """Expected values of one hour."""
+
+    start_s: int
+    end_s: int
+    surplus_wh: int | None
+    """The community's export minus its import; None if the sums are not public."""
+    share_permille: int
+    """Part of the member's import that neighbours cover."""
+    price_micro_per_kwh: int
+    """Mean price of imported energy at that share, with the network fee and any VAT."""
+    retail_micro_per_kwh: int
+    """Price without the community, on the same basis."""
+
+
+class Forecast(NamedTuple):
+    """The next 24 hours, starting with the current one."""
+
+    hours: list[ForecastHour]
+    best: list[ForecastHour]
+    """The consecutive hours around the lowest price; empty if prices hardly differ."""
+    days: int
+    """Number of days on which the forecast is based."""
+
+
+class _Hour(NamedTuple):
+    """Sums of the slots that start in one past hour."""
+
+    import_wh: int
+    export_wh: int
+    bought_wh: int
+    paid_nano: int
+
+
+_Days = Mapping[date, Mapping[int, _Hour]]
+"""Sums by day and local hour of the day."""
+
+
+def forecast(folder: MarketFolder, now: datetime, member: str = "") -> Forecast | None:
+    """Return the forecast for a member, or for an average one; None with too little history.
+
+    Args:
+        now: the market time in the members' time zone.
+    """
+    history, today, zone = folder.history, now.date(), now.tzinfo
+    known = history.sum_days(today - timedelta(days=AGE_DAYS_MAX), today)
+    days = list(known)[-DAYS_MAX - 1 :]  # the last one may be today, and incomplete
+    now_s = int(now.timestamp())
+    public = _sum_hours(history.read_public_days(days), zone, now_s)
+    own = _sum_hours(history.read_days(member, days), zone, now_s) if member else {}
+    if (count := len({*public, *own} - {today})) < DAYS_MIN:
+        return None
+    first_s = now_s - 60 * now.minute - now.second
+    starts = range(first_s, first_s + HOURS * SECONDS_PER_HOUR, SECONDS_PER_HOUR)
+    has_surplus = any(hour.export_wh for day in public.values() for hour in day.values())
+    hours = []
+    with folder.read_ledger() as view:
+        settings = folder.community.read().office.settings if folder.community else None
+        prices = ExpectedPrices(view, settings, member, shows_everything=history.shows_everything)
+        for start_s in starts:
+            time = datetime.fromtimestamp(start_s, zone)
+            share = _predict_first([own, public], time, _get_share) or 0.0
+            surplus_wh = _predict_first([public], time, _get_surplus_wh) if has_surplus else None
+            usual_price = _predict_first([own, public], time, _get_price)
+            if (expected := prices.predict(time, usual_price)) is None:
+                return None
+            local, retail = expected
+            hours.append(
+                ForecastHour(
+                    start_s,
+                    start_s + SECONDS_PER_HOUR,
+                    None if surplus_wh is None else round(surplus_wh),
+                    round(1000 * share),
+                    round(share * local + (1 - share) * retail),
+                    retail,
+                )
+            )
+    return Forecast(hours, find_best_hours(hours), count)
+
+
+def find_best_hours(hours: Sequence[ForecastHour]) -> list[ForecastHour]:
+    """Return the cheap run of hours with the lowest price; of similar runs, the earliest."""
+    prices = [hour.price_micro_per_kwh for hour in hours]
+    lowest, highest = min(prices), max(prices)
+    if highest - lowest < SAVING_MICRO_PER_KWH_MIN:
+        return []
+    limit = lowest + WINDOW_TOLERANCE * (highest - lowest)
+    first = next(index for index, price in enumerate(prices) if price <= limit)
+    end = next((index for index in range(first, len(hours)) if prices[index] > limit), len(hours))
+    return list(hours[first:end])
+
+
+def _sum_hours(days: Mapping[date, Sequence[Slot]], zone: tzinfo | None, now_s: int) -> _Days:
+    """Sum the slots of each hour that is over. A repeated hour counts only once."""
+    sums: dict[date, dict[int, _Hour]] = {}
+    for day, slots in days.items():
+        by_hour = defaultdict(list)
+        for slot in slots:
+            if slot.end_s <= now_s:
+                by_hour[(slot.start_s - slots[0].start_s) // SECONDS_PER_HOUR].append(slot)
+        for part in by_hour.values():
+            if part[-1].end_s - part[0].start_s == SECONDS_PER_HOUR:
+                values = ((s.import_wh, s.export_wh, s.bought_wh, s.paid_nano) for s in part)
+                hour = datetime.fromtimestamp(part[0].start_s, zone).hour
+                sums.setdefault(day, {})[hour] = _Hour(*map(sum, zip(*values, strict=True)))
+    return sums
+
+
+def _predict_first(
+    sources: Sequence[_Days], time: datetime, get_value: Callable[[_Hour], float | None]
+) -> float | None:
+    """Predict an hour from the first source that has values at that time of day."""
+    for days in sources:
+        profiles = {
+            (time.date() - day).days: [get_value(hours[time.hour])]
+            for day, hours in sorted(days.items(), reverse=True)
+            if time.hour in hours
+        }
+        if profiles and (value := predict_from_recent_days(profiles)[0]) is not None:
+            return value
+    return None
+
+
+def _get_share(hour: _Hour) -> float | None:
+    return hour.bought_wh / hour.import_wh if hour.import_wh else None
+
+
+def _get_surplus_wh(hour: _Hour) -> float | None:
+    # A public sum is zero if it is withheld. For export, that mostly means night.
+    return hour.export_wh - hour.import_wh if hour.import_wh else None
+
+
+def _get_price(hour: _Hour) -> float | None:
+    return hour.paid_nano / hour.bought_wh if hour.bought_wh else None
