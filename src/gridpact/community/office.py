@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import shlex
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from datetime import date
@@ -217,7 +217,7 @@ class Office:
 
     folder: Path
     settings: Settings
-    entries: dict[str, Entry]
+    entries: Mapping[str, Entry]
     """The ledger's state, by key."""
     sharing_key: str = ""
     """Name of the key by which energy is shared."""
@@ -230,11 +230,18 @@ class Office:
     """Time of the last block, which a stepped rehearsal clock shows."""
 
     @classmethod
-    def open(cls, folder: Path, *, may_lack_members: bool = False) -> Office:
+    def open(
+        cls,
+        folder: Path,
+        *,
+        may_lack_members: bool = False,
+        known: Mapping[str, Entry] | None = None,
+    ) -> Office:
         """Read a community.
 
         Args:
             may_lack_members: as for `check_against_ledger`.
+            known: an earlier state, whose unchanged entries need not be decoded again.
         Raises:
             InputError: the folder has no community, or its settings are invalid.
             StoreError: the ledger cannot be read or is damaged.
@@ -242,7 +249,7 @@ class Office:
         if not (folder / SETTINGS).is_file():
             text = f"has no {SETTINGS}; `{command_line('init', folder)}` makes a community"
             raise InputError([Problem(str(folder), text)])
-        office = cls(folder, read_settings(folder / SETTINGS), {})
+        office = cls(folder, read_settings(folder / SETTINGS), known or {})
         office.read(may_lack_members=may_lack_members)
         with read_database(folder) as db:
             errors = office.settings.calendar.check_closed(select_closed_periods(db))
@@ -318,7 +325,7 @@ class Office:
         """Read the state of the ledger, and check the database against it."""
         with self.ledger() as store:
             check_currency(self.settings, store.genesis.currency)
-            self.entries = dict(store.entries())
+            self.entries = dict(store.entries(self.entries))
             check_against_ledger(
                 self.folder, store, self.entries, may_lack_members=may_lack_members
             )
@@ -407,7 +414,7 @@ class Office:
             claimed = [
                 store.event_verdict(claim_key(OFFICE, nonce + n)) for n in range(1, len(written))
             ]
-            self.entries = dict(store.entries())
+            self.entries = dict(store.entries(self.entries))
             record_ledger_position(self.folder, store)
         problems = []
         for task, sent, later in zip(tasks, verdicts, claimed, strict=False):

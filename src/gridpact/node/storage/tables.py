@@ -6,7 +6,7 @@ import contextlib
 import hashlib
 import os
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -103,18 +103,30 @@ class LedgerTables:
         with store_errors(self.folder):
             return writers(self._db)
 
-    def entries(self) -> Iterator[tuple[str, Entry]]:
+    def entries(
+        self, known: Mapping[str, Entry] | None = None, only: str = ""
+    ) -> Iterator[tuple[str, Entry]]:
         """Read all state rows, public and private.
+
+        Args:
+            known: entries that were read earlier; unchanged ones are not decoded again.
+            only: the namespace to read, if not all.
 
         Raises:
             StoreError: a row does not decode as the type of its key.
         """
         with store_errors(self.folder):
+            # A namespace is one key or a prefix before a slash, and "0" follows "/" in ASCII.
+            where = " WHERE key = ?1 OR (key > ?1 || '/' AND key < ?1 || '0')" if only else ""
             rows = self._db.execute(
-                "SELECT key, x'', value FROM state UNION ALL "
-                "SELECT key, salt, value FROM private_state"
+                f"SELECT key, x'', value FROM state{where} UNION ALL "  # noqa: S608
+                f"SELECT key, salt, value FROM private_state{where}",
+                (only,) if only else (),
             )
             for key, salt, value in rows:
+                if known and (old := known.get(key)) and (old.salt, old.encoded) == (salt, value):
+                    yield key, old
+                    continue
                 namespace = LEAVES.get(str(key).partition("/")[0])
                 try:
                     if namespace is None or not isinstance(value, bytes):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from copy import copy
 from dataclasses import dataclass
 from datetime import date
 from functools import cached_property
@@ -10,6 +12,12 @@ from typing import TYPE_CHECKING
 
 from gridpact.apps.web.data.energy import Energies
 from gridpact.apps.web.data.history.totals import OfficeTerms
+from gridpact.apps.web.data.market_entries import (
+    MarketEntries,
+    get_loaded,
+    has_office_claims,
+    has_office_transactions,
+)
 from gridpact.apps.web.data.public_sums import sum_public_days
 from gridpact.community.database.bank import PENDING
 from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
@@ -18,7 +26,8 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.office import LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import FOLDER, booked_until, dues, entries_of
 from gridpact.community.periods.issue_log import DOCUMENTS, plans
-from gridpact.node.storage.store import DATABASE
+from gridpact.core.errors import InputError
+from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -29,6 +38,8 @@ if TYPE_CHECKING:
     from gridpact.community.payments.balances import Due
 
 Marks = tuple[tuple[int, int, int] | None, ...]
+Block = tuple[int, bytes | None]
+"""Height and record of a ledger's last block."""
 
 
 @dataclass(frozen=True)
@@ -38,7 +49,14 @@ class Snapshot:
     office: Office
     people: dict[str, Person]
     """People by member id."""
-    marks: Marks
+    office_marks: Marks
+    """Changes whenever the office's files do, but not with the blocks of a market."""
+    block: Block
+
+    @property
+    def marks(self) -> tuple[Marks, Block]:
+        """A value that changes with every file and every block."""
+        return self.office_marks, self.block
 
     @cached_property
     def members(self) -> list[Person]:
@@ -91,39 +109,79 @@ class Snapshot:
         return by_member
 
 
+_OFFICE_PROPERTIES = (
+    "members",
+    "terms",
+    "plans",
+    "dues",
+    "unmatched_count",
+    "booked_until",
+    "documents",
+)
+"""Cached properties of a snapshot that trading cannot change."""
+
+
 class CommunitySource:
     """Provides the latest snapshot of a community folder."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self._snapshot: Snapshot | None = None
+        self._has_claims = False
         self._reading = Lock()
 
     def read(self) -> Snapshot:
-        """Return the snapshot, reloading it if a command has changed the files.
+        """Return the snapshot, reloading what a command or the market has changed.
 
         Raises:
             InputError: the settings or members cannot be read.
             StoreError: a disk operation failed.
         """
         with self._reading:
-            if self._snapshot is None or self._snapshot.marks != self._marks():
-                self._snapshot = self._read()
+            self._snapshot = self._follow_market() or self._reload()
             return self._snapshot
 
-    def _read(self) -> Snapshot:
-        marks = self._marks()  # first, so that a concurrent change triggers another reload
-        office = Office.open(self.folder)
-        return Snapshot(office, {person.id: person for person in read_people(self.folder)}, marks)
+    def _follow_market(self) -> Snapshot | None:
+        """Return the last snapshot at the ledger's last block; None if the office has written."""
+        old = self._snapshot
+        if old is None or old.office_marks != self._read_marks():
+            return None
+        with read_ledger(self.folder / LEDGER) as view:
+            store, (old_height, old_record) = view.store, old.block
+            if store.record_bytes(old_height) != old_record:  # the ledger was replaced
+                return None
+            if (height := store.height()) == old_height:
+                return old
+            if self._has_claims or has_office_transactions(store, old_height):
+                return None
+            office = copy(old.office)
+            office.entries = MarketEntries(store.folder, old.office.entries, height)
+            office.header_time_s = store.record(height).time_s
+            new = Snapshot(
+                office, old.people, old.office_marks, (height, store.record_bytes(height))
+            )
+        cached = vars(old).copy()  # another thread may be adding to it
+        vars(new).update({name: cached[name] for name in _OFFICE_PROPERTIES if name in cached})
+        return new
 
-    def _marks(self) -> Marks:
+    def _reload(self) -> Snapshot:
+        # The marks are read first, so that a concurrent change triggers another reload.
+        marks = self._read_marks()
+        block: Block = 0, None
+        with suppress(InputError), read_ledger(self.folder / LEDGER) as view:  # `open` explains it
+            block = (height := view.store.height()), view.store.record_bytes(height)
+        known = get_loaded(self._snapshot.office.entries) if self._snapshot else None
+        office = Office.open(self.folder, known=known)
+        people = {person.id: person for person in read_people(self.folder)}
+        self._has_claims = has_office_claims(office.entries)
+        return Snapshot(office, people, marks, block)
+
+    def _read_marks(self) -> Marks:
         """Return the inode, size and modification time of each file, to detect changes."""
-        ledger = self.folder / LEDGER / DATABASE
-        log = ledger.with_name(f"{DATABASE}-wal")
         periods = sorted((self.folder / DOCUMENTS).glob("*"))  # deliveries are recorded there
         files = map(self.folder.joinpath, FILES)
         profiles = sorted(self.folder.glob("*.toml"))
-        return tuple(_file_signature(path) for path in (ledger, log, *files, *profiles, *periods))
+        return tuple(_file_signature(path) for path in (*files, *profiles, *periods))
 
 
 FILES = (SETTINGS, OFFICE_DATABASE, REVISION, DOCUMENTS, FOLDER)
