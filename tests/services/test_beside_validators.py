@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from litestar.testing import TestClient
+from tests.support.waiting import HANG_S
+from tests.unit.apps.web.office_client import words_of
 
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.sites import open_site
@@ -56,3 +59,25 @@ def test_an_order_at_one_validator_is_on_all_ledgers(network: Devnet) -> None:
         store.close()
         assert stored is not None, name
         assert stored[1].verdict == Verdict.ACCEPTED
+
+
+def test_the_network_page_follows_validators_that_stop(network: Devnet) -> None:
+    site = open_site(network.homes["validator-1"])
+    with TestClient(make_app(site, ["testserver.local"])) as client:
+
+        def wait_for(text: str) -> str:
+            deadline = time.monotonic() + HANG_S
+            while text not in (page := words_of(client.get("/network"))):
+                assert time.monotonic() < deadline, page
+            return page
+
+        wait_for("4 of 4 Enough, even if one more fails")
+        network.kill("validator-3")
+        page = wait_for("3 of 4 Enough, but none to spare")
+        assert "validator-3 Unreachable 25%" in page
+        assert "127.0.0.1" not in page
+        network.kill("validator-4")
+        assert "Ledger Waiting" in wait_for("2 of 4 Too few for a quorum")
+        network.kill("validator-1")
+        wait_for("Ledger Stopped")
+    site.accounts.close()
