@@ -42,6 +42,8 @@ class Site:
     """The wall clock, in Unix seconds."""
     parts: Sequence[Part]
     folder: MarketFolder
+    count_tasks: Callable[[int], Mapping[str, int]]
+    """Returns the number of the office's open tasks by section path, given the wall clock."""
     tries: Tries = field(default_factory=Tries)
     challenges: Challenges = field(default_factory=Challenges)
     toasts: ToastStore = field(default_factory=ToastStore)
@@ -49,5 +51,3 @@ class Site:
     is_rehearsal: bool = False
     is_preparing: Callable[[], bool] = bool
     """Returns whether a demo is still entering its past months."""
-    count_tasks: Callable[[], Mapping[str, int]] = dict
-    """Returns the number of the office's open tasks by section path, without waiting."""

@@ -20,6 +20,7 @@ from gridpact.apps.web.market.routes import build_market_parts
 from gridpact.apps.web.member.routes import build_member_parts
 from gridpact.apps.web.network.routes import NETWORK
 from gridpact.apps.web.office.routes import build_office_parts
+from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.passkeys.pages import PASSKEYS
 from gridpact.apps.web.site import Part, Site
 from gridpact.apps.web.words import language_for
@@ -63,6 +64,7 @@ def build_site(
     folder: MarketFolder, name: str, currency: str, language: str = "en", country: str = ""
 ) -> Site:
     """Create the site of an opened folder."""
+    board = None if folder.community is None else TaskBoard(folder, folder.community)
     sources = (folder.node, folder.simulation, folder.history)
     return Site(
         name=name,
@@ -73,12 +75,13 @@ def build_site(
         accounts=Accounts(folder.path / FILE),
         now_s=read_wall_clock_s,
         folder=folder,
+        count_tasks=(lambda _now_s: {}) if board is None else board.count_tasks,
         parts=[
             *(Part([], source.running) for source in sources if source is not None),
             *build_market_parts(folder),
             NETWORK,
             *build_member_parts(folder),
-            *build_office_parts(folder),
+            *build_office_parts(folder, board),
             *build_api_parts(folder),
             *build_demo_parts(folder),
             SIGNING_IN,

@@ -9,13 +9,14 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.errors import explain_rejection
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.office.billing import routes as billing
-from gridpact.apps.web.office.dashboard import start_pages
 from gridpact.apps.web.office.members import routes as members
+from gridpact.apps.web.office.overview import build_overview_route
 from gridpact.apps.web.office.payments import routes as payments
 from gridpact.apps.web.office.progress import show_job
 from gridpact.apps.web.office.readings import routes as readings
 from gridpact.apps.web.office.reports import routes as reports
 from gridpact.apps.web.office.settings import routes as settings
+from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.request_context import only
 from gridpact.apps.web.site import Part
 from gridpact.core.errors import GridpactError, InputError
@@ -24,15 +25,15 @@ _SECTIONS = (members, readings, billing, payments, reports, settings)
 _GUARDS = [only(Role.OPERATOR)]
 
 
-def build_office_parts(folder: MarketFolder) -> list[Part]:
+def build_office_parts(folder: MarketFolder, board: TaskBoard | None) -> list[Part]:
     """Return the office's routes, and the background work of its sections."""
-    if folder.community is None:
+    if folder.community is None or board is None:
         return [Part([redirect_to_network])]
     parts = [section.build_part(folder.community) for section in _SECTIONS]
     handlers = [handler for part in parts for handler in part.handlers]
     router = Router(
         "/office",
-        route_handlers=[*start_pages(folder.community), show_job, *handlers],
+        route_handlers=[build_overview_route(board), show_job, *handlers],
         guards=_GUARDS,
         # InputError is listed explicitly to override the application's handler for it.
         exception_handlers={GridpactError: explain_rejection, InputError: explain_rejection},

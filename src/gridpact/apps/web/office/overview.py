@@ -1,0 +1,68 @@
+"""The office's overview: a month's key figures, the to-do list, readings, members and money."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from typing import Any
+
+from litestar import Response, get
+from litestar.handlers import HTTPRouteHandler
+from litestar.params import FromQuery
+
+from gridpact.apps.web.data.history.types import Totals, sum_by_month
+from gridpact.apps.web.office.payments.finances import get_finances
+from gridpact.apps.web.office.readings.calendar import build_month
+from gridpact.apps.web.office.reports.money import list_months, plot_money, summarize_bank_account
+from gridpact.apps.web.office.task_board import TaskBoard
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.books.cash_flow import shift_month
+
+_URGENCY = {"bad": 0, "ok": 1, "wait": 2}
+
+
+def build_overview_route(board: TaskBoard) -> HTTPRouteHandler:
+    """Create the route of the overview."""
+
+    @get("/", sync_to_thread=True)
+    def show_overview(request: WebRequest, month: FromQuery[str] = "") -> Response[Any]:
+        """Show the overview for a month, by default the last one that has ended."""
+        context = get_context(request)
+        snapshot, today, history = context.community.read(), context.today, context.folder.history
+        months = _list_months(history.find_span(), today)
+        ended = [first for first in months if first < today.replace(day=1)]
+        chosen = [first for first in months if f"{first:%Y-%m}" == month]
+        first = (chosen or ended or months)[0]
+        previous, last = shift_month(first, -1), shift_month(first, 1) - timedelta(1)
+        totals = sum_by_month(history.sum_days(previous, last))
+        finances = get_finances(request)
+        sections = board.list_tasks(context.site.now_s()).values()
+        shown_months = (first, last + timedelta(1)) if last < today else (previous, first)
+        return render(
+            request,
+            "office/overview.html",
+            months=months,
+            month=first,
+            previous_month=previous,
+            totals=totals.get(first, Totals()),
+            previous=totals.get(previous, Totals()),
+            member_count=len(snapshot.members),
+            debts=[amount.due.cents for amount in finances.open_amounts if amount.due.cents > 0],
+            tasks=sorted(
+                (task for tasks in sections for task in tasks), key=lambda task: _URGENCY[task.tone]
+            ),
+            calendars=[build_month(snapshot, day, today) for day in shown_months],
+            money_plot=plot_money(
+                list_months(finances, today), context.translator, context.site.currency
+            ),
+            bank_account=summarize_bank_account(finances, first),
+        )
+
+    return show_overview
+
+
+def _list_months(span: tuple[date, date] | None, today: date) -> list[date]:
+    """Return the first days of the months with settled energy, the latest first, or today's."""
+    first, last = span or (today, today)
+    count = 12 * (last.year - first.year) + last.month - first.month + 1
+    return [shift_month(last, -index) for index in range(count)]

@@ -1,0 +1,75 @@
+"""The office's to-do list, collected from all sections."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from datetime import datetime
+from threading import Lock
+
+from gridpact.apps.web.data.community import Community
+from gridpact.apps.web.data.snapshot import Snapshot
+from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.office.billing import tasks as billing
+from gridpact.apps.web.office.payments import tasks as payments
+from gridpact.apps.web.office.readings import tasks as readings
+from gridpact.apps.web.office.tasks import Task
+from gridpact.community.readings.inbox import list_held
+from gridpact.core.errors import GridpactError
+from gridpact.core.text.translation import Message
+
+COUNT_WAIT_S = 0.1
+"""Longest time for which a page waits for the counts in its navigation."""
+_Source = Callable[[Snapshot, datetime], list[Task]]
+_SLOW_SOURCES: dict[str, _Source] = {
+    "/office/closing": billing.list_tasks,
+    "/office/readings": readings.list_tasks,
+}
+"""Sections whose tasks require a pass over all open days."""
+_QUICK_SOURCES: dict[str, _Source] = {
+    "/office/payments": payments.list_tasks,
+}
+_AUDIT_FAILED = Task(
+    Message("The last audit failed"),
+    Message("The ledger differs from its replay. Do not issue invoices until you know why."),
+    Message("Show details"),
+    "/record",
+    "alert",
+    "bad",
+)
+
+
+class TaskBoard:
+    """Lists the open tasks, and repeats slow checks only after a change."""
+
+    def __init__(self, folder: MarketFolder, community: Community) -> None:
+        self._folder, self._community = folder, community
+        self._slow: tuple[object, dict[str, list[Task]]] = (None, {})
+        self._listing, self._submitting = Lock(), Lock()
+        self._worker = ThreadPoolExecutor(1, "tasks")
+        self._pending: Future[dict[str, list[Task]]] | None = None
+
+    def list_tasks(self, wall_s: int) -> dict[str, list[Task]]:
+        """Return the open tasks by the path of their section."""
+        snapshot, now = self._community.read(), self._folder.read_time(wall_s)
+        # A market makes days final without the office, so the hour is part of the version.
+        version = snapshot.office_marks, now.date(), now.hour, list_held(self._folder.path)
+        with self._listing:
+            if self._slow[0] != version:
+                slow = {path: source(snapshot, now) for path, source in _SLOW_SOURCES.items()}
+                self._slow = version, slow
+            tasks = dict(self._slow[1])
+        tasks |= {path: source(snapshot, now) for path, source in _QUICK_SOURCES.items()}
+        audit = self._folder.audits.last
+        return tasks | {"/network": [_AUDIT_FAILED] if audit and audit.violations else []}
+
+    def count_tasks(self, wall_s: int) -> dict[str, int]:
+        """Count the tasks of each section; a page does without counts rather than wait long."""
+        with self._submitting:
+            if self._pending is None or self._pending.done():
+                self._pending = self._worker.submit(self.list_tasks, wall_s)
+            pending = self._pending
+        try:
+            return {path: len(tasks) for path, tasks in pending.result(COUNT_WAIT_S).items()}
+        except (TimeoutError, GridpactError):  # The overview reports unreadable files.
+            return {}
