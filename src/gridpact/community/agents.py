@@ -119,7 +119,7 @@ def replace_instructions(
     name = person.member.name
     if party_key(person.id) not in office.entries:
         raise InputError([Problem(name, "is not on the ledger yet; import the member table again")])
-    if not _may_sign_for(office, person):
+    if not may_sign_for(office, person):
         text = "holds their own key, and gives instructions with `gridpact meter instruct`"
         raise InputError([Problem(name, text)])
     table = _resolve_members(office, person, table)
@@ -210,13 +210,14 @@ def send_instructions(
             encode_instructions(load_agent(office.market.mechanism).instructions, table),
         )
         for person, table in tables
-        if _may_sign_for(office, person)
+        if may_sign_for(office, person)
     ]
     if written:
         send_with_shared_keys(office.folder, written)
         office.read()
 
 
-def _may_sign_for(office: Office, person: Person) -> bool:
+def may_sign_for(office: Office, person: Person) -> bool:
+    """Return whether a member is on the ledger with a key that the office holds."""
     party = office.value(party_key(person.id), Party)
     return party is not None and _is_in_custody(person, party.public_key)

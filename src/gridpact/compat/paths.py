@@ -85,7 +85,7 @@ MOVED = {
     "cli.outsource": "apps.cli.energy.outsource",
     "cli.personal": "apps.cli.proofs.personal_data",
     "cli.proved": "apps.cli.proofs.statement_text",
-    "cli.proved_document": "apps.cli.proofs.invoice_text",
+    "cli.proved_document": "community.periods.proof_comparison",
     "cli.replay": "apps.cli.lab.replay",
     "cli.route": "apps.cli.energy.route",
     "cli.run": "apps.cli.simulation.run",

@@ -29,6 +29,8 @@ INVITED_S, SIGNED_IN_S, KNOWN_S = 14 * SECONDS_PER_DAY, 30 * SECONDS_PER_DAY, 36
 """Lifetimes of invitation, session and known-browser tokens, in seconds."""
 HOUSEHOLD_S = 100 * KNOWN_S
 """A read-only token does not expire, because nobody would notice until a device stops."""
+RESET_S = 3600
+"""Lifetime of a link that resets a password, in seconds."""
 PASSWORD_LETTERS, PASSWORD_LETTERS_MAX = 10, 200
 PASSWORD_BYTES_MAX = 4 * PASSWORD_LETTERS_MAX
 _SCHEMA = """
@@ -118,9 +120,17 @@ class Accounts:
             raise InputError([Problem(name, "has a password; sign in with it")])
         return _account_from_row(row)
 
+    def begin_reset(self, account: Account, now_s: int) -> str:
+        """Return a short-lived token that works like an invitation.
+
+        Anyone may request one, so it leaves the password and all other tokens valid.
+        """
+        with self._lock, self._db:
+            return self._token(account.id, "reset", now_s + RESET_S)
+
     def invited(self, token: str, now_s: int) -> Account | None:
-        """Return the account of a valid invitation token, or None."""
-        return self._holder(token, "invitation", now_s)
+        """Return the account of a valid invitation or reset token, or None."""
+        return self._holder(token, "invitation", now_s) or self._holder(token, "reset", now_s)
 
     def accept(self, token: str, password: str, now_s: int) -> Account | None:
         """Set the invited user's password and revoke the account's tokens and passkeys.
@@ -131,14 +141,36 @@ class Accounts:
         check_password(password)
         hashed = argon2id.str(password.encode())
         account = self.invited(token, now_s)
-        if account is not None:
-            with self._lock, self._db:
-                self._db.execute(
-                    "UPDATE accounts SET password = ? WHERE id = ?", (hashed, account.id)
-                )
-                self._db.execute("DELETE FROM tokens WHERE account = ?", (account.id,))
-                self._db.execute("DELETE FROM passkeys WHERE account = ?", (account.id,))
+        if account is None:
+            return None
+        with self._lock, self._db:
+            # Of two simultaneous requests with one token, only the first finds it here.
+            if not self._db.execute("DELETE FROM tokens WHERE hash = ?", (_hash(token),)).rowcount:
+                return None
+            self._db.execute("UPDATE accounts SET password = ? WHERE id = ?", (hashed, account.id))
+            self._db.execute("DELETE FROM tokens WHERE account = ?", (account.id,))
+            self._db.execute("DELETE FROM passkeys WHERE account = ?", (account.id,))
         return account
+
+    def change_password(self, account: Account, password: str) -> None:
+        """Replace a password, and revoke the sessions and links from before; passkeys stay.
+
+        Raises:
+            InputError: the password is too short or too long.
+        """
+        check_password(password)
+        hashed = argon2id.str(password.encode())
+        with self._lock, self._db:
+            self._db.execute("UPDATE accounts SET password = ? WHERE id = ?", (hashed, account.id))
+            self._db.execute(
+                "DELETE FROM tokens WHERE account = ? "
+                "AND use IN ('session', 'browser', 'invitation', 'reset')",
+                (account.id,),
+            )
+
+    def has_password(self, account: Account) -> bool:
+        """Return whether an account has a password, which guests do not."""
+        return bool(self._all(f"{_SELECT} WHERE id = ? AND password != x''", (account.id,)))
 
     def with_password(self, name: str, password: str) -> Account | None:
         """Return the account that matches the name and password, or None.

@@ -8,6 +8,7 @@ from typing import Annotated, Any
 
 import msgspec
 from litestar import Response, get, post
+from litestar.exceptions import NotAuthorizedException
 from litestar.params import FromPath, FromQuery, URLEncodedBody
 from litestar.response import Redirect
 
@@ -23,8 +24,15 @@ from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.errors import render_error
 from gridpact.apps.web.forms import get_form
 from gridpact.apps.web.rate_limit import TooManyTriesError
-from gridpact.apps.web.rendering import make_cookie, render
-from gridpact.apps.web.request_context import BROWSER, LANGUAGE, SESSION, WebRequest, get_context
+from gridpact.apps.web.rendering import make_cookie, redirect, render
+from gridpact.apps.web.request_context import (
+    BROWSER,
+    LANGUAGE,
+    SESSION,
+    RequestContext,
+    WebRequest,
+    get_context,
+)
 from gridpact.apps.web.site import Part
 from gridpact.apps.web.words import LANGUAGES
 from gridpact.core.errors import InputError
@@ -33,6 +41,11 @@ from gridpact.core.text.translation import Message
 YEAR_S = 365 * 86_400
 HOME = {Role.MEMBER: "/me", Role.OPERATOR: "/office", Role.AUDITOR: "/record"}
 """Landing page of each role."""
+PASSWORD_RULE = Message(
+    "Choose a password of {shortest} to {longest} characters.",
+    shortest=PASSWORD_LETTERS,
+    longest=PASSWORD_LETTERS_MAX,
+)
 HASHING = ThreadPoolExecutor(2, "passwords")
 """Separate thread pool: a password hash takes 64 MB and would block the threads that read files."""
 
@@ -69,12 +82,7 @@ async def sign_in(request: WebRequest, data: URLEncodedBody[SignIn]) -> Response
     try:
         site.tries.begin(*tried, site.now_s())
     except TooManyTriesError as error:
-        problem = Message(
-            "Too many attempts. Try again in {count} minute.",
-            "Too many attempts. Try again in {count} minutes.",
-            count=-(-error.wait_s // 60),
-        )
-        return _render_sign_in(request, data.back, problem, status=429)
+        return _render_sign_in(request, data.back, describe_wait(error), status=429)
     account = await get_running_loop().run_in_executor(
         HASHING, site.accounts.with_password, data.name, data.password
     )
@@ -98,19 +106,14 @@ async def accept_invitation(
     """Set a password and begin a session."""
     context = get_context(request)
     accounts, now_s = context.site.accounts, context.site.now_s()
-    if accounts.invited(token, now_s) is None:
+    if accounts.invited(token, now_s) is None or _is_shared_demo(context):
         return _render_invitation(request, token)
     try:
         account = await get_running_loop().run_in_executor(
             HASHING, accounts.accept, token, data.password, now_s
         )
     except InputError:
-        rule = Message(
-            "Choose a password of {shortest} to {longest} characters.",
-            shortest=PASSWORD_LETTERS,
-            longest=PASSWORD_LETTERS_MAX,
-        )
-        get_form(request).reject("password", rule)
+        get_form(request).reject("password", PASSWORD_RULE)
         return _render_invitation(request, token)
     return signed_in(request, account, "") if account else _render_invitation(request, token)
 
@@ -131,7 +134,31 @@ async def choose_language(
     return Redirect(own_path(back), cookies=cookies, status_code=303)
 
 
-def signed_in(request: WebRequest, account: Account, back: str) -> Redirect:
+def describe_wait(error: TooManyTriesError) -> Message:
+    """Say when the next attempt is allowed."""
+    return Message(
+        "Too many attempts. Try again in {count} minute.",
+        "Too many attempts. Try again in {count} minutes.",
+        count=-(-error.wait_s // 60),
+    )
+
+
+def require_account(request: WebRequest) -> Account:
+    """Return the current account, which the route's guard has already required."""
+    if (account := get_context(request).account) is None:
+        raise NotAuthorizedException
+    return account
+
+
+def is_guest(context: RequestContext) -> bool:
+    """Return whether the user is one of the visitors who share an account in a demo."""
+    account, accounts = context.account, context.site.accounts
+    return context.folder.is_demo and account is not None and not accounts.has_password(account)
+
+
+def signed_in(
+    request: WebRequest, account: Account, back: str, confirmation: Message | None = None
+) -> Redirect:
     """Start a session and redirect to the requested page or the role's landing page."""
     accounts, now_s = get_context(request).site.accounts, get_context(request).site.now_s()
     token = accounts.begin_session(account, now_s)
@@ -139,13 +166,19 @@ def signed_in(request: WebRequest, account: Account, back: str) -> Redirect:
     if not accounts.knows_browser(request.cookies.get(BROWSER, ""), account.name, now_s):
         browser_token = accounts.remember_browser(account, now_s)
         cookies.append(make_cookie(request, BROWSER, browser_token, KNOWN_S))
-    home = own_path(back) if back else HOME[account.role]
-    return Redirect(home, cookies=cookies, status_code=303)
+    response = redirect(request, own_path(back) if back else HOME[account.role], confirmation)
+    response.cookies += cookies
+    return response
 
 
 def signed_out(request: WebRequest) -> Redirect:
     """Clear the session cookie and redirect to the home page."""
     return Redirect("/", cookies=[make_cookie(request, SESSION, "", 0)], status_code=303)
+
+
+def _is_shared_demo(context: RequestContext) -> bool:
+    """Return whether guests act as the office, and so could invite themselves to any account."""
+    return context.folder.is_demo and context.folder.community is not None
 
 
 def _render_sign_in(
@@ -159,10 +192,11 @@ def _render_sign_in(
 
 def _render_invitation(request: WebRequest, token: str) -> Response[Any]:
     site, form = get_context(request).site, get_form(request)
+    if _is_shared_demo(get_context(request)):
+        return render_error(request, Message("Guests of the demo cannot set passwords."), 403)
     account = site.accounts.invited(token, site.now_s())
     if account is None:
-        text = Message("This link has expired or was already used. Ask the office for a new one.")
-        return render_error(request, text, 404)
+        return render(request, "access/expired.html", status=404)
     return render(
         request,
         "access/invitation.html",

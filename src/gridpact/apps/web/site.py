@@ -45,6 +45,8 @@ class Site:
     count_tasks: Callable[[int], Mapping[str, int]]
     """Returns the number of the office's open tasks by section path, given the wall clock."""
     tries: Tries = field(default_factory=Tries)
+    reset_tries: Tries = field(default_factory=Tries)
+    """Requests for a password reset, which must not use up the attempts to sign in."""
     challenges: Challenges = field(default_factory=Challenges)
     toasts: ToastStore = field(default_factory=ToastStore)
     currency: str = "EUR"

@@ -22,6 +22,7 @@ from gridpact.apps.web.network.routes import NETWORK
 from gridpact.apps.web.office.routes import build_office_parts
 from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.passkeys.pages import PASSKEYS
+from gridpact.apps.web.password_reset import PASSWORD_RESET
 from gridpact.apps.web.site import Part, Site
 from gridpact.apps.web.words import language_for
 from gridpact.community.office import LEDGER, SETTINGS, Office
@@ -86,5 +87,6 @@ def build_site(
             *build_demo_parts(folder),
             SIGNING_IN,
             PASSKEYS,
+            PASSWORD_RESET,
         ],
     )

@@ -132,8 +132,8 @@ def _verify_entry(
         xml: invoice XML of the document that contained the proof, if any.
         sources: proofs of other bills in that document.
     """
-    from gridpact.apps.cli.proofs.invoice_text import document_texts
     from gridpact.apps.cli.proofs.statement_text import plain, print_statement
+    from gridpact.community.periods.proof_comparison import compare_with_proof
     from gridpact.core.model import Verdict
     from gridpact.ledger.app.anchor_proofs import check_anchored, read_anchored
     from gridpact.ledger.app.proof_values import currency_of, open_claim
@@ -158,7 +158,7 @@ def _verify_entry(
         raise ProofError("the proof is of a transaction, not of a bill")
     states = (check_proof(read_proof(source), root).state for source in sources)
     others = [open_claim(state) for state in states if state is not None]
-    about = document_texts(xml, statement, currency, others) if xml and statement else []
+    about = compare_with_proof(xml, statement, currency, others).texts if xml and statement else []
     if proved.receipt is not None:
         facts["transaction"] = proved.receipt.transaction.hex()
         facts["verdict"] = Verdict(proved.receipt.verdict).name

@@ -9,7 +9,6 @@ import re
 from importlib.resources import files
 
 from gridpact.core.text.markup import Html, joined, tag
-from gridpact.core.text.palette import css_variables
 
 HOME = files(__package__)
 ON_DISK, SERVED = "page.js", "served.js"
@@ -19,7 +18,7 @@ _IMPORT = re.compile(r'^import (\{.*?\}) from "\./([\w-]+\.js)";\n', re.MULTILIN
 _EXPORT = re.compile(r"^export ((?:async )?(?:function|const|class) (\w+))", re.MULTILINE)
 
 
-def checker_page(documents: str = "", back: str = "") -> str:
+def checker_page(documents: str = "", back: str = "", language: str = "") -> str:
     """Return the page on which members check invoices, credit notes and saved proofs.
 
     Args:
@@ -27,9 +26,10 @@ def checker_page(documents: str = "", back: str = "") -> str:
             it, `?document=2026-0017` selects `documents/2026-0017.pdf`. Empty for the offline
             page, which may open no connections.
         back: URL of the back link.
+        language: the page's first language; by default, the browser's.
     """
     script = "\n" + _script(SERVED if documents else ON_DISK)
-    style = "\n" + css_variables() + _read("page.css")
+    style = "\n" + _read_tokens() + _read("page.css")
     connections = "'self'" if documents else "'none'"
     policy = (
         f"default-src 'none'; script-src '{_hash(script)}'; style-src '{_hash(style)}'; "
@@ -43,14 +43,21 @@ def checker_page(documents: str = "", back: str = "") -> str:
         tag("title", "gridpact"),
         tag("style", Html(style)),
     )
+    navigation = tag("nav", tag("a", href=back, data_say="back")) if back else ""
     body = joined(
-        tag("nav", tag("a", href=back, data_say="back")) if back else Html(),
-        Html("\n" + _read("page.html")),
+        Html("\n" + _read("page.html").replace("<nav></nav>", navigation)),
         tag("script", _embed_translations(), id="words", type="application/json"),
         tag("script", Html(script), type="module"),
     )
-    page = tag("html", tag("head", head), tag("body", body, data_documents=documents), lang="en")
+    body = tag("body", body, data_documents=documents, data_language=language)
+    page = tag("html", tag("head", head), body, lang="en")
     return f"<!DOCTYPE html>\n{page}\n"
+
+
+def _read_tokens() -> str:
+    """Return the site's colours and fonts, which are the first section of its stylesheet."""
+    stylesheet = (files("gridpact.apps.web.assets") / "styles" / "base.css").read_text("utf-8")
+    return stylesheet[stylesheet.index(":root") : stylesheet.index("/* ---------- Base")]
 
 
 def _script(name: str) -> str:

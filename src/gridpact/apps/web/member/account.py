@@ -1,64 +1,153 @@
-"""Account page: sign-in name, passkeys and signing out of all sessions."""
+"""Every user's account page: stored data and their export, password, passkeys and sessions."""
 
 from __future__ import annotations
 
+import json
+from asyncio import get_running_loop
+from datetime import datetime
+from threading import Lock
 from typing import Any
 
-from litestar import Request, Response, get, post
-from litestar.response import Redirect
+from litestar import Response, get, post
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import PermissionDeniedException
+from stdnum import iban
 
-from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.auth import signed_out
-from gridpact.apps.web.layout import ACCOUNT, form, page
-from gridpact.apps.web.passkeys.button import passkey_button
+from gridpact.apps.web.accounts import PASSWORD_LETTERS, Role, check_password
+from gridpact.apps.web.auth import (
+    HASHING,
+    PASSWORD_RULE,
+    describe_wait,
+    is_guest,
+    require_account,
+    signed_in,
+    signed_out,
+)
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.member.access import MEMBERS_ONLY, NoMemberError, find_person
 from gridpact.apps.web.passkeys.store import passkeys_of
-from gridpact.apps.web.request_context import RequestContext, get_context, only
-from gridpact.apps.web.site import Part
-from gridpact.core.text.markup import Html, tag
+from gridpact.apps.web.rate_limit import TooManyTriesError
+from gridpact.apps.web.rendering import download, redirect, render
+from gridpact.apps.web.request_context import WebRequest, get_context, only
+from gridpact.community.invoicing.pdf import format_address
+from gridpact.community.membership.export import export_member
+from gridpact.community.office import LEDGER
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
+from gridpact.ledger.rules.keys import metering_key
+from gridpact.node.privacy.export import export_participant
 
-GUARDS = [only(*Role)]
-
-
-@get(ACCOUNT, guards=GUARDS)
-async def show_account(request: Request[Any, Any, Any]) -> Response[Any]:
-    """Show the user's sign-in name, passkeys and a button to sign out everywhere."""
-    context = get_context(request)
-    words, name = context.words, context.account.name if context.account else ""
-    return page(
-        context,
-        words("account.title"),
-        tag("p", words("account.name", name)),
-        passkey_button(
-            words,
-            words("passkey.add"),
-            f"{ACCOUNT}/passkey",
-            tag("h2", words("passkey.title")),
-            tag("p", words("passkey.what")),
-        ),
-        _render_passkeys(context),
-        tag("h2", words("account.lost")),
-        tag("p", words("account.ends")),
-        form(f"{ACCOUNT}/sign-out", words("account.everywhere")),
-    )
+PATH = "/account"
+SIGNED_IN = [only(*Role)]
+POINT_STATES = {
+    "requested": Message("Requested", context="metering point"),
+    "awaiting consent": Message("Awaiting consent", context="metering point"),
+    "active": Message("Active", context="metering point"),
+    "refused": Message("Refused", context="metering point"),
+    "left": Message("Left", context="metering point"),
+}
+_EXPORTING = Lock()
+"""An export reads the whole ledger into memory, so only one is built at a time."""
 
 
-def _render_passkeys(context: RequestContext) -> Html:
-    """Render the number of passkeys and a button that removes them."""
-    accounts, account = context.site.accounts, context.account
-    passkeys = passkeys_of(accounts.file, account.id) if account else []
-    if not passkeys:
-        return Html()
-    removal = form(f"{ACCOUNT}/passkey/remove", context.words("passkey.remove"), class_="plain")
-    return tag("p", context.words("passkey.known", len(passkeys)), " ", removal)
+@get(PATH, guards=SIGNED_IN, sync_to_thread=True)
+def show_account(request: WebRequest) -> Response[str]:
+    """Show the user's data and ways to sign in."""
+    return _render_account(request, Form())
 
 
-@post(f"{ACCOUNT}/sign-out", guards=GUARDS)
-async def sign_out_everywhere(request: Request[Any, Any, Any]) -> Redirect:
+@post(f"{PATH}/password", guards=SIGNED_IN)
+async def change_password(request: WebRequest) -> Response[Any]:
+    """Replace the password, and end the user's other sessions."""
+    context, form, account = get_context(request), get_form(request), require_account(request)
+    site, run = context.site, get_running_loop().run_in_executor
+    if is_guest(context):
+        raise PermissionDeniedException
+    current, new = form.values.get("current", ""), form.values.get("password", "")
+    # An open session must not be a way to guess the password. The count is separate from that of
+    # sign-ins, which anyone can raise.
+    attempt = f"\0account {account.id}", ""
+    try:
+        check_password(new)
+        site.tries.begin(*attempt, site.now_s())
+    except InputError:
+        form.reject("password", PASSWORD_RULE)
+    except TooManyTriesError as error:
+        form.reject("current", describe_wait(error))
+    if form.is_valid and not await run(HASHING, site.accounts.with_password, account.name, current):
+        form.reject("current", Message("This is not your current password."))
+    if not form.is_valid:
+        return await sync_to_thread(_render_account, request, form)
+    site.tries.succeed(*attempt)
+    await run(HASHING, site.accounts.change_password, account, new)
+    confirmation = Message("Your password is changed. You are signed out everywhere else.")
+    return signed_in(request, account, PATH, confirmation)
+
+
+@post(f"{PATH}/sign-out", guards=SIGNED_IN, sync_to_thread=True)
+def sign_out_everywhere(request: WebRequest) -> Response[Any]:
     """End all sessions of the current user."""
-    context = get_context(request)
-    if context.account is not None:
-        context.site.accounts.end_sessions(context.account)
+    get_context(request).site.accounts.end_sessions(require_account(request))
     return signed_out(request)
 
 
-ACCOUNT_PAGE = Part([show_account, sign_out_everywhere])
+@post(f"{PATH}/token", guards=MEMBERS_ONLY, status_code=200, sync_to_thread=True)
+def create_token(request: WebRequest) -> Response[str]:
+    """Create the member's read-only token and show it. Only its hash is stored."""
+    context = get_context(request)
+    find_person(context)
+    token = context.site.accounts.create_token(require_account(request), context.site.now_s())
+    return render(request, "member/token.html", token=token)
+
+
+@post(f"{PATH}/token/revoke", guards=MEMBERS_ONLY, sync_to_thread=True)
+def revoke_token(request: WebRequest) -> Response[Any]:
+    """Revoke the member's read-only token."""
+    get_context(request).site.accounts.revoke_token(require_account(request))
+    return redirect(request, f"{PATH}#devices", Message("The token is revoked."))
+
+
+@get("/me/export", guards=MEMBERS_ONLY, media_type="application/json", sync_to_thread=True)
+def send_export(request: WebRequest) -> Response[bytes]:
+    """Send everything that the folder holds about the member."""
+    context = get_context(request)
+    person = find_person(context)
+    with _EXPORTING:
+        if person is not None:
+            data = export_member(context.community.read().office, person)
+        else:
+            with context.folder.read_ledger() as view:
+                if view.value(metering_key(context.member)) is None:
+                    raise NoMemberError
+            data = export_participant(context.folder.path / LEDGER, context.member)
+        text = json.dumps(data, indent=1)
+    return download(text.encode(), f"{context.member}-{context.today}.json", "application/json")
+
+
+def _render_account(request: WebRequest, form: Form) -> Response[str]:
+    context, account = get_context(request), require_account(request)
+    member = contact = None
+    if context.role is Role.MEMBER and context.folder.community is not None:
+        snapshot = context.community.read()
+        person, contact = snapshot.people.get(context.member), snapshot.office.settings.sender.email
+        member = None if person is None or person.is_forgotten else person.member
+    created_s = context.site.accounts.read_token_created_s(account)
+    return render(
+        request,
+        "member/account.html",
+        status=200 if form.is_valid else 422,
+        form=form,
+        account=account,
+        is_guest=is_guest(context),
+        has_data=context.role is Role.MEMBER and (member is not None or contact is None),
+        member=member,
+        address=format_address(member.party)[1:] if member else [],
+        iban=iban.format(member.party.iban) if member else "",
+        point_states=POINT_STATES,
+        unlimited=(FIRST_DATE, LAST_DATE),
+        contact=contact,
+        token_created=created_s and datetime.fromtimestamp(created_s, context.now.tzinfo).date(),
+        passkey_count=len(passkeys_of(context.site.accounts.file, account.id)),
+        min_length=PASSWORD_LETTERS,
+    )

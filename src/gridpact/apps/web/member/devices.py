@@ -2,107 +2,97 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any
 
-from litestar import Request, Response, get, post
-from litestar.response import Redirect
+from litestar import Response, get, post
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import NotFoundException
+from nacl.utils import random
 
-from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.addresses import is_local
-from gridpact.apps.web.layout import form, page
-from gridpact.apps.web.request_context import RequestContext, get_context, only
-from gridpact.apps.web.site import Part
-from gridpact.core.text.markup import Html, tag
-
-if TYPE_CHECKING:
-    from gridpact.simulation.live import DeviceKey
+from gridpact.apps.web.data.device_store import Devices
+from gridpact.apps.web.data.simulation import SimulationSource
+from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.forms import Form
+from gridpact.apps.web.member.access import MEMBERS_ONLY, call_market, find_person, require_person
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.trading.connections import name_meter
+from gridpact.community.trading.meters import plan_meter_key
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message
+from gridpact.node.signer.keyfile import SEED_BYTES
+from gridpact.simulation.live import DeviceKey
 
 PATH = "/me/device"
 
 
-class DeviceKeys(Protocol):
-    """Registry of the devices that may report readings for members."""
-
-    def has_device(self, member: str) -> bool:
-        """Return whether the member has a registered device."""
-
-    def connect(self, member: str) -> DeviceKey:
-        """Register a new device for a member and revoke any earlier one.
-
-        Raises:
-            InputError: this market does not accept device readings.
-        """
-
-    def disconnect(self, member: str) -> None:
-        """Revoke the member's device."""
+@get(PATH, guards=MEMBERS_ONLY, sync_to_thread=True)
+def show_device(request: WebRequest) -> Response[str]:
+    """Explain the purpose of a device and show whether one is connected."""
+    return _render_page(request, Form())
 
 
-def device_pages(keys: DeviceKeys) -> Part:
-    """Create the device page."""
-
-    @get(PATH, guards=[only(Role.MEMBER)])
-    async def show_device(request: Request[Any, Any, Any]) -> Response[Any]:
-        """Explain the purpose of a device and show whether one is connected."""
-        context = get_context(request)
-        words, has_one = context.words, keys.has_device(_require_member(context))
-        return page(
-            context,
-            words("device.title"),
-            tag("p", words("device.why")),
-            tag("p", words("device.connected")) if has_one else Html(),
-            tag("p", words("device.local"), class_="problem")
-            if is_local(context.address)
-            else Html(),
-            tag("p", words("device.then")),
-            tag("pre", "gridpact meter init meter.toml\ngridpact meter run meter.toml"),
-            tag("p", words("device.settings"), " ", tag("code", "gridpact manual meter")),
-            form(PATH, words("device.again" if has_one else "device.connect")),
-            tag("p", words("device.once"), class_="note"),
-            form(f"{PATH}/end", words("device.end"), class_="plain") if has_one else Html(),
-        )
-
-    @post(PATH, guards=[only(Role.MEMBER)])
-    async def connect_device(request: Request[Any, Any, Any]) -> Response[str]:
-        """Register a device and serve its credentials file, which is available only once."""
-        context = get_context(request)
-        credentials = keys.connect(_require_member(context))
-        text = "\n".join(
-            f'{name} = "{value}"'
-            for name, value in (
-                ("server", context.address),
-                ("owner", credentials.owner),
-                ("device", credentials.device),
-                ("key", credentials.key.hex()),
-            )
-        )
-        headers = {"content-disposition": 'attachment; filename="device.toml"'}
-        return Response(text + "\n", headers=headers, media_type="application/toml")
-
-    @post(f"{PATH}/end", guards=[only(Role.MEMBER)])
-    async def end_device(request: Request[Any, Any, Any]) -> Redirect:
-        """Revoke the member's device."""
-        keys.disconnect(_require_member(get_context(request)))
-        return Redirect(PATH, status_code=303)
-
-    return Part([show_device, connect_device, end_device])
-
-
-@get(PATH, guards=[only(Role.MEMBER)])
-async def refer_to_office(request: Request[Any, Any, Any]) -> Response[Any]:
-    """Explain that the office issues the device's key."""
+@post(PATH, guards=MEMBERS_ONLY, status_code=201)
+async def connect_device(request: WebRequest) -> Response[Any]:
+    """Register a device and serve its credentials file, which is available only once."""
     context = get_context(request)
-    manual = tag("code", "gridpact manual meter")
-    return page(
-        context,
-        context.words("device.title"),
-        tag("p", context.words("device.from_office")),
-        tag("p", manual),
+    try:
+        credentials = await call_market(context.folder, _connect, context)
+    except InputError as error:
+        return await sync_to_thread(_render_page, request, Form(problems=list(error.problems)))
+    values = {
+        "server": context.address,
+        "owner": credentials.owner,
+        "device": credentials.device,
+        "key": credentials.key.hex(),
+    }
+    text = "".join(f'{name} = "{value}"\n' for name, value in values.items())
+    headers = {"content-disposition": 'attachment; filename="device.toml"'}
+    return Response(text, headers=headers, media_type="application/toml")
+
+
+@post(f"{PATH}/end", guards=MEMBERS_ONLY)
+async def disconnect_device(request: WebRequest) -> Response[Any]:
+    """Revoke the member's device."""
+    context = get_context(request)
+    if (registry := _get_registry(context.folder)) is None:
+        raise NotFoundException
+    if registry.has_device(context.member):
+        await call_market(context.folder, registry.disconnect, context.member)
+    return redirect(request, PATH, Message("The meter reader is disconnected."))
+
+
+def _get_registry(folder: MarketFolder) -> Devices | SimulationSource | None:
+    """Return the devices that members manage themselves; None if their readings are billed."""
+    if folder.community is not None and not folder.has_market:
+        return folder.community.devices
+    return folder.simulation
+
+
+def _connect(context: RequestContext) -> DeviceKey:
+    find_person(context)
+    if (registry := _get_registry(context.folder)) is not None:
+        return registry.connect(context.member)
+    if not context.folder.is_demo:
+        raise NotFoundException
+    person, seed = require_person(context), random(SEED_BYTES)
+    context.community.jobs.run_now(
+        lambda office, key: office.write([plan_meter_key(office, person, seed)], key)
     )
+    return DeviceKey(person.id, name_meter(person.id), seed)
 
 
-OFFICE_DEVICE_PAGE = Part([refer_to_office])
-"""The device page of a trading community, where a device's readings may be billed."""
-
-
-def _require_member(context: RequestContext) -> str:
-    return context.account.member if context.account else ""
+def _render_page(request: WebRequest, form: Form) -> Response[str]:
+    context = get_context(request)
+    find_person(context)
+    registry = _get_registry(context.folder)
+    return render(
+        request,
+        "member/device.html",
+        status=200 if form.is_valid else 422,
+        form=form,
+        can_connect=registry is not None or context.folder.is_demo,
+        has_device=registry is not None and registry.has_device(context.member),
+        is_local=is_local(context.address),
+    )

@@ -19,7 +19,7 @@ from webauthn.helpers.structs import (
 )
 
 from gridpact.apps.web.accounts import Account, Role
-from gridpact.apps.web.auth import signed_in
+from gridpact.apps.web.auth import is_guest, require_account, signed_in
 from gridpact.apps.web.passkeys.store import (
     Passkey,
     keep_passkey,
@@ -27,8 +27,10 @@ from gridpact.apps.web.passkeys.store import (
     passkeys_of,
     remove_passkeys,
 )
+from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.apps.web.site import Part
+from gridpact.core.text.translation import Message
 
 ACCOUNT = "/account"
 GUARDS = [only(*Role)]
@@ -85,7 +87,7 @@ async def add_passkey(request: WebRequest, data: JSONBody[dict[str, Any]]) -> Re
 async def remove_all(request: WebRequest) -> Redirect:
     """Delete all passkeys of the current user."""
     remove_passkeys(get_context(request).site.accounts.file, _current_account(request).id)
-    return Redirect(ACCOUNT, status_code=303)
+    return redirect(request, ACCOUNT, Message("Your passkeys are removed."))
 
 
 @post("/sign-in/passkey/options", status_code=200)
@@ -129,11 +131,10 @@ async def sign_in_with_passkey(
 
 
 def _current_account(request: WebRequest) -> Account:
-    """Return the current account, which the route guard has already required."""
-    account = get_context(request).account
-    if account is None:
+    """Return the account whose passkeys the user may change, which excludes guests."""
+    if is_guest(get_context(request)):
         raise PermissionDeniedException
-    return account
+    return require_account(request)
 
 
 def _consume_challenge(request: WebRequest, data: dict[str, Any], account: int) -> bytes:

@@ -86,4 +86,4 @@ for (const [value, name] of languages) {
   part("language").append(element("option", { value, lang: value }, name));
 }
 part("language").addEventListener("change", (event) => speakAs(event.target.value));
-speakAs();
+speakAs(document.body.dataset.language || undefined);

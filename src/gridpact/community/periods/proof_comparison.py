@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from decimal import Decimal, InvalidOperation
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.bill_items import classify_line, get_day
 from gridpact.ledger.kernel.proofs import ProofError
@@ -22,9 +22,18 @@ CHARGES = "market charges"
 """The part of a total that a market billed for anything but energy between members."""
 
 
-def document_texts(
+class Comparison(NamedTuple):
+    """The result of comparing a document with its proof."""
+
+    texts: list[str]
+    """The breakdown as lines of English text."""
+    is_complete: bool
+    """Whether the proof covers all energy and market charges; later corrections are outside it."""
+
+
+def compare_with_proof(
     xml: bytes, statement: Statement, ledger_currency: str = "", sources: Sequence[Statement] = ()
-) -> list[str]:
+) -> Comparison:
     """Break down a document's total and state which part of it the ledger proves.
 
     Args:
@@ -119,9 +128,9 @@ def document_texts(
     texts += [f"  {where}: {part} {other[part] * (1 if old else -1):.2f}" for part in changed]
     if any(parts[part] != round(proved[part], 2) for part in proved.keys() - changed):
         texts.append("  the cents differ because the document rounds each row separately")
-    return (
-        texts if changed else [*texts, "if something is corrected later, a later document has it"]
-    )
+    if not changed:
+        texts.append("if something is corrected later, a later document has it")
+    return Comparison(texts, not changed)
 
 
 def _name_part(item: str, *, is_early: bool) -> str:

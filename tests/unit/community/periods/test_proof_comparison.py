@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from gridpact.apps.cli.proofs.invoice_text import document_texts
+from gridpact.community.periods.proof_comparison import compare_with_proof
 from gridpact.core.model import BillLine, LineKind
 from gridpact.ledger.days.types import midnight_s
 
@@ -23,5 +23,5 @@ XML = b"""<Invoice>
 def test_a_difference_from_rounding_is_explained(amount_nano, differs):
     start_s, reference = midnight_s("2026-11-05"), "community.2026-11-05.traded"
     line = BillLine(start_s, LineKind.PURCHASE, 0, reference, 2000, 0, -amount_nano)
-    texts = document_texts(XML, SimpleNamespace(key="bill/m1/2026-11", lines=[line]))
+    texts = compare_with_proof(XML, SimpleNamespace(key="bill/m1/2026-11", lines=[line])).texts
     assert any("rounds each row separately" in text for text in texts) == differs

@@ -1,0 +1,64 @@
+"""The signed-in member, who is the only member that the pages of this package read."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import date
+from typing import TypeVar, TypeVarTuple
+
+from litestar import Response
+from litestar.concurrency import sync_to_thread
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import RequestContext, WebRequest, only
+from gridpact.community.membership.types import Person
+
+MEMBERS_ONLY = [only(Role.MEMBER)]
+Arguments = TypeVarTuple("Arguments")
+Result = TypeVar("Result")
+
+
+class NoMemberError(Exception):
+    """The account's member was erased or has never existed."""
+
+
+def find_person(context: RequestContext) -> Person | None:
+    """Return the office's record of the signed-in member; None in a folder without an office.
+
+    Raises:
+        NoMemberError: the office has no such member.
+    """
+    return None if context.folder.community is None else require_person(context)
+
+
+def require_person(context: RequestContext) -> Person:
+    """Return the office's record of the signed-in member.
+
+    Raises:
+        NoMemberError: the office has no such member.
+    """
+    person = context.community.read().people.get(context.member)
+    if person is None or person.is_forgotten:
+        raise NoMemberError
+    return person
+
+
+def find_last_day(person: Person) -> date:
+    """Return the last day on which a member takes part; `date.max` if that is open."""
+    return max((point.last_day for point in person.member.holdings), default=date.max)
+
+
+def explain_missing_member(request: WebRequest, _: NoMemberError) -> Response[str]:
+    """Tell the holder of an account that the community has no data about them."""
+    return render(request, "member/missing.html", status=404)
+
+
+async def call_market(
+    folder: MarketFolder, change: Callable[[*Arguments], Result], *arguments: *Arguments
+) -> Result:
+    """Make a change in a worker thread, or in the event loop if a simulation runs there."""
+    if folder.simulation is not None:
+        return change(*arguments)
+    return await sync_to_thread(change, *arguments)

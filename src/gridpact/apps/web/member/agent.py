@@ -1,0 +1,91 @@
+"""The standing instructions of the signed-in member's agent, and whether pages can change them."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from decimal import Decimal
+from typing import Any, NamedTuple
+
+import structlog
+
+from gridpact.apps.web.forms import Form
+from gridpact.apps.web.member.access import find_last_day, find_person, require_person
+from gridpact.apps.web.request_context import RequestContext
+from gridpact.community.agents import may_sign_for, read_instructions, replace_instructions
+from gridpact.community.office import Office
+from gridpact.core.errors import GridpactError, InputError
+from gridpact.core.registry import MARKETS
+from gridpact.core.text.translation import Message, Translator
+from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
+from gridpact.ledger.rules.terms import is_real_market
+from gridpact.node.signer.keyfile import SigningKey
+from gridpact.operations.agents.contract import load_agent
+from gridpact.operations.agents.instructions import (
+    Instructions,
+    decode_instructions,
+    parse_instructions,
+)
+
+_OWN_KEY = Message(
+    "You hold your own key, so this server cannot sign for you. Change these settings on your "
+    "device, with the command gridpact meter instruct."
+)
+_READ_ONLY = Message("These settings cannot be changed here at the moment. Please ask the office.")
+_log = structlog.get_logger(__name__)
+
+
+class Agent(NamedTuple):
+    """The settings of a member's agent in a real market."""
+
+    instructions: Instructions
+    """The stored instructions, or the defaults if those are invalid."""
+    obstacle: Message | None
+    """The reason why pages cannot change them; None if they can."""
+
+
+def read_agent(context: RequestContext) -> Agent | None:
+    """Return the member's agent; None in a market without agents, and after the member has left."""
+    person = find_person(context)
+    with context.folder.read_ledger() as view:
+        market = view.genesis.markets[0]
+        if not (MARKETS[market.mechanism].agent and is_real_market(view, market.market)):
+            return None
+        stored = view.get(instructions_key(context.member), StoredInstructions)
+    schema = load_agent(market.mechanism).instructions
+    instructions = schema()
+    with suppress(InputError):
+        instructions = parse_instructions(schema, decode_instructions(stored))
+    if person is None:
+        return Agent(instructions, _OWN_KEY)
+    if find_last_day(person) < context.today:
+        return None
+    if not may_sign_for(context.community.read().office, person):
+        return Agent(instructions, _OWN_KEY if not person.sealed_key else _READ_ONLY)
+    return Agent(instructions, None if context.community.jobs.can_write else _READ_ONLY)
+
+
+def change_instructions(context: RequestContext, changes: Mapping[str, Any], form: Form) -> None:
+    """Store changed instructions, of which None restores the default; errors go to the form."""
+    person = require_person(context)
+
+    def replace(office: Office, key: SigningKey) -> None:
+        table: dict[str, Any] = {}
+        with suppress(InputError):  # Unreadable instructions must stay replaceable.
+            stored = read_instructions(office, person)
+            parse_instructions(load_agent(office.market.mechanism).instructions, stored)
+            table = stored
+        table = {name: value for name, value in (table | changes).items() if value is not None}
+        replace_instructions(office, person, table, key)
+
+    try:
+        context.community.jobs.run_now(replace)
+    except GridpactError as error:
+        # The reason can name the server's files or other members, so only the log gets it.
+        _log.error("cannot store a member's instructions", member=person.id, reason=str(error))
+        form.problems.append(Message("The market did not accept the change. Try again later."))
+
+
+def format_input(translator: Translator, value: float | Decimal) -> str:
+    """Format a number for a form field, which takes no thousands separators."""
+    return f"{Decimal(str(value)).normalize():f}".replace(".", translator.decimal_symbol)

@@ -1,0 +1,158 @@
+"""The figures of a member's energy page: the latest power, and a day, month or year."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import date, datetime
+from typing import NamedTuple
+
+from gridpact.apps.web.charts.plot import Plot
+from gridpact.apps.web.data.history.types import Slot, SlotQuality, Totals, add_totals
+from gridpact.apps.web.member.energy_chart import HOUR_S, draw_day, draw_days, sum_slots
+from gridpact.apps.web.member.periods import Length, Period
+from gridpact.apps.web.request_context import RequestContext
+from gridpact.community.office import INTERVAL_S
+
+_UG_PER_MG = 1000
+LIVE_SLOTS = 2
+"""A reading counts as current for this many slot lengths after its end."""
+
+
+class Share(NamedTuple):
+    """A part of the bar that splits power or energy by source; positions are in percent."""
+
+    source: str
+    amount: int
+    left: float
+    width: float
+
+
+class Split(NamedTuple):
+    """The member's latest use or feed-in, by source or destination."""
+
+    amount: int
+    """Mean power of the latest slot in W, or without a current reading the last day's Wh."""
+    is_export: bool
+    shares: list[Share]
+    """Empty for a device's reading, which the office has not divided yet."""
+    day: date
+    time: datetime | None
+    """End of the slot; None for a whole day."""
+    price_micro_per_kwh: int | None
+    is_estimated: bool
+
+
+class PeriodView(NamedTuple):
+    """A period with its sums and chart."""
+
+    period: Period
+    totals: Totals
+    plot: Plot | None
+    """None if there are no readings."""
+    earlier: Period | None
+    later: Period | None
+    is_divided: bool
+    """False for a device's readings, which the office has not divided yet."""
+    estimated: int
+    """Number of a day's slots, or of a longer period's days, whose readings may still change."""
+    is_seller: bool
+    """Whether the key figures describe the member's feed-in rather than the consumption."""
+    grid_co2_ug: int
+    """CO2 that the energy sold or bought would have caused from the grid; 0 if unknown."""
+
+
+class EnergyReader:
+    """Reads the signed-in member's settled energy, and the later readings of their own device."""
+
+    def __init__(self, context: RequestContext) -> None:
+        self._context, self._history, self._member = context, context.folder.history, context.member
+        self._settled = self._history.find_span(self._member)
+        self._device_days = self._read_device_days()
+        days = [*(self._settled or ()), *self._device_days]
+        self._span = (min(days), max(days)) if days else None
+
+    def _read_device_days(self) -> dict[date, list[Slot]]:
+        days: dict[date, list[Slot]] = defaultdict(list)
+        community = self._context.folder.community
+        readings = community.devices.seen(self._member, 0) if community else []
+        for start_s, import_wh, export_wh in readings:
+            day = datetime.fromtimestamp(start_s, self._context.now.tzinfo).date()
+            if self._settled is None or day > self._settled[1]:
+                end_s, quality = start_s + INTERVAL_S, SlotQuality.MEASURED
+                days[day].append(Slot(start_s, end_s, import_wh, export_wh, 0, 0, 0, 0, 0, quality))
+        return dict(days)
+
+    def read_split(self) -> Split | None:
+        """Return the current power if a reading is recent, or else the last settled day."""
+        if self._span is None:
+            return None
+        day, now = self._span[1], self._context.now
+        slots = self._device_days.get(day) or self._history.read_slots(self._member, day)
+        if slots:
+            slot = slots[-1]
+            length_s = slot.end_s - slot.start_s
+            if now.timestamp() <= slot.end_s + LIVE_SLOTS * length_s:
+                end = datetime.fromtimestamp(slot.end_s, now.tzinfo)
+                split = _split(sum_slots([slot]), day, length_s)._replace(time=end)
+                return split._replace(shares=[]) if day in self._device_days else split
+        if self._settled is None:
+            return None
+        day = self._settled[1]
+        return _split(self._history.sum_member(self._member, day, day), day, HOUR_S)
+
+    def read_period(self, length: Length, day: date | None) -> PeriodView | None:
+        """Return a period, by default the last settled one; None before the first reading."""
+        if self._span is None:
+            return None
+        context = self._context
+        period = Period(length, day or (self._settled or self._span)[1])
+        days = self._history.list_days(self._member, period.first, period.last)
+        totals, plot = add_totals(days.values()), None
+        estimated, is_divided = totals.estimated_days, True
+        if length != "day":
+            plot = draw_days(context.translator, period, days) if days else None
+        elif days or period.day in self._device_days:
+            is_divided = bool(days)
+            slots = (
+                self._history.read_slots(self._member, period.day)
+                if days
+                else self._device_days[period.day]
+            )
+            plot = draw_day(context.translator, period.day, slots, context.now) if slots else None
+            estimated = sum_slots(slots).estimated_days
+            totals = totals if days else sum_slots(slots)
+        earlier, later = period.find_neighbours(self._span)
+        is_seller = totals.sold_wh > totals.bought_wh or not (
+            totals.import_wh or totals.own_solar_wh
+        )
+        co2_ug = self._compute_grid_co2_ug(totals.sold_wh) if is_seller else totals.grid_co2_ug
+        return PeriodView(
+            period, totals, plot, earlier, later, is_divided, estimated, is_seller, co2_ug
+        )
+
+    def _compute_grid_co2_ug(self, energy_wh: int) -> int:
+        community = self._context.folder.community
+        g_per_kwh = community.read().office.settings.grid_co2_g_per_kwh if community else None
+        return round((g_per_kwh or 0) * energy_wh * _UG_PER_MG)
+
+
+def _split(totals: Totals, day: date, length_s: int) -> Split:
+    """Split the larger direction, scaled from energy over `length_s` to an hour."""
+    parts = {
+        "solar": totals.own_solar_wh,
+        "community": totals.bought_wh,
+        "grid": totals.grid_import_wh,
+    }
+    amount_nano = totals.paid_nano
+    if is_export := totals.export_wh > sum(parts.values()):
+        parts = {"community": totals.sold_wh, "grid": totals.grid_export_wh}
+        amount_nano = totals.earned_nano
+    total_wh, shares, left = sum(parts.values()), [], 0.0
+    for source, energy_wh in parts.items():
+        if energy_wh or source != "solar":
+            width = round(100 * energy_wh / max(1, total_wh), 1)
+            shares.append(Share(source, energy_wh * HOUR_S // length_s, round(left, 1), width))
+            left += width
+    price = amount_nano // parts["community"] if parts["community"] else None
+    amount = total_wh * HOUR_S // length_s
+    return Split(amount, is_export, shares, day, None, price, bool(totals.estimated_days))

@@ -1,0 +1,167 @@
+"""A member's invoices and credit notes: the list, a page for each, and the PDF."""
+
+from __future__ import annotations
+
+from base64 import b64encode
+from dataclasses import replace
+from typing import Any, Literal, NamedTuple
+
+import structlog
+from litestar import MediaType, Response, get
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+from stdnum import iban
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.checker import checker_page
+from gridpact.apps.web.data.snapshot import Snapshot
+from gridpact.apps.web.member.access import MEMBERS_ONLY, require_person
+from gridpact.apps.web.member.payment_state import PaymentState, describe_payment
+from gridpact.apps.web.rendering import download, render
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
+from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.invoicing.labels import name_kind
+from gridpact.community.invoicing.pdf import draw_payment_code, page_of
+from gridpact.community.invoicing.types import Document
+from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.community.periods.pdf_files import repair_bics
+from gridpact.community.periods.verification import verify_document
+from gridpact.core.text.translation import Message
+from gridpact.ledger.kernel.proofs import ProofError
+
+_log = structlog.get_logger(__name__)
+
+
+class InvoiceRow(NamedTuple):
+    """An issued document with its payment state."""
+
+    document: Document
+    bill: ClosedBill
+    kind: Message
+    state: PaymentState
+
+
+class InvoiceDetails(NamedTuple):
+    """A document with its lines and the result of its check."""
+
+    row: InvoiceRow
+    texts: dict[str, Any]
+    """The texts of the PDF, with labels and numbers in the reader's language."""
+    check: Literal["complete", "partial", "failed"]
+
+
+class Transfer(NamedTuple):
+    """The details with which a member pays by bank transfer."""
+
+    payee: str
+    iban: str
+    code: str
+    """The QR code for banking apps, as a data URL; empty outside SEPA."""
+
+
+@get("/me/invoices", guards=MEMBERS_ONLY, sync_to_thread=True)
+def list_invoices(request: WebRequest) -> Response[str]:
+    """List the member's documents, with the amounts that are open in each direction."""
+    context = get_context(request)
+    rows, snapshot = list_rows(context), context.community.read()
+    numbers = {row.document.number for row in rows}
+    open_cents = [due.cents for due in snapshot.dues if due.item.documents[-1] in numbers]
+    return render(
+        request,
+        "member/invoices.html",
+        rows=rows,
+        owed_cents=sum(cents for cents in open_cents if cents > 0),
+        credit_cents=-sum(cents for cents in open_cents if cents < 0),
+        booked_until=snapshot.booked_until,
+    )
+
+
+@get("/me/invoices/{number:str}", guards=MEMBERS_ONLY, sync_to_thread=True)
+def show_invoice(request: WebRequest, number: FromPath[str]) -> Response[str]:
+    """Show one of the member's documents."""
+    context = get_context(request)
+    row = next((row for row in list_rows(context) if row.document.number == number), None)
+    if row is None:
+        raise NotFoundException
+    snapshot = context.community.read()
+    return render(
+        request,
+        "member/invoice.html",
+        invoice=read_details(context, row),
+        transfer=_describe_transfer(snapshot, row),
+        booked_until=snapshot.booked_until,
+    )
+
+
+@get(
+    "/documents/{name:str}",
+    guards=[only(Role.MEMBER, Role.OPERATOR)],
+    media_type="application/pdf",
+    sync_to_thread=True,
+)
+def send_document(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
+    """Send an invoice or a credit note to its member or to the office."""
+    context = get_context(request)
+    snapshot, number = context.community.read(), name.removesuffix(".pdf")
+    is_office = context.role is Role.OPERATOR
+    for member in snapshot.documents if is_office else [require_person(context).id]:
+        for period, bill in snapshot.documents[member]:
+            path = context.folder.path / DOCUMENTS / period / f"{number}.pdf"
+            if any(document.number == number for document in bill.documents) and path.is_file():
+                return download(path.read_bytes(), path.name, "application/pdf", inline=True)
+    raise NotFoundException  # also for others' invoices, so that numbers cannot be probed
+
+
+@get("/check", media_type=MediaType.HTML, sync_to_thread=True)
+def show_checker(request: WebRequest) -> Response[str]:
+    """Serve the checker page; `?document=2026-0017` preselects an invoice."""
+    context = get_context(request)
+    back = "/me/invoices" if context.role is Role.MEMBER else "/"
+    page = checker_page("documents/", back, context.translator.language)
+    # The page embeds its own content security policy, which allows its inline script.
+    headers = {"content-security-policy": "frame-ancestors 'none'"}
+    return Response(page, media_type=MediaType.HTML, headers=headers)
+
+
+def list_rows(context: RequestContext) -> list[InvoiceRow]:
+    """Return the signed-in member's documents, the latest period and the latest issue first."""
+    member, snapshot = require_person(context).id, context.community.read()
+    rows = [
+        InvoiceRow(
+            document, bill, name_kind(document), describe_payment(snapshot, member, document)
+        )
+        for _, bill in snapshot.documents[member]
+        for document in bill.documents
+    ]
+    return sorted(
+        rows, key=lambda row: (row.document.last_day, row.bill.first_number), reverse=True
+    )
+
+
+def read_details(context: RequestContext, row: InvoiceRow) -> InvoiceDetails:
+    """Format a document's lines, and check it against the ledger."""
+    document = repair_bics(row.document)
+    texts = page_of(replace(document, language=context.translator.language))
+    try:
+        with context.folder.read_ledger() as view:
+            comparison = verify_document(view.store, row.bill, document)
+    except ProofError as error:
+        _log.error("a document differs from the ledger", number=document.number, reason=str(error))
+        return InvoiceDetails(row, texts, "failed")
+    return InvoiceDetails(row, texts, "complete" if comparison.is_complete else "partial")
+
+
+def _describe_transfer(snapshot: Snapshot, row: InvoiceRow) -> Transfer | None:
+    """Return how to pay the amount that is still open, which the PDF cannot know."""
+    document, cents = repair_bics(row.document), row.state.transfer_cents
+    if not cents or document.rehearsal:
+        return None
+    payee, sender = document.community, snapshot.office.settings.sender
+    account = iban.compact(sender.iban)
+    if account != payee.iban and iban.is_valid(account):  # the community has changed its bank
+        payee = replace(payee, iban=account, bic="")
+    code = ""
+    if document.uses_sepa and payee.iban:
+        picture = draw_payment_code(payee, cents, document.reference).encode()
+        code = f"data:image/svg+xml;base64,{b64encode(picture).decode()}"
+    return Transfer(payee.name, iban.format(payee.iban), code)

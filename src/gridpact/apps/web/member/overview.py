@@ -1,0 +1,91 @@
+"""The member's first page, and its form for price limits."""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import Any
+
+from litestar import Response, get, post
+from litestar.concurrency import sync_to_thread
+from litestar.exceptions import NotFoundException
+from litestar.params import FromQuery
+
+from gridpact.apps.web.data.history.types import Totals
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.member.access import MEMBERS_ONLY, call_market, find_last_day, find_person
+from gridpact.apps.web.member.best_time import find_best_time
+from gridpact.apps.web.member.daily_bills import list_daily_bills
+from gridpact.apps.web.member.energy import EnergyReader
+from gridpact.apps.web.member.invoices import InvoiceDetails, list_rows, read_details
+from gridpact.apps.web.member.limits import build_form, build_gauges, read_limits, save_limits
+from gridpact.apps.web.member.periods import Length
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.core.text.translation import Message
+
+
+@get("/me", guards=MEMBERS_ONLY, sync_to_thread=True)
+def show_overview(
+    request: WebRequest, period: FromQuery[Length] = "day", day: FromQuery[date | None] = None
+) -> Response[str]:
+    """Show the member's energy, prices and latest bill."""
+    return _render_page(request, period, day, None)
+
+
+@get("/me/limits", guards=MEMBERS_ONLY, sync_to_thread=True)
+def show_limits(request: WebRequest) -> Response[str]:
+    """Show the same page at the address of a rejected form, from which it refreshes itself."""
+    return _render_page(request, "day", None, None)
+
+
+@post("/me/limits", guards=MEMBERS_ONLY)
+async def set_limits(request: WebRequest) -> Response[Any]:
+    """Set the member's price limits; an empty field removes its limit."""
+    context, form = get_context(request), get_form(request)
+    if (limits := await sync_to_thread(read_limits, context)) is None:
+        raise NotFoundException
+    await call_market(context.folder, save_limits, context, limits, form)
+    if not form.is_valid:
+        return await sync_to_thread(_render_page, request, "day", None, form)
+    return redirect(request, "/me#limits", Message("Your price limits are saved."))
+
+
+def _render_page(
+    request: WebRequest, length: Length, day: date | None, rejected: Form | None
+) -> Response[str]:
+    context = get_context(request)
+    person, reader = find_person(context), EnergyReader(context)
+    view, limits = reader.read_period(length, day), read_limits(context)
+    left_on = find_last_day(person) if person else date.max
+    has_left = left_on < context.today
+    consumes = person is None or any(point.takes for point in person.member.holdings)
+    status = 404 if day and not (view and (view.totals.days or view.plot)) else 200
+    # A refresh replaces only the live cards, so the check of the invoices would be wasted.
+    has_bills = "x-refresh" not in request.headers
+    return render(
+        request,
+        "member/overview.html",
+        status=422 if rejected else status,
+        name=(person.member.party.street or person.member.name) if person else context.member,
+        holder=person.member.name if person and person.member.party.street else "",
+        left_on=left_on if has_left else None,
+        split=reader.read_split(),
+        view=view,
+        best_time=find_best_time(context) if consumes and not has_left else None,
+        limits=limits,
+        form=rejected or (limits and build_form(context, limits)),
+        gauges=limits and build_gauges(limits, view.totals if view else Totals()),
+        invoices=_read_latest_invoices(context) if person and has_bills else [],
+        bills=list_daily_bills(context)[:1] if has_bills and not person else [],
+    )
+
+
+def _read_latest_invoices(context: RequestContext) -> list[InvoiceDetails]:
+    """Return the valid documents of the last period, or the cancellation if none is left."""
+    rows = list_rows(context)
+    latest = [row for row in rows if row.document.last_day == rows[0].document.last_day]
+    cancelled = {row.document.cancels for row in latest}
+    valid = [
+        row for row in latest if not (row.document.cancels or row.document.number in cancelled)
+    ]
+    return [read_details(context, row) for row in valid or latest[:1]]

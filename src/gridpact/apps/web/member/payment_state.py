@@ -1,0 +1,109 @@
+"""The payment state of an invoice or credit note, worded for its member."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from gridpact.apps.web.data.snapshot import Snapshot
+from gridpact.community.database.bank import State
+from gridpact.community.invoicing.labels import name_set_off
+from gridpact.community.invoicing.types import NANO_PER_CENT, Document
+from gridpact.community.payments.balances import Due
+from gridpact.core.text.translation import Message, Money
+
+_OPEN = Message("Open", context="payment state")
+_OVERDUE = Message("Overdue", context="payment state")
+_SETTLED = Message("Settled", context="payment state")
+_PAYOUT = Message("Payout pending", context="payment state")
+_CANCELLED = Message("Cancelled", context="payment state")
+_TONES = ("bad", "wait", "ok", "")
+"""Tones of chips, the most urgent first."""
+
+
+class PaymentState(NamedTuple):
+    """A chip with the sentences that explain it."""
+
+    label: Message
+    tone: str
+    details: list[Message]
+    transfer_cents: int = 0
+    """Amount that the member has to transfer, because no direct debit will collect it."""
+
+
+def describe_payment(snapshot: Snapshot, member: str, document: Document) -> PaymentState:
+    """Return the state of one of a member's documents, as far as the bank's entries are booked."""
+    own = (other for _, bill in snapshot.documents[member] for other in bill.documents)
+    if any(other.cancels == document.number for other in own):
+        return PaymentState(_CANCELLED, "", [])
+    # The open amount of a cancelled invoice and its replacements is shown on the last one.
+    dues = (due for due in snapshot.dues if due.item.documents[-1] == document.number)
+    states = [_describe_due(snapshot, member, document, due) for due in dues]
+    if not states:
+        return _describe_settled(snapshot, document)
+    label, tone, *_ = min(states, key=lambda state: _TONES.index(state.tone))
+    details = [detail for state in states for detail in state.details]
+    return PaymentState(label, tone, details, sum(state.transfer_cents for state in states))
+
+
+def _describe_settled(snapshot: Snapshot, document: Document) -> PaymentState:
+    if document.cancels or not document.total_cents:
+        return PaymentState(Message("Nothing to pay"), "", [])
+    entries = snapshot.entries_by_reference.get(document.reference, [])
+    written_off = [cents for entry, cents in entries if entry.state is State.WRITE_OFF]
+    days = [entry.row.day for entry, _ in entries if entry.state is State.BOOKED]
+    if written_off:
+        amount = _to_money(abs(sum(written_off)), document)
+        return PaymentState(_SETTLED, "ok", [Message("{amount} was written off", amount=amount)])
+    if not days:
+        return PaymentState(_SETTLED, "ok", list(filter(None, [name_set_off(document)])))
+    if document.kind == "invoice":
+        detail = Message("Paid on {day}", day=max(days))
+        return PaymentState(Message("Paid", context="payment state"), "ok", [detail])
+    detail = Message("Paid to you on {day}", day=max(days))
+    return PaymentState(Message("Paid out", context="payment state"), "ok", [detail])
+
+
+def _describe_due(snapshot: Snapshot, member: str, document: Document, due: Due) -> PaymentState:
+    amount = _to_money(abs(due.cents), document)
+    if due.waits_for:
+        detail = Message("{amount} will be set off against the new document", amount=amount)
+        return PaymentState(_OPEN, "wait", [detail])
+    # A payment may have come since the bank's last statement, so the calendar does not decide.
+    is_late = snapshot.booked_until is not None and due.item.due < snapshot.booked_until
+    if due.cents > 0:
+        return _describe_debt(due, amount, is_late=is_late)
+    # Payouts go to the current account, which may differ from the one on the document.
+    person = snapshot.people[member]
+    iban = (due.item.member if person.is_forgotten else person.member.party).iban
+    tone = "wait"
+    if due.sent is not None:
+        detail = Message("You get {amount} on {day}", amount=amount, day=due.sent)
+    elif snapshot.booked_until is not None and not iban:
+        detail = Message("You get {amount}, but the office lacks your IBAN", amount=amount)
+        tone = "bad"
+    elif document.kind == "invoice":
+        detail = Message("You get {amount} back", amount=amount)
+    elif is_late:
+        detail = Message("You get {amount}, overdue since {day}", amount=amount, day=due.item.due)
+    else:
+        detail = Message("You get {amount} by {day}", amount=amount, day=due.item.due)
+    return PaymentState(_PAYOUT, tone, [detail])
+
+
+def _describe_debt(due: Due, amount: Money, *, is_late: bool) -> PaymentState:
+    day = due.item.due
+    if due.sent is not None:
+        detail = Message("Direct debit of {amount} on {day}", amount=amount, day=due.sent)
+        return PaymentState(Message("Direct debit"), "wait", [detail])
+    if due.item.mandate:
+        detail = Message("{amount} due on {day}, by direct debit", amount=amount, day=day)
+        return PaymentState(_OPEN, "wait", [detail])
+    if is_late:
+        detail = Message("{amount} overdue since {day}", amount=amount, day=day)
+        return PaymentState(_OVERDUE, "bad", [detail], due.cents)
+    detail = Message("{amount} due on {day}", amount=amount, day=day)
+    return PaymentState(_OPEN, "wait", [detail], due.cents)
+
+
+def _to_money(cents: int, document: Document) -> Money:
+    return Money(cents * NANO_PER_CENT, document.currency)

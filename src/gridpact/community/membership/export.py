@@ -1,0 +1,41 @@
+"""Export of everything that a community stores about one member."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+
+from gridpact.community.membership.types import Person
+from gridpact.community.office import LEDGER, Office
+from gridpact.community.payments.balances import entries_of
+from gridpact.community.periods.issue_log import issued_documents
+from gridpact.ledger.rules.keys import metering_key
+from gridpact.node.privacy.export import export_participant
+
+
+def export_member(office: Office, person: Person) -> dict[str, Any]:
+    """Return the office's records of a member and the result of `gridpact export`, as JSON values.
+
+    Raises:
+        StoreError: stored data cannot be decoded.
+    """
+    documents = [row.document for row in issued_documents(office) if row.member == person.id]
+    references = {document.reference for document in documents}
+    # A bank entry can also pay other members' invoices, so only the member's own part is listed.
+    payments = [
+        {"day": entry.row.day, "state": entry.state, "reference": reference, "cents": cents}
+        for entry in entries_of(office).values()
+        for reference, cents in entry.payment.parts
+        if reference in references
+    ]
+    records = {"member": person.member, "documents": documents, "payments": payments}
+    is_registered = metering_key(person.id) in office.entries
+    return {
+        "format": "gridpact-member-export",
+        "version": 1,
+        "community": office.settings.name,
+        "id": person.id,
+        **msgspec.to_builtins(records),
+        "ledger": export_participant(office.folder / LEDGER, person.id) if is_registered else None,
+    }
