@@ -50,6 +50,16 @@ class Evidence(NamedTuple):
     """Whether the IBAN is another member's, or more money left than the item explains."""
 
 
+class Similarity(NamedTuple):
+    """The properties of a row for which an item is suggested."""
+
+    reference: bool
+    iban: bool
+    amount: bool
+    name: float
+    """Share of the words of the member's name that the row's text has."""
+
+
 Rule = Callable[[Evidence], bool]
 """A decision whether a row is booked without asking a person."""
 
@@ -261,14 +271,19 @@ class Matcher:
         return tuple(nsmallest(CANDIDATES_MAX, items, key=rank))
 
     def score(self, row: BankRow, item: OpenItem) -> float:
-        """Rate how well a row fits an item, by reference, IBAN, amount and name."""
+        """Rate how well a row fits an item."""
+        reference, iban, amount, name = self.compare(row, item)
+        return 4 * reference + 4 * iban + 2 * amount + name
+
+    def compare(self, row: BankRow, item: OpenItem) -> Similarity:
+        """Return what a row has in common with an item."""
         references, members, _ = self.scanner.scan(row)
         name = split_words(item.member.name)
-        return (
-            4 * (item.reference in references)
-            + 4 * (item.member.id in members)
-            + 2 * (item.open_cents == row.net_cents)
-            + len(name & split_words(row.text)) / max(1, len(name))
+        return Similarity(
+            item.reference in references,
+            item.member.id in members,
+            item.open_cents == row.net_cents,
+            len(name & split_words(row.text)) / max(1, len(name)),
         )
 
     def _apply(self, reference: str, cents: int) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from gridpact.community.books import reports
@@ -12,6 +13,7 @@ from gridpact.community.books.letters import compose_account_statement, compose_
 from gridpact.community.books.pdf import Letter, write_pdf
 from gridpact.community.books.result import compute_result
 from gridpact.community.books.statements import (
+    AccountStatement,
     compute_account_statements,
     compute_producer_statements,
 )
@@ -22,7 +24,7 @@ from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically, writt
 from gridpact.core.text.translation import Message, Translator
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from datetime import date
     from pathlib import Path
 
@@ -48,50 +50,58 @@ def export_year(office: Office, records: Records, year: int, out: Path, today: d
     names = []
     # Resolved, because the temporary folder is named after the target, and "." has no name.
     with written_aside(out.resolve()) as aside:
-        for name, content in _render_files(office, records, year, today):
+        for name, render in list_files(office, records, year, today).items():
             make_folder((aside / name).parent)
-            write_atomically(aside / name, content, OWNER_ONLY)
+            write_atomically(aside / name, render(), OWNER_ONLY)
             names.append(name)
     return names
 
 
-def _render_files(
+def list_files(
     office: Office, records: Records, year: int, today: date
-) -> Iterator[tuple[str, bytes]]:
+) -> dict[str, Callable[[], bytes]]:
+    """Return the names of the year's files, each with the function that renders it."""
     settings = office.settings
     translator = Translator(settings.language, settings.country)
     summary = reports.describe_result(compute_result(records, year), settings.currency)
     title = Message("Annual accounts {year}", year=str(year))
-    yield "result.pdf", write_pdf(office, Letter(title, today, None, summary))
+    accounts = list_active_accounts(records, year)
 
-    accounts = [
-        statement
-        for statement in compute_account_statements(records, year).values()
-        if statement.lines or statement.opening_cents
-    ]
-    journal = reports.tabulate_journal(records, year)
-    invoices = reports.tabulate_invoices(
-        [row for row in list_invoices(office, records, today) if row.day.year == year]
-    )
-    sheets = [
-        journal,
-        invoices,
-        reports.tabulate_entries([row for row in list_entries(records) if row.day.year == year]),
-        reports.tabulate_member_balances(accounts),
-        *(part for part in summary if isinstance(part, Table)),
-    ]
-    if office.is_rehearsal:
-        sheets = list(map(_mark_rehearsal, sheets))
-    yield "books.xlsx", write_workbook(sheets, translator)
-    yield "journal.csv", write_csv(sheets[0], translator)
-    yield "invoices.csv", write_csv(sheets[1], translator)
+    @cache
+    def list_sheets() -> list[Table]:
+        invoices = [row for row in list_invoices(office, records, today) if row.day.year == year]
+        sheets = [
+            reports.tabulate_journal(records, year),
+            reports.tabulate_invoices(invoices),
+            reports.tabulate_entries(
+                [row for row in list_entries(records) if row.day.year == year]
+            ),
+            reports.tabulate_member_balances(accounts),
+            *(part for part in summary if isinstance(part, Table)),
+        ]
+        return list(map(_mark_rehearsal, sheets)) if office.is_rehearsal else sheets
 
+    files: dict[str, Callable[[], bytes]] = {
+        "result.pdf": partial(write_pdf, office, Letter(title, today, None, summary)),
+        "books.xlsx": lambda: write_workbook(list_sheets(), translator),
+        "journal.csv": lambda: write_csv(list_sheets()[0], translator),
+        "invoices.csv": lambda: write_csv(list_sheets()[1], translator),
+    }
     for account in accounts:
-        pdf = write_pdf(office, compose_account_statement(records, account, today))
-        yield f"accounts/{_name_file(year, account.member, account.name)}", pdf
+        letter = compose_account_statement(records, account, today)
+        name = name_file(year, account.member, account.name)
+        files[f"accounts/{name}"] = partial(write_pdf, office, letter)
     for producer in compute_producer_statements(records, year):
-        pdf = write_pdf(office, compose_producer_statement(records, producer, today))
-        yield f"producers/{_name_file(year, producer.member, producer.name)}", pdf
+        letter = compose_producer_statement(records, producer, today)
+        name = name_file(year, producer.member, producer.name)
+        files[f"producers/{name}"] = partial(write_pdf, office, letter)
+    return files
+
+
+def list_active_accounts(records: Records, year: int) -> list[AccountStatement]:
+    """Return the statements of the members with a movement or a balance."""
+    statements = compute_account_statements(records, year).values()
+    return [statement for statement in statements if statement.lines or statement.opening_cents]
 
 
 def _mark_rehearsal(table: Table) -> Table:
@@ -101,5 +111,6 @@ def _mark_rehearsal(table: Table) -> Table:
     return Table(table.title, header, rows, table.total and (*table.total, REHEARSAL))
 
 
-def _name_file(year: int, member: str, name: str) -> str:
+def name_file(year: int, member: str, name: str) -> str:
+    """Return the file name of a member's statement."""
     return "-".join([str(year), member, *re.findall(r"\w+", name[:40])]) + ".pdf"

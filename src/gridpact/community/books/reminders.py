@@ -28,7 +28,7 @@ from gridpact.core.files import OWNER_ONLY, make_folder, write_atomically
 from gridpact.core.text.translation import Translator
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Container, Iterator
     from datetime import date
     from pathlib import Path
 
@@ -39,6 +39,8 @@ if TYPE_CHECKING:
 
 FOLDER = "reminders"
 LEVEL_MAX = 3
+DAYS, DAYS_MAX = 14, 90
+"""The usual and the longest time until a reminder's deadline."""
 Reason = Literal["direct_debit", "unassigned_payment", "deadline_running", "last_level"]
 
 
@@ -130,16 +132,18 @@ def issue_reminders(office: Office, records: Records, reminders: list[Reminder])
 
 
 def send_reminders(
-    office: Office, records: Records, password: str, today: date
+    office: Office, records: Records, password: str, today: date, ids: Container[int] | None = None
 ) -> Iterator[tuple[Reminder, str]]:
     """E-mail each unsent reminder that is still accurate, and yield it with any error.
 
+    Args:
+        ids: the reminders to consider, if not all.
     Raises:
         InputError: the mail server cannot be used. The remaining reminders stay unsent.
     """
     require_confirmed_restore(office)
     with read_database(office.folder) as db:
-        reminders = select_reminders(db)
+        reminders = [item for item in select_reminders(db) if ids is None or item.id in ids]
     overdue = _list_overdue(office, records, today)
     open_cents = {row.number: row.open_cents for row, reason in overdue if not reason}
     for reminder in reminders:

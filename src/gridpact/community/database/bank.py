@@ -17,6 +17,8 @@ if TYPE_CHECKING:
 
 WRITTEN_OFF = "written off"
 """Text of a write-off, in its entry and on the ledger."""
+CASH = "cash"
+"""Place of a member's cash payment. That of a bank row has a line number, so it cannot be this."""
 
 
 class State(StrEnum):
@@ -34,13 +36,12 @@ class State(StrEnum):
     """A person confirmed that the money is in another entry."""
     WRITE_OFF = "write_off"
     VOID = "void"
-    """A write-off that was undone."""
+    """A write-off, a cash payment or the import of a bank row that was undone."""
 
 
 PENDING = frozenset({State.UNMATCHED, State.UNDONE, State.POSSIBLE_DUPLICATE})
 """States that wait for a person's decision."""
 SETTLED = frozenset({State.BOOKED, State.IGNORED, State.WRITE_OFF})
-NOT_FROM_BANK = frozenset({State.WRITE_OFF, State.VOID})
 _STATES = ", ".join(f"'{state}'" for state in State)
 _ROW_COLUMNS = [field.name for field in fields(BankRow)]
 SCHEMA = f"""
@@ -85,7 +86,7 @@ _UPSERT = f"INSERT INTO bank_entries ({_NAMES}) VALUES ({_MARKS}) ON CONFLICT (i
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A stored bank row or write-off, with its booking."""
+    """A stored bank row, cash payment or write-off, with its booking."""
 
     id: int
     state: State
@@ -102,6 +103,16 @@ class Entry:
     def label(self) -> str:
         """The id as users see and type it."""
         return f"E{self.id}"
+
+    @property
+    def is_cash(self) -> bool:
+        """Whether a member paid or was paid in cash."""
+        return self.row.place == CASH
+
+    @property
+    def is_from_bank(self) -> bool:
+        """Whether the entry stands for a row of a statement."""
+        return self.state not in {State.WRITE_OFF, State.VOID} and not self.is_cash
 
 
 def select_entries(db: Connection) -> dict[int, Entry]:
@@ -176,7 +187,9 @@ def _list_postings(entry: Entry) -> list[tuple[Account, Account, int, str | None
     else:
         legs = [(Account.SUSPENSE, row.net_cents, None)]
     legs.append((Account.BANK_CHARGES, row.cents - sum(cents for _, cents, _ in legs), None))
-    debit = Account.WRITE_OFFS if entry.state is State.WRITE_OFF else Account.BANK
+    debit = Account.CASH if entry.is_cash else Account.BANK
+    if entry.state is State.WRITE_OFF:
+        debit = Account.WRITE_OFFS
     return [(debit, *credit) for credit in legs if credit[1]]
 
 

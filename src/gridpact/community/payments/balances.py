@@ -43,7 +43,8 @@ def payments_of(office: Office) -> list[Payment]:
 
 def booked_until(office: Office) -> date | None:
     """Return the day of the latest bank entry that is booked or ignored, if there is one."""
-    entries, states = entries_of(office).values(), {State.BOOKED, State.IGNORED}
+    entries = (entry for entry in entries_of(office).values() if entry.is_from_bank)
+    states = {State.BOOKED, State.IGNORED}
     return max((entry.row.day for entry in entries if entry.state in states), default=None)
 
 

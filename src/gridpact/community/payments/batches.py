@@ -118,8 +118,7 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
         InputError: there is no such file, or the bank has booked some of it.
     """
     batches = batches_of(office)
-    withdrawn = [batch for batch in batches if file and batch.file == file]
-    withdrawn = withdrawn or _find_unnamed(file, batches)
+    withdrawn = find_batches(file, batches)
     if not withdrawn:
         text = Message(
             "No file for the bank has this name, or it was taken back already. "
@@ -144,6 +143,12 @@ def take_back(office: Office, file: str) -> tuple[str, list[tuple[str, str]]]:
     with write_database(office.folder) as db:
         set_batch_state(db, withdrawn, "withdrawn")
     return _summarize(withdrawn, "payment"), list(_find_outdated(office, withdrawn))
+
+
+def find_batches(file: str, batches: Sequence[Batch]) -> list[Batch]:
+    """Return the batches of a file."""
+    named = [batch for batch in batches if file and batch.file == file]
+    return named or _find_unnamed(file, batches)
 
 
 def _describe_rehearsal(office: Office, batches: Sequence[Batch]) -> Message:

@@ -71,6 +71,52 @@ class Report:
     """References that were named, but have a payment among these entries already."""
 
 
+@dataclass(frozen=True, slots=True)
+class Draft:
+    """Bookings that are not written yet."""
+
+    books: Reconciliation
+    today: date
+    statements: tuple[Statement, ...]
+    row_ids: Sequence[int | None]
+    """The entry of each row of the statements."""
+    scope: Sequence[int]
+    """The entries that the command is about."""
+    kept: tuple[str, ...]
+
+    def preview(self) -> Report:
+        """Return the report without writing."""
+        return self._report(self.books)
+
+    def commit(self, key: SigningKey) -> Report:
+        """Write the bookings."""
+        books = self.books
+        books.commit(key)
+        rows = [row for statement in self.statements for row in statement.rows]
+        # A lost batch may have been planned after payments that were booked only now.
+        while lost := find_lost_batches(books.office, rows, self.today):
+            books = Reconciliation(books.office, lost)
+            books.match_waiting()
+            books.commit(key)
+        return self._report(books)
+
+    def _report(self, books: Reconciliation) -> Report:
+        stored = self.books.stored
+        changes = tuple(
+            (old, new)
+            for new in books.entries.values()
+            if new.state not in PENDING
+            and (
+                (old := stored.get(new.id)) is None
+                or (old.state, old.payment.parts) != (new.state, new.payment.parts)
+            )
+        )
+        counts = _count_outcomes(stored, books.entries, self.statements, self.row_ids)
+        questioned = (entry.id for entry in books.entries.values() if entry != stored.get(entry.id))
+        questions = list_questions(books, sorted({*self.scope, *questioned}))
+        return Report(self.statements, counts, changes, questions, self.kept)
+
+
 def book(
     office: Office,
     files: Sequence[Path],
@@ -83,7 +129,25 @@ def book(
     duplicates: Sequence[str] = (),
     **answers: str | None,
 ) -> Report:
-    """Store the rows of bank statements, book what is certain, and apply a person's decisions.
+    """Store bank statements with their bookings. The arguments are those of `draft_booking`."""
+    draft = draft_booking(
+        office, files, today, meant, ignored, paid, duplicates=duplicates, **answers
+    )
+    return draft.commit(key)
+
+
+def draft_booking(
+    office: Office,
+    files: Sequence[Path],
+    today: date,
+    meant: Sequence[str] = (),
+    ignored: Sequence[str] = (),
+    paid: Mapping[str, str] | None = None,
+    *,
+    duplicates: Sequence[str] = (),
+    **answers: str | None,
+) -> Draft:
+    """Read bank statements, match what is certain and apply decisions, without writing anything.
 
     An entry is named by its id, or by FILE:LINE if its file is given. Booked entries can be moved.
 
@@ -126,33 +190,13 @@ def book(
     free = [entry_id for entry_id in scope if entry_id not in uses]
     kept = reassignment.assign_references(books, meant, free, may_move=bool(files)) if meant else []
     books.match_waiting()
-    books.commit(key)
-    stored = books.stored
-    # A lost batch may have been planned after payments that were booked only now.
-    while lost := find_lost_batches(office, rows, today):
-        books = Reconciliation(office, lost)
-        books.match_waiting()
-        books.commit(key)
-
-    changes = tuple(
-        (old, new)
-        for new in books.entries.values()
-        if new.state not in PENDING
-        and (
-            (old := stored.get(new.id)) is None
-            or (old.state, old.payment.parts) != (new.state, new.payment.parts)
-        )
-    )
-    counts = _count_outcomes(stored, books.entries, statements, row_ids)
-    questioned = (entry.id for entry in books.entries.values() if entry != stored.get(entry.id))
-    questions = _list_questions(books, sorted({*scope, *questioned}))
-    return Report(statements, counts, changes, questions, tuple(kept))
+    return Draft(books, today, statements, row_ids, scope, tuple(kept))
 
 
 def list_unmatched(office: Office) -> tuple[Question, ...]:
     """Return all entries that wait for a person's decision."""
     books = Reconciliation(office)
-    return _list_questions(books, books.entries)
+    return list_questions(books, books.entries)
 
 
 def write_off(office: Office, names: Sequence[str], key: SigningKey, today: date) -> list[Entry]:
@@ -199,7 +243,7 @@ def undo(office: Office, labels: Sequence[str], key: SigningKey) -> list[Entry]:
             text = Message("No entry has this id. `community pay --list` shows all entries.")
             raise InputError([Problem(label, text)])
         if entry.state not in {*PENDING, State.VOID}:
-            books.change(entry.id, State.VOID if entry.state is State.WRITE_OFF else State.UNDONE)
+            books.change(entry.id, State.UNDONE if entry.is_from_bank else State.VOID)
             undone.append(entry)
     books.commit(key)
     return undone
@@ -275,7 +319,8 @@ def _count_outcomes(
     return counts
 
 
-def _list_questions(books: Reconciliation, ids: Iterable[int]) -> tuple[Question, ...]:
+def list_questions(books: Reconciliation, ids: Iterable[int]) -> tuple[Question, ...]:
+    """Return those of the entries that wait for a decision, with their suggestions."""
     return tuple(
         Question(
             entry,

@@ -6,7 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.matching import booking_order
-from gridpact.community.database.bank import NOT_FROM_BANK, PENDING, State
+from gridpact.community.database.bank import PENDING, State
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -36,7 +36,7 @@ def select(books: Reconciliation, places: Places, name: str) -> list[int]:
             raise _reject(name, text)
         return [key for key in ids if books.entries[key].state in PENDING] or ids
     entry = books.find_entry(name)
-    if entry is None or entry.state in NOT_FROM_BANK:
+    if entry is None or not entry.is_from_bank:
         raise _reject(name, Message("This is neither a bank entry's id nor a row of these files."))
     return [entry.id]
 
@@ -117,7 +117,7 @@ def assign_references(
             entry
             for entry in entries
             if entry.row.cents * open_cents > 0
-            and not entry.payment.batch
+            and not (entry.payment.batch or entry.is_cash)
             and (may_move or entry.state in PENDING)
         ]
         if not fits:

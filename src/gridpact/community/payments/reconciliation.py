@@ -10,7 +10,6 @@ from gridpact.community.banking.duplicates import Likeness, find_duplicates
 from gridpact.community.banking.items import Payment
 from gridpact.community.banking.matching import Matcher, accept_two_of_three, booking_order
 from gridpact.community.database.bank import (
-    NOT_FROM_BANK,
     WRITTEN_OFF,
     Entry,
     State,
@@ -38,7 +37,8 @@ if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey
 
 BY_BANK = "by the community's bank account"
-"""The ledger's note on money that was not written off."""
+IN_CASH = "in cash"
+"""The ledger's notes on money that was not written off."""
 _SUPPLEMENTS = "bank_id", "reason", "iban", "batch_id"
 """Fields that a second format can add to a known entry."""
 
@@ -106,11 +106,7 @@ class Reconciliation:
         Returns:
             for each row the id of its entry, or None if its money was read in another grouping.
         """
-        earlier = {
-            entry.id: entry.payment
-            for entry in self.entries.values()
-            if entry.state not in NOT_FROM_BANK
-        }
+        earlier = {entry.id: entry.payment for entry in self.entries.values() if entry.is_from_bank}
         duplicates = find_duplicates(rows, earlier, self.matcher.scanner)
         ids: list[int | None] = []
         for index, row in enumerate(rows):
@@ -234,7 +230,8 @@ class Reconciliation:
             for reference, cents in entry.payment.parts:
                 member = self._owners[reference]
                 target_nano[member] += cents * NANO_PER_CENT
-                notes[member] = WRITTEN_OFF if entry.state is State.WRITE_OFF else BY_BANK
+                note = IN_CASH if entry.is_cash else BY_BANK
+                notes[member] = WRITTEN_OFF if entry.state is State.WRITE_OFF else note
         for name, record in self.office.entries.items():
             if isinstance(record.value, Bill) and (member := name.split("/")[1]) in target_nano:
                 target_nano[member] += record.value.total_nano

@@ -1,0 +1,55 @@
+"""Members' payments in cash, which settle an invoice without a bank statement."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.community.banking.items import BankRow, Payment
+from gridpact.community.database.bank import CASH, Entry, State
+from gridpact.community.invoicing.types import NANO_PER_CENT
+from gridpact.community.payments.balances import dues
+from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Money
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def record_cash_payment(
+    office: Office, name: str, cents: int, day: date, text: str, key: SigningKey
+) -> Entry:
+    """Book cash on an invoice or a credit note, in the direction of its open amount.
+
+    Args:
+        cents: the amount, without a sign.
+    Raises:
+        InputError: the document is unknown, cancelled or in a SEPA file, or less is open.
+    """
+    books = Reconciliation(office)
+    reference = books.find_reference(name)
+    for due in dues(office):
+        if due.item.reference == reference and due.sent:
+            message = Message("The amount is in a SEPA file for {day}.", day=due.sent)
+            raise InputError([Problem(name, message)])
+        if due.item.reference == reference and due.waits_for:
+            message = Message(
+                "The document was cancelled, and no money moves until it is replaced. "
+                "Close {period} again.",
+                period=due.waits_for,
+            )
+            raise InputError([Problem(name, message)])
+    open_cents = books.matcher.items[reference].open_cents
+    if not 0 < cents <= abs(open_cents):
+        message = Message(
+            "Enter a positive amount of at most {amount}.",
+            amount=Money(abs(open_cents) * NANO_PER_CENT, office.settings.currency),
+        )
+        raise InputError([Problem("amount", message)])
+    row = BankRow(day, cents if open_cents > 0 else -cents, text, place=CASH)
+    entry = books.add(State.BOOKED, Payment(row, ((reference, row.cents),)))
+    books.commit(key)
+    return entry

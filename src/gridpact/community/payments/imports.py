@@ -1,0 +1,46 @@
+"""Undo the import of bank statements as a whole."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.community.database.bank import State
+from gridpact.community.payments.reconciliation import Reconciliation
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+def undo_import(office: Office, added: range, matched: Collection[int], key: SigningKey) -> int:
+    """Take the rows of the latest import out of the books, so that they can be imported again.
+
+    Args:
+        added: ids of the entries that the import has added.
+        matched: ids of earlier entries that it has booked; they become unmatched again.
+    Returns:
+        the number of rows, which is 0 if the import was undone before.
+    Raises:
+        InputError: another statement was imported since.
+    """
+    books = Reconciliation(office)
+    entries = [entry for entry in books.entries.values() if entry.is_from_bank]
+    removed = [entry.id for entry in entries if entry.id in added]
+    if not removed:
+        return 0
+    # A later statement may have skipped rows as known, which would then be in no entry.
+    if entries[-1].id not in added:
+        text = Message("Another statement was imported since. Undo single entries instead.")
+        raise InputError([Problem("", text)])
+    for entry in entries:
+        resembles_removed = entry.state is State.POSSIBLE_DUPLICATE and entry.similar_id in added
+        if entry.id in added:
+            books.change(entry.id, State.VOID)
+        elif resembles_removed or (entry.id in matched and entry.state is State.BOOKED):
+            books.change(entry.id, State.UNMATCHED)
+    books.commit(key)
+    return len(removed)
