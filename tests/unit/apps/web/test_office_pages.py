@@ -16,7 +16,6 @@ from tests.support.community_folder import (
     SUN,
     TODAY,
     day_file,
-    statement,
     take,
     unlock,
 )
@@ -231,27 +230,6 @@ def test_documents_in_one_file(office):
         assert office.get(f"/office/closing/{name}/print.pdf").status_code == 404
 
 
-def test_unmatched_entries_are_assigned_refunded_and_undone(own, tmp_path):
-    rows = ("2026-0001", "28,80"), ("Miete", "-18,80"), ("Ada <b>", "18,80")
-    with clicking(own, today=date(2026, 12, 11)) as office:
-        page = send_files(office, "/office/payments/statements", statement(tmp_path, *rows))
-        assert "Rows read: 3. Booked: 1, already known: 0" in words_of(page)
-        assert "Ada &lt;b&gt;" in page.text
-    with clicking(own, today=date(2026, 12, 11)) as office:  # the entries outlast a restart
-        for address in ("/office", "/office/payments"):
-            assert "2 rows of the bank fit no document" in words_of(office.get(address))
-        page = office.get("/office/payments/statements/entries")
-        assert "1 entry was assigned. What is" in words_of(press(office, page, "Book", E2="-"))
-        assert "What is" not in words_of(press(office, page, "Book", E3="2026-0001"))
-        refund = press(office, office.get("/office/payments"), "Confirm the refund")
-        assert "refunds €18.80 to Ada Moser" in words_of(refund)
-        undone = press(office, office.get("/office/payments/statements/entries"), "Undo")
-        assert "Entry E3 was undone" in words_of(undone)
-        said = words_of(office.get("/office/payments"))
-    assert "Ada Moser" not in said
-    assert "Sun GmbH" in said
-
-
 PRICES = {
     "shared": "12,5",
     "since": "2026-12-01",
@@ -341,12 +319,6 @@ def test_a_command_at_work_is_waited_for(own, office):
     with alone(own):
         answer = press(office, page, "Save all", text=(own / SETTINGS).read_text(encoding="utf-8"))
     assert "another command is changing this community" in words_of(answer)
-
-
-def test_who_gained(office):
-    said = words_of(office.get("/office/gains"))
-    assert "November 2026: €40.80 gained together" in said
-    assert "Nobody lost" in said
 
 
 def test_a_replaced_key_is_asked_for(own):

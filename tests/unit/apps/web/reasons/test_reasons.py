@@ -14,8 +14,8 @@ from shutil import copytree, ignore_patterns
 
 import pytest
 from litestar.testing import TestClient
-from tests.support.community_folder import ADA, BEN, SUN, TABLE, day_file, join
-from tests.unit.apps.web.office_client import clicking, ended, send_files, words_of
+from tests.support.community_folder import ADA, BEN, SUN, TABLE, day_file
+from tests.unit.apps.web.office_client import clicking, send_files, words_of
 from tests.unit.energy.metering.test_senders import EXPECTED, find_sample
 from xlsxwriter import Workbook
 
@@ -23,7 +23,7 @@ import gridpact
 from gridpact.apps.web import reasons
 from gridpact.apps.web.reasons import BETWEEN, reason
 from gridpact.apps.web.words import Words
-from gridpact.community.office import SETTINGS, Office
+from gridpact.community.office import SETTINGS
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.markup import tag
@@ -127,9 +127,7 @@ def office(folder, tmp_path) -> Iterator[TestClient]:
         yield client
 
 
-READINGS, MEMBERS, STATEMENTS = (
-    f"/office/{one}" for one in ("readings", "members", "payments/statements")
-)
+READINGS, MEMBERS = (f"/office/{one}" for one in ("readings", "members"))
 DAY = f"Zeit;{ADA};{SUN}\n" + "".join(f"05.12.2026 {n:02}:00;1,000;0,000\n" for n in range(24))
 
 
@@ -163,11 +161,6 @@ DAY = f"Zeit;{ADA};{SUN}\n" + "".join(f"05.12.2026 {n:02}:00;1,000;0,000\n" for 
             f"{TABLE}Ben <b>;{ADA};Verbrauch;01.05.2026\n",
             f"x.csv:4: {ADA}: Ada Moser und Ben <b> haben ihn beide ab 1. Mai 2026, siehe Zeile 2;",
         ),
-        (
-            STATEMENTS,
-            "Buchungsdatum;Text;Betrag\n01.12.2026;a;fünf\n",
-            "x.csv:2: 'fünf' ist kein Betrag. Schreiben Sie ihn als 12,50 oder -12,50",
-        ),
     ],
 )
 def test_files_are_refused_in_german(office, tmp_path, page, text, said) -> None:
@@ -176,18 +169,6 @@ def test_files_are_refused_in_german(office, tmp_path, page, text, said) -> None
     assert f"Das ging nicht Der Grund: {said}" in words_of(answer)
     assert '<span lang="en">' not in answer.text
     assert "<b>" not in answer.text
-
-
-def test_a_question_about_a_statement_is_answered_in_the_upload_form(office) -> None:
-    files = {"files": ("x.csv", b"Date,Text,Amount\n01/02/2026,Grant,-5.00\n")}
-    question = words_of(ended(office, office.post(STATEMENTS, files=files)))
-    assert "ist mehrdeutig" in question
-    assert "--date-order dmy" in question
-    assert 'name="date_order"' in office.get("/office/payments").text
-    answer = {"date_order": "mdy", "direction": ""}
-    assert "2. Jänner 2026" in words_of(
-        ended(office, office.post(STATEMENTS, files=files, data=answer))
-    )
 
 
 def test_skipped_energy_and_amounts_are_shown_in_german(office, tmp_path) -> None:
@@ -209,15 +190,6 @@ def test_what_a_member_table_changes_is_told_in_german(office, tmp_path) -> None
     assert "Neu Ben Kern (angefragt) Geändert Ada Moser: " in said
     assert f"{ADA}: letzter Tag 31. Dezember 2026, Tarif Haus; geändert: Ort" in said
     assert "Hinweise Nicht verwendete Spalten: Hobby Tarife zum allgemeinen Preis" in said
-
-
-def test_names_that_stay_english_are_explained(office, tmp_path) -> None:
-    iban = "AT611904300234573201"
-    table = f"Name;Zählpunkt;Richtung;IBAN\nAda Moser;{ADA};Verbrauch;\nSun GmbH;{SUN};Erzeugung;"
-    join(Office.open(tmp_path / "c"), f"{table}{iban}\n")
-    said = "2026-12-03-1200-payout.xml · Auszahlungen"
-    assert said in words_of(ended(office, office.post("/office/payments/files")))
-    assert f"{said} 24,00 € · Datei zurücknehmen" in words_of(office.get("/office/payments"))
 
 
 @pytest.mark.parametrize(

@@ -15,6 +15,7 @@ from gridpact.community.books.cash_flow import Flows, sum_flows
 from gridpact.community.books.entries import EntryRow, list_entries
 from gridpact.community.books.invoice_list import InvoiceRow, label_namesakes, list_invoices
 from gridpact.community.books.records import Records, read_records
+from gridpact.community.books.reminders import DAYS, ReminderPlan, plan_reminders
 from gridpact.community.database.bank import PENDING, Entry
 from gridpact.community.database.connection import DATABASE, REVISION, read_database
 from gridpact.community.database.reminders import Reminder, select_reminders
@@ -89,6 +90,11 @@ class Finances:
         """All reminders, the oldest first."""
         with read_database(self.office.folder) as db:
             return select_reminders(db)
+
+    @cached_property
+    def reminder_plan(self) -> ReminderPlan:
+        """The reminders that are due, with the usual deadline."""
+        return plan_reminders(self.office, self.records, self.today, DAYS)
 
     @cached_property
     def next_files(self) -> SepaFiles:

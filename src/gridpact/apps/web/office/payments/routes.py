@@ -3,13 +3,51 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.payments.balances import bank_file_pages, payment_pages
-from gridpact.apps.web.office.payments.statements import statement_pages
+from gridpact.apps.web.office.payments import (
+    balances,
+    entries,
+    files,
+    matching,
+    other_entries,
+    reminders,
+    statements,
+)
 from gridpact.apps.web.site import Part
 
 
-def build_part(community: Community) -> Part:
+def build_part(_: Community) -> Part:
     """Return the section's routes, relative to `/office`."""
     return Part(
-        [*bank_file_pages(community), *payment_pages(community), *statement_pages(community)]
+        [
+            balances.show_payments,
+            balances.show_item,
+            balances.record_cash,
+            balances.write_off_item,
+            balances.confirm_refund,
+            entries.show_entries,
+            entries.show_entry,
+            entries.undo_entry,
+            entries.save_category,
+            files.show_files,
+            files.create_files,
+            files.download_file,
+            files.confirm_withdrawal,
+            files.withdraw_file,
+            matching.show_unmatched,
+            matching.assign_entry,
+            matching.decide_entries,
+            other_entries.show_cash_form,
+            other_entries.add_entry,
+            reminders.show_reminders,
+            reminders.create_reminders,
+            reminders.send_earlier,
+            reminders.show_draft,
+            reminders.download_letter,
+            reminders.download_unsent,
+            statements.show_upload,
+            statements.upload_statements,
+            statements.preview_statements,
+            statements.book_statements,
+            statements.undo_statements,
+        ]
     )

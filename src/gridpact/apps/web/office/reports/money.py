@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot, choose_ticks
+from gridpact.apps.web.office.reports.energy import NAMED_MONTHS_MAX, name_months
 from gridpact.community.books.cash_flow import BankMonth, shift_month, summarize_month
 from gridpact.community.database.journal import Account
 from gridpact.core.text.translation import Message
@@ -15,8 +16,6 @@ if TYPE_CHECKING:
     from gridpact.apps.web.office.payments.finances import Finances
     from gridpact.core.text.translation import Translator
 
-LABELLED_MONTHS_MAX = 6
-"""With more months, the bars are too narrow for a label each."""
 _LINES = {
     (Account.MEMBERS, True): Message("Payments from members"),
     (Account.MEMBERS, False): Message("Payouts and returned debits"),
@@ -67,14 +66,13 @@ def plot_money(months: list[BankMonth], translator: Translator, currency: str) -
         )
         for month in months
     ]
-    names = [translator.format_month(month.first_day, short=True) for month in months]
-    is_labelled = len(months) <= LABELLED_MONTHS_MAX
+    is_labelled = len(months) <= NAMED_MONTHS_MAX
     plot = Plot(
         "; ".join(texts),
         currency,
         (-0.5, len(months) - 0.5),
         choose_ticks(0, highest_cents / 100),
-        [(x, name if is_labelled else name[0]) for x, name in enumerate(names)],
+        name_months([month.first_day for month in months], translator),
         height=158,
     )
     for index, (month, text) in enumerate(zip(months, texts, strict=True)):

@@ -3,10 +3,20 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.reports.gains import gain_pages
+from gridpact.apps.web.office.reports import downloads, gains, year
 from gridpact.apps.web.site import Part
 
 
-def build_part(community: Community) -> Part:
+def build_part(_: Community) -> Part:
     """Return the section's routes, relative to `/office`."""
-    return Part([*gain_pages(community)])
+    return Part(
+        [
+            year.show_year,
+            year.show_invoices,
+            year.show_accounts,
+            gains.show_gains,
+            downloads.download_books,
+            downloads.download_account,
+            downloads.download_feed_in,
+        ]
+    )

@@ -1,0 +1,146 @@
+"""The list of all entries, one entry's page, and undoing its booking."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import TYPE_CHECKING, Any
+
+from litestar import Response, get, post
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+
+from gridpact.apps.web.addresses import own_path
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.payments.entry_rows import (
+    ListedEntry,
+    describe_cash_entry,
+    describe_entry,
+    list_all_entries,
+)
+from gridpact.apps.web.office.payments.finances import get_finances
+from gridpact.apps.web.office.payments.listing import build_listing, spell_amount
+from gridpact.apps.web.office.payments.open_amounts import PATH
+from gridpact.apps.web.office.payments.other_entries import (
+    describe_category_fields,
+    fill_category,
+    read_category,
+)
+from gridpact.apps.web.office.payments.suggestions import search_items, suggest
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.books.entries import categorize_entry, reverse_entry
+from gridpact.community.payments.bookings import undo
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+_FILTERS: dict[str, tuple[Message, Callable[[ListedEntry], bool]]] = {
+    "unmatched": (Message("Unmatched"), lambda entry: entry.group == "unmatched"),
+    "members": (Message("Members"), lambda entry: entry.group == "members"),
+    "other": (Message("Other income and costs"), lambda entry: entry.group == "other"),
+    "excluded": (Message("Not in the books"), lambda entry: entry.group == "excluded"),
+}
+
+
+@get("/payments/entries", sync_to_thread=True)
+def show_entries(request: WebRequest) -> Response[str]:
+    """List the bank entries, cash entries and write-offs."""
+    finances = get_finances(request)
+    listing = build_listing(request, list_all_entries(finances), _list_texts, _FILTERS)
+    return render(
+        request,
+        "office/payments/entries.html",
+        finances=finances,
+        listing=listing,
+        total_cents=sum(entry.cents for entry in listing.matches if entry.group != "excluded"),
+    )
+
+
+@get("/payments/entries/{label:str}", sync_to_thread=True)
+def show_entry(request: WebRequest, label: FromPath[str]) -> Response[str]:
+    """Show an entry with its booking, or with the ways to assign it."""
+    return render_entry(request, label)
+
+
+@post("/payments/entries/{label:str}/undo", sync_to_thread=True)
+def undo_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
+    """Reverse a booking, a write-off or a cash entry."""
+
+    def work(office: Office, key: SigningKey) -> bool:
+        if label.startswith("C"):
+            reverse_entry(office, label)
+            return False
+        return any(entry.is_from_bank for entry in undo(office, [label], key))
+
+    message = Message("Entry {entry} was undone.", entry=label)
+    if get_context(request).community.jobs.run_now(work):
+        message = Message("Entry {entry} was undone, and is unmatched now.", entry=label)
+        return redirect(request, f"{PATH}/entries/{label}", message)
+    return redirect(request, own_path(get_form(request).values.get("back", PATH)), message)
+
+
+@post("/payments/entries/{label:str}/category", sync_to_thread=True)
+def save_category(request: WebRequest, label: FromPath[str]) -> Response[Any]:
+    """Book an entry as other income or costs, or change its category."""
+    form, finances = get_form(request), get_finances(request)
+    category = read_category(form)
+    is_unmatched = any(entry.label == label for entry in finances.unmatched)
+    if form.is_valid:
+        try:
+            jobs = get_context(request).community.jobs
+            jobs.run_now(lambda office, _: categorize_entry(office, label, category))
+        except InputError as error:
+            form.add_problems(error)
+        else:
+            message = Message(
+                "Entry {entry} was booked as {name}.", entry=label, name=category.name
+            )
+            if is_unmatched:
+                return redirect(
+                    request, f"{PATH}/unmatched", message, f"{PATH}/entries/{label}/undo"
+                )
+            return redirect(request, f"{PATH}/entries?filter=other", message)
+    return render_entry(request, label, form)
+
+
+def render_entry(request: WebRequest, label: str, form: Form | None = None) -> Response[str]:
+    """Render an entry's page, with a rejected form if there is one."""
+    finances = get_finances(request)
+    stored, other = finances.books.find_entry(label), finances.other_entries.get(label)
+    if stored:
+        entry = describe_entry(finances, stored)
+    elif other:
+        entry = describe_cash_entry(other)
+    else:
+        raise NotFoundException
+    query = (form.values if form else request.query_params).get("q", "").strip()
+    suggestions = suggest(finances, [stored]) if stored else []
+    return render(
+        request,
+        "office/payments/entry.html",
+        status=422 if form else 200,
+        entry=entry,
+        row=stored.row if stored else None,
+        charge_cents=entry.cents - sum(cents for _, cents in entry.parts),
+        question=suggestions[0] if suggestions else None,
+        query=query,
+        items=search_items(finances, entry.cents, query) if suggestions else [],
+        takes_category=bool(other and other.state not in {"reversed", "possible_duplicate"}),
+        form=form or fill_category(other),
+        category_fields=describe_category_fields(finances),
+    )
+
+
+def _list_texts(entry: ListedEntry) -> Iterator[str]:
+    yield from (
+        entry.voucher,
+        str(entry.day),
+        entry.text,
+        entry.category,
+        spell_amount(entry.cents),
+    )
+    for (_, _, document), _ in entry.parts:
+        yield from (document.number, document.reference, document.member.name)

@@ -1,0 +1,157 @@
+"""Pages that preview, create, list, download and withdraw SEPA files."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from litestar import Response, get, post
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.forms import get_form
+from gridpact.apps.web.office.payments.finances import Finances, get_finances
+from gridpact.apps.web.office.payments.listing import build_listing
+from gridpact.apps.web.office.payments.open_amounts import PATH
+from gridpact.apps.web.office.payments.previews import digest, require_previewed
+from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.rendering import download, redirect, render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.payments.balances import FOLDER, batches_of
+from gridpact.community.payments.batches import files_for_bank, find_batches, prepare, take_back
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.banking import Batch
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+FILES = f"{PATH}/files"
+
+
+class BankFile(NamedTuple):
+    """A SEPA file that was created."""
+
+    name: str
+    batches: list[Batch]
+    """Empty if the file was withdrawn."""
+    exists: bool
+    unbooked_count: int
+
+    @property
+    def size(self) -> int:
+        """The number of payments."""
+        return sum(len(batch.items) for batch in self.batches)
+
+    @property
+    def cents(self) -> int:
+        """The total, which is negative for payouts."""
+        return sum(batch.cents for batch in self.batches)
+
+    @property
+    def day(self) -> date:
+        """The first date of execution."""
+        return min(batch.day for batch in self.batches)
+
+
+@get("/payments/files", sync_to_thread=True)
+def show_files(request: WebRequest) -> Response[str]:
+    """Show the payments of the next files, and the earlier files."""
+    finances = get_finances(request)
+    batches, records = finances.next_files.batches, finances.records
+    payments = [
+        (records.parties[document.member], document, batch.day, item)
+        for batch in batches
+        for item in batch.items
+        for document in (finances.documents[item.reference],)
+    ]
+    listing = build_listing(
+        request,
+        payments,
+        lambda row: (row[0].name, row[1].document.number, row[3].iban),
+        {
+            "debits": (Message("Direct debits"), lambda row: row[3].cents > 0),
+            "payouts": (Message("Payouts"), lambda row: row[3].cents < 0),
+        },
+    )
+    return render(
+        request,
+        "office/payments/files.html",
+        finances=finances,
+        listing=listing,
+        debits=[item.cents for *_, item in payments if item.cents > 0],
+        payouts=[-item.cents for *_, item in payments if item.cents < 0],
+        files=_list_files(finances),
+        preview=digest(batches),
+    )
+
+
+@post("/payments/files", sync_to_thread=True)
+def create_files(request: WebRequest) -> Response[Any]:
+    """Write the previewed files."""
+    context, form = get_context(request), get_form(request)
+    now = context.now
+
+    def work(office: Office, _key: SigningKey, _progress: object) -> JobResult:
+        planned = files_for_bank(office, now)
+        require_previewed(form, planned.batches, optional=True)
+        written, left_out = prepare(office, now)
+        message = Message(
+            "{count} SEPA file was created. Download and upload it in your online banking.",
+            "{count} SEPA files were created. Download and upload them in your online banking.",
+            count=len(written),
+        )
+        warnings = [problem for problem in left_out if problem not in planned.left_out]
+        return JobResult(
+            message if written else Message("Nothing is to collect or to pay out."), warnings
+        )
+
+    context.community.jobs.begin(Message("Create SEPA files"), FILES, work)
+    return to_job()
+
+
+@get("/payments/files/{name:str}", sync_to_thread=True)
+def download_file(request: WebRequest, name: FromPath[str]) -> Response[bytes]:
+    """Send a file for the bank."""
+    folder = get_context(request).community.read().office.folder / FOLDER
+    for path in folder.glob("*.xml"):
+        if path.name == name:
+            return download(path.read_bytes(), name, "application/xml")
+    raise NotFoundException
+
+
+@get("/payments/files/{name:str}/lost", sync_to_thread=True)
+def confirm_withdrawal(request: WebRequest, name: FromPath[str]) -> Response[str]:
+    """Ask whether the bank has really not executed a file."""
+    for file in _list_files(get_finances(request)):
+        if file.name == name and file.batches:
+            return render(request, "office/payments/withdraw.html", file=file)
+    raise NotFoundException
+
+
+@post("/payments/files/{name:str}/lost", sync_to_thread=True)
+def withdraw_file(request: WebRequest, name: FromPath[str]) -> Response[Any]:
+    """Withdraw a file, so that its payments go into the next one."""
+    jobs = get_context(request).community.jobs
+    _, outdated = jobs.run_now(lambda office, _: take_back(office, name))
+    message = Message("{file} was withdrawn. Do not send it to the bank.", file=name)
+    if outdated:
+        return render(request, "office/payments/outdated.html", message=message, documents=outdated)
+    return redirect(request, FILES, message)
+
+
+def _list_files(finances: Finances) -> list[BankFile]:
+    """Return the files, the latest first."""
+    batches = batches_of(finances.office)
+    stored = {path.name for path in (finances.office.folder / FOLDER).glob("*.xml")}
+    unbooked = {(a.due.item.reference, a.due.sent) for a in finances.open_amounts if a.due.sent}
+    files = []
+    for name in sorted(stored | {batch.file for batch in batches if batch.file}, reverse=True):
+        own = find_batches(name, batches)
+        count = sum(
+            (item.reference, batch.day) in unbooked for batch in own for item in batch.items
+        )
+        files.append(BankFile(name, own, name in stored, count))
+    return files

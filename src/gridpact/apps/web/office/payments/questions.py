@@ -1,0 +1,64 @@
+"""The questions of the statement readers about an ambiguous file, as fields of a form."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.banking.readers.options import CHOICES
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from gridpact.core.errors import Problem
+
+_LABELS = {
+    "debit_mark": Message("Which word marks outgoing payments?"),
+    "direction": Message("If no word marks them, what are amounts without a sign?"),
+    "date_order": Message("In which order are the dates written?"),
+    "decimal_mark": Message("Which decimal mark do the amounts have?"),
+    "fees": Message("How does the fee column count?"),
+    "account": Message("The statement is for another account. Enter it if it is the community's."),
+}
+_ANSWERS = {
+    "in": Message("Money received"),
+    "out": Message("Money paid"),
+    "dmy": Message("Day, month, year"),
+    "mdy": Message("Month, day, year"),
+    "ymd": Message("Year, month, day"),
+    "comma": Message("Comma, as in 1.234,56"),
+    "point": Message("Point, as in 1,234.56"),
+    "included": Message("The amount includes the fee"),
+    "separate": Message("The fee comes in addition to the amount"),
+}
+
+
+class Question(NamedTuple):
+    """A field that answers a question; without options it takes text."""
+
+    name: str
+    label: Message
+    options: list[tuple[str, Message, str]]
+
+
+def read_answers(values: Mapping[str, str]) -> dict[str, str]:
+    """Return the answers among a form's values, as options of `read_statements`."""
+    return {name: text for name in _LABELS if (text := values.get(name, "").strip())}
+
+
+def list_options(problem: Problem) -> list[str]:
+    """Return the options that can solve a problem, whose message names them as flags."""
+    text = f"{problem.where} {problem.message}" if problem.where[:2] == "--" else problem.message
+    return [name for name in _LABELS if f"--{name.replace('_', '-')}" in text]
+
+
+def list_questions(names: set[str]) -> list[Question]:
+    """Return the fields of some options."""
+    labels = dict(_LABELS)
+    if "debit_mark" not in names:
+        labels["direction"] = Message("What are the amounts without a sign?")
+    return [
+        Question(name, label, [(value, _ANSWERS[value], "") for value in CHOICES.get(name, ())])
+        for name, label in labels.items()
+        if name in names
+    ]

@@ -1,0 +1,225 @@
+"""Pages that preview, create, send and list payment reminders."""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from litestar import Response, get, post
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath, FromQuery
+from pypdf import PdfWriter
+
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.payments.finances import Finances, get_finances
+from gridpact.apps.web.office.payments.listing import build_listing
+from gridpact.apps.web.office.payments.open_amounts import PATH
+from gridpact.apps.web.office.payments.previews import OUTDATED, digest
+from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.rendering import download, render
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.books.letters import compose_reminder, name_reminder
+from gridpact.community.books.pdf import write_pdf
+from gridpact.community.books.records import read_records
+from gridpact.community.books.reminders import (
+    DAYS,
+    DAYS_MAX,
+    issue_reminders,
+    path_of,
+    plan_reminders,
+    send_reminders,
+)
+from gridpact.community.periods.mail import address_of
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from gridpact.community.database.reminders import Reminder
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+REMINDERS = f"{PATH}/reminders"
+_PDF = "application/pdf"
+_REASONS = {
+    "direct_debit": Message("The next SEPA file collects it or sets it off."),
+    "unassigned_payment": Message("An unmatched payment has this amount. Match it first."),
+    "deadline_running": Message("The deadline of its last reminder has not passed."),
+    "last_level": Message("It has had its final reminder."),
+}
+
+
+@get("/payments/reminders", sync_to_thread=True)
+def show_reminders(request: WebRequest, member: FromQuery[str] = "") -> Response[str]:
+    """Show the reminders that are due, with all or one member's selected, and the earlier ones."""
+    due = get_finances(request).reminder_plan.reminders
+    selected = [_identify(reminder) for reminder in due if member in {"", reminder.member}]
+    return _render(request, Form({"days": str(DAYS)}, selections={"letter": selected}))
+
+
+@post("/payments/reminders", sync_to_thread=True)
+def create_reminders(request: WebRequest) -> Response[Any]:
+    """Record the selected reminders, and e-mail them if that was asked for."""
+    context, form = get_context(request), get_form(request)
+    days, selected = int(form.read_decimal("days", 0) or 0), set(form.selections.get("letter", ()))
+    if not 1 <= days <= DAYS_MAX:
+        form.reject("days", Message("Enter a number from 1 to {limit}.", limit=DAYS_MAX))
+    if not selected:
+        form.problems.append(Message("Select at least one member."))
+    if not form.is_valid:
+        return _render(request, form)
+    today, is_mailed = context.today, form.read_flag("send") and _can_mail(context)
+
+    def work(office: Office, _: SigningKey, progress: Callable[[int, int], None]) -> JobResult:
+        records = read_records(office)
+        due = plan_reminders(office, records, today, days).reminders
+        chosen = [reminder for reminder in due if _identify(reminder) in selected]
+        if len(chosen) != len(selected):
+            raise InputError([Problem("", OUTDATED)])
+        reminders = [replace(item, id=number) for number, item in enumerate(chosen, due[0].id)]
+        issue_reminders(office, records, reminders)
+        if is_mailed:
+            return _send(context, office, reminders, progress)
+        message = Message(
+            "{count} reminder is ready to print.",
+            "{count} reminders are ready to print.",
+            count=len(reminders),
+        )
+        return JobResult(message)
+
+    context.community.jobs.begin(Message("Send reminders"), REMINDERS, work)
+    return to_job()
+
+
+@post("/payments/reminders/send", sync_to_thread=True)
+def send_earlier(request: WebRequest) -> Response[Any]:
+    """E-mail reminders that were recorded but not sent."""
+    context, ids = get_context(request), get_form(request).selections.get("id", ())
+    reminders = [item for item in get_finances(request).reminders if str(item.id) in ids]
+    if not reminders or not _can_mail(context):
+        raise NotFoundException
+    context.community.jobs.begin(
+        Message("Send reminders"),
+        REMINDERS,
+        lambda office, _, progress: _send(context, office, reminders, progress),
+    )
+    return to_job()
+
+
+@get("/payments/reminders/drafts/{member:str}", sync_to_thread=True)
+def show_draft(request: WebRequest, member: FromPath[str]) -> Response[bytes]:
+    """Render a member's next reminder without recording it."""
+    finances = get_finances(request)
+    for reminder in finances.reminder_plan.reminders:
+        if reminder.member == member:
+            letter = compose_reminder(finances.records, reminder, finances.booked_until)
+            letter = replace(letter, title=Message("Preview: {title}", title=letter.title))
+            return download(write_pdf(finances.office, letter), "preview.pdf", _PDF, inline=True)
+    raise NotFoundException
+
+
+@get("/payments/reminders/letters/{number:int}", sync_to_thread=True)
+def download_letter(request: WebRequest, number: FromPath[int]) -> Response[bytes]:
+    """Send a recorded reminder."""
+    finances = get_finances(request)
+    for reminder in finances.reminders:
+        if reminder.id == number and (path := path_of(finances.office, reminder)).exists():
+            return download(path.read_bytes(), path.name, _PDF)
+    raise NotFoundException
+
+
+@get("/payments/reminders/print.pdf", sync_to_thread=True)
+def download_unsent(request: WebRequest) -> Response[bytes]:
+    """Send the current letters that were not e-mailed, in one file."""
+    finances, content = get_finances(request), io.BytesIO()
+    paths = [path_of(finances.office, reminder) for reminder in _list_unsent(finances)]
+    if not paths or not all(path.exists() for path in paths):
+        raise NotFoundException
+    with PdfWriter() as writer:
+        for path in paths:
+            writer.append(path, import_outline=False)
+        writer.write(content)
+    return download(content.getvalue(), "reminders.pdf", _PDF)
+
+
+def _identify(reminder: Reminder) -> str:
+    """Return a checkbox's value, which holds only for these invoices, levels and amounts."""
+    return digest((reminder.member, reminder.items))
+
+
+def _can_mail(context: RequestContext) -> bool:
+    return not context.folder.is_demo and bool(context.community.read().office.settings.mail.server)
+
+
+def _list_unsent(finances: Finances) -> list[Reminder]:
+    """Return the reminders without a confirmed e-mail whose deadline and amounts still hold."""
+    open_cents = {a.due.item.documents[-1]: a.due.cents for a in finances.open_amounts}
+    return [
+        reminder
+        for reminder in finances.reminders
+        if reminder.mail != "sent"
+        and finances.today < reminder.due
+        and all(open_cents.get(item.number) == item.cents for item in reminder.items)
+    ]
+
+
+def _send(
+    context: RequestContext,
+    office: Office,
+    reminders: Sequence[Reminder],
+    progress: Callable[[int, int], None],
+) -> JobResult:
+    records, ids = read_records(office), {reminder.id for reminder in reminders}
+    password, sent_count = context.community.mail_password, 0
+    warnings: list[Problem | Message] = []
+    try:
+        for reminder, error in send_reminders(office, records, password, context.today, ids):
+            if error:
+                text = Message(
+                    "The mail server did not confirm this reminder: {error}", error=error
+                )
+                warnings.append(Problem(records.parties[reminder.member].name, text))
+            else:
+                sent_count += 1
+            progress(sent_count, len(ids))
+    except InputError as rejection:  # The reminders are recorded, so this is no failure as a whole.
+        warnings += rejection.problems
+    if rest := len(ids) - sent_count:
+        message = Message(
+            "{count} reminder was not e-mailed. You can download and print it.",
+            "{count} reminders were not e-mailed. You can download and print them.",
+            count=rest,
+        )
+        warnings.append(message)
+    summary = Message(
+        "{count} reminder was sent.", "{count} reminders were sent.", count=sent_count
+    )
+    return JobResult(summary, warnings)
+
+
+def _render(request: WebRequest, form: Form) -> Response[str]:
+    finances = get_finances(request)
+    plan, parties, unsent = finances.reminder_plan, finances.records.parties, _list_unsent(finances)
+    history = build_listing(
+        request,
+        finances.reminders[::-1],
+        lambda letter: (parties[letter.member].name, *(item.number for item in letter.items)),
+    )
+    return render(
+        request,
+        "office/payments/reminders.html",
+        status=200 if form.is_valid else 422,
+        finances=finances,
+        form=form,
+        due=[(reminder, _identify(reminder)) for reminder in plan.reminders],
+        skipped=[(row, _REASONS[reason]) for row, reason in plan.skipped],
+        unsent=unsent,
+        mailable=[r.id for r in unsent if r.mail == "unsent" and address_of(parties[r.member])],
+        history=history,
+        parties=parties,
+        can_mail=_can_mail(get_context(request)),
+        address_of=address_of,
+        name_reminder=name_reminder,
+    )

@@ -1,0 +1,92 @@
+"""The invoices that an unmatched entry may pay, with the reasons."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.apps.web.office.payments.entry_rows import ListedEntry, describe_entry
+from gridpact.apps.web.office.payments.listing import spell_amount
+from gridpact.community.payments.bookings import list_questions
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from gridpact.apps.web.office.payments.finances import Finances
+    from gridpact.community.banking import BankRow, Batch, OpenItem
+    from gridpact.community.database.bank import Entry
+
+ITEMS_SHOWN = 15
+_REASONS = (
+    Message("Reference matches"),
+    Message("IBAN matches"),
+    Message("Amount matches"),
+    Message("Name is similar"),
+)
+
+
+class Suggestion(NamedTuple):
+    """An invoice that an entry may pay."""
+
+    item: OpenItem
+    reasons: list[Message]
+    effect: Message
+
+
+class Choices(NamedTuple):
+    """An unmatched entry with its likely bookings."""
+
+    entry: ListedEntry
+    suggestions: list[Suggestion]
+    batches: tuple[Batch, ...]
+    similar: ListedEntry | None
+    """The entry that this one may duplicate."""
+
+
+def suggest(finances: Finances, entries: Iterable[Entry]) -> list[Choices]:
+    """Return the choices for those of the entries that wait for a decision."""
+    questions = list_questions(finances.books, (entry.id for entry in entries))
+    return [
+        Choices(
+            describe_entry(finances, entry),
+            [_explain(finances, entry.row, item) for item in candidates],
+            batches,
+            describe_entry(finances, similar) if similar else None,
+        )
+        for entry, candidates, batches, similar in questions
+    ]
+
+
+def search_items(finances: Finances, cents: int, query: str) -> list[OpenItem]:
+    """Return the items for a search, or else the open ones; those nearest to an amount first."""
+    words, matches = query.casefold().split(), []
+    for item in finances.books.matcher.items.values():
+        party, amount = item.member, spell_amount(item.open_cents)
+        text = " ".join((party.name, party.street, item.reference, *item.documents, amount))
+        # A search also finds settled invoices, to which a return or a second payment belongs.
+        if all(word in text.casefold() for word in words) and (
+            words or item.open_cents * cents > 0
+        ):
+            matches.append(item)
+    matches.reverse()
+    matches.sort(key=lambda item: (not item.open_cents, abs(item.open_cents - cents)))
+    return matches[:ITEMS_SHOWN]
+
+
+def _explain(finances: Finances, row: BankRow, item: OpenItem) -> Suggestion:
+    matcher = finances.books.matcher
+    similarity = matcher.compare(row, item)
+    reasons = [reason for reason, agrees in zip(_REASONS, similarity, strict=True) if agrees]
+    payment = matcher.allocate(row, [item.reference])
+    payment = payment and matcher.limit_return(payment)
+    if payment is None:
+        return Suggestion(item, reasons, Message("Book the payment that it takes back first."))
+    rest_cents = item.open_cents - dict(payment.parts)[item.reference]
+    amount = finances.as_money(abs(rest_cents))
+    if rest_cents > 0:
+        effect = Message("The member then owes {amount}.", amount=amount)
+    elif rest_cents < 0:
+        effect = Message("The member then gets {amount}.", amount=amount)
+    else:
+        effect = Message("Nothing is open then.")
+    return Suggestion(item, reasons, effect)

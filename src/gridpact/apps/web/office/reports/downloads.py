@@ -1,0 +1,81 @@
+"""The files of a year's books, one by one and as a ZIP archive."""
+
+from __future__ import annotations
+
+import io
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING
+from zipfile import ZIP_DEFLATED, ZipFile
+
+from litestar import Response, get
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+
+from gridpact.apps.web.office.payments.finances import get_finances
+from gridpact.apps.web.office.reports.year import YEARS
+from gridpact.apps.web.rendering import download
+from gridpact.apps.web.request_context import WebRequest
+from gridpact.community.books.export import list_files, name_file
+from gridpact.community.books.letters import compose_account_statement
+from gridpact.community.books.pdf import write_pdf
+from gridpact.community.books.statements import compute_account_statements
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+_MEDIA_TYPES = {
+    ".pdf": "application/pdf",
+    ".csv": "text/csv",
+    ".xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
+}
+
+
+@get("/reports/{year:int}/{name:str}", sync_to_thread=True)
+def download_books(
+    request: WebRequest, year: FromPath[int], name: FromPath[str]
+) -> Response[bytes]:
+    """Send one file of the books, or all of them as `books.zip`."""
+    files = _list_files(request, year)
+    if name in files:
+        return download(files[name](), f"{year}-{name}", _MEDIA_TYPES[PurePosixPath(name).suffix])
+    if name != "books.zip":
+        raise NotFoundException
+    content = io.BytesIO()
+    with ZipFile(content, "w", ZIP_DEFLATED) as archive:
+        for path, render in files.items():
+            archive.writestr(path, render())
+    return download(content.getvalue(), f"books-{year}.zip", "application/zip")
+
+
+@get("/reports/{year:int}/accounts/{name:str}", sync_to_thread=True)
+def download_account(
+    request: WebRequest, year: FromPath[int], name: FromPath[str]
+) -> Response[bytes]:
+    """Send the account statement `MEMBER.pdf`, also of a member without any movement."""
+    finances, member = get_finances(request), name.removesuffix(".pdf")
+    if year not in YEARS or member not in finances.records.parties:
+        raise NotFoundException
+    statement = compute_account_statements(finances.records, year)[member]
+    letter = compose_account_statement(finances.records, statement, finances.today)
+    pdf = write_pdf(finances.office, letter)
+    return download(pdf, name_file(year, member, statement.name), _MEDIA_TYPES[".pdf"])
+
+
+@get("/reports/{year:int}/producers/{name:str}", sync_to_thread=True)
+def download_feed_in(
+    request: WebRequest, year: FromPath[int], name: FromPath[str]
+) -> Response[bytes]:
+    """Send the producer's statement `MEMBER.pdf`."""
+    member = name.removesuffix(".pdf")
+    party = get_finances(request).records.parties.get(member)
+    file = name_file(year, member, party.name) if party else ""
+    if (render := _list_files(request, year).get(f"producers/{file}")) is None:
+        raise NotFoundException
+    return download(render(), file, _MEDIA_TYPES[".pdf"])
+
+
+def _list_files(request: WebRequest, year: int) -> dict[str, Callable[[], bytes]]:
+    if year not in YEARS:
+        raise NotFoundException
+    finances = get_finances(request)
+    return list_files(finances.office, finances.records, year, finances.today)
