@@ -93,6 +93,15 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
 
 def thin_out(folder: Path, target: Path) -> list[Path]:
     """Delete the backups of a community that the retention does not keep, and return them."""
+    backups = list_backups(folder, target)
+    expired = [backups[time] for time in surplus(backups)]
+    for path in expired:
+        shutil.rmtree(path)
+    return expired
+
+
+def list_backups(folder: Path, target: Path) -> dict[datetime, Path]:
+    """Return the backups of a community in `target`, by the local time in their names."""
     start = folder.resolve().name.replace("%", "%%")
     genesis = (folder / LEDGER / GENESIS).read_bytes()
     backups = {}
@@ -102,10 +111,7 @@ def thin_out(folder: Path, target: Path) -> list[Path]:
             time = datetime.strptime(copy.name, f"{start}-{NAME}")  # noqa: DTZ007
             if path.read_bytes() == genesis:
                 backups[time] = copy
-    expired = [backups[time] for time in surplus(backups)]
-    for path in expired:
-        shutil.rmtree(path)
-    return expired
+    return backups
 
 
 def surplus(times: Iterable[datetime]) -> list[datetime]:
@@ -134,14 +140,20 @@ def _copy(folder: Path, copy: Path) -> int:
     return height
 
 
+def check_copy(copy: Path) -> Office:
+    """Check a copy's databases and open it as a command would; raise InputError if that fails."""
+    for path in sorted(copy.rglob(f"*{DATABASE}")):
+        _check_database(path)
+    office = Office.open(copy)
+    for path in copy.glob(f"{DOCUMENTS}/*/{SENT}"):
+        read_list(path, Sent)
+    return office
+
+
 def _verify(copy: Path, folder: Path) -> None:
-    """Check the copy's databases and open it as a command would. Errors name the original."""
+    """Check a new copy. Errors name the original."""
     try:
-        for path in sorted(copy.rglob(f"*{DATABASE}")):
-            _check_database(path)
-        Office.open(copy)
-        for path in copy.glob(f"{DOCUMENTS}/*/{SENT}"):
-            read_list(path, Sent)
+        check_copy(copy)
     except InputError as error:
         text = Message("The folder is damaged. No backup was made, and none was deleted.")
         problems = [

@@ -10,6 +10,7 @@ import shlex
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
+from copy import copy
 from dataclasses import dataclass, field
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
@@ -251,11 +252,23 @@ class Office:
             raise InputError([Problem(str(folder), text)])
         office = cls(folder, read_settings(folder / SETTINGS), known or {})
         office.read(may_lack_members=may_lack_members)
-        with read_database(folder) as db:
-            errors = office.settings.calendar.check_closed(select_closed_periods(db))
+        office._check_calendar()
+        return office
+
+    def with_settings(self, settings: Settings) -> Office:
+        """Return a copy with other settings; raise InputError if they contradict the records."""
+        office = copy(self)
+        office.settings = settings
+        check_currency(settings, self.genesis.currency)
+        office._apply_market()
+        office._check_calendar()
+        return office
+
+    def _check_calendar(self) -> None:
+        with read_database(self.folder) as db:
+            errors = self.settings.calendar.check_closed(select_closed_periods(db))
         if problems := [Problem(SETTINGS, text) for text in errors]:
             raise InputError(problems)
-        return office
 
     @property
     def is_trading(self) -> bool:
@@ -333,6 +346,10 @@ class Office:
             self.genesis_rules = store.genesis.app_version
             self.genesis = store.genesis
             self.header_time_s = store.record(height).time_s if (height := store.height()) else 0
+        self._apply_market()
+
+    def _apply_market(self) -> None:
+        """Check the settings against the ledger's market, and take over its terms or key."""
         _require_same("market", self.settings.market, self.market.mechanism)
         if self.is_trading:
             _require_same("time_zone", self.settings.time_zone, self.terms.terms[0].time_zone)

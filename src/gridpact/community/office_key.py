@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from nacl.utils import random
 
+from gridpact.community.mail_password import reseal_mail_password
 from gridpact.community.membership.directory import read_people, sealed_anew, write_people
 from gridpact.community.office import KEY, OFFICE, Task, command_line
 from gridpact.core.errors import InputError, Problem
@@ -78,5 +79,6 @@ def replace_key(office: Office, old: SigningKey, passphrase: bytes) -> str:
         office.write([Task(Kind.ROTATE_KEY, body, None, "the office's new key")], old)
     unlock(folder / NEXT, passphrase)  # the one that was given first, after an interruption
     write_people(folder, sealed_anew(read_people(folder), old, public_key(folder / NEXT)))
+    reseal_mail_password(folder, office.settings.mail, old, public_key(folder / NEXT))
     (folder / NEXT).replace(folder / KEY)
     return new_code(folder / KEY, passphrase)

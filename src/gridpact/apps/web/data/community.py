@@ -8,6 +8,9 @@ from gridpact.apps.web.data.device_store import Devices
 from gridpact.apps.web.data.jobs import Jobs
 from gridpact.apps.web.data.snapshot import CommunitySource, Snapshot
 from gridpact.apps.web.data.uploads import Uploads
+from gridpact.community.mail_password import read_mail_password
+from gridpact.community.office import SETTINGS
+from gridpact.community.settings import read_settings
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,9 +20,18 @@ class Community:
     source: CommunitySource
     jobs: Jobs
     devices: Devices
-    mail_password: str = ""
-    """Password of the community's e-mail account."""
+    default_mail_password: str = ""
+    """The e-mail password that the server was started with."""
     uploads: Uploads = field(default_factory=Uploads)
+
+    @property
+    def mail_password(self) -> str:
+        """The e-mail password that the office has stored, or else the default one."""
+        if not self.jobs.can_write:
+            return self.default_mail_password
+        folder, key = self.source.folder, self.jobs.require_key()
+        stored = read_mail_password(folder, read_settings(folder / SETTINGS).mail, key)
+        return stored or self.default_mail_password
 
     def read(self) -> Snapshot:
         """Return the current records. This may read files, so call it from a worker thread."""

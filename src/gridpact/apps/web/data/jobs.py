@@ -24,6 +24,8 @@ Work = Callable[[Office, SigningKey, Callable[[int, int], None]], "JobResult | H
 It receives the community, opened under the write lock, the office key and a progress callback
 (done, total).
 """
+ReadingWork = Callable[[Callable[[int, int], None]], "JobResult | Html"]
+"""Job function that receives only the progress callback."""
 
 
 class PageError(GridpactError):
@@ -91,6 +93,10 @@ class Jobs:
         """The running job, or None."""
         return None if self.latest is None or self.latest.ended.is_set() else self.latest
 
+    def unlock(self, key: SigningKey) -> None:
+        """Give the office key to a server that was started without it."""
+        self._key = key
+
     def require_key(self) -> SigningKey:
         """Return the office key; raise InputError if the server is read-only."""
         if self._key is None:
@@ -107,6 +113,12 @@ class Jobs:
             InputError: the server is read-only, or a different job is running.
         """
         self.require_key()
+        self.begin_reading(
+            title, back, lambda tell: self.run_now(lambda office, key: work(office, key, tell))
+        )
+
+    def begin_reading(self, title: Message | str, back: str, work: ReadingWork) -> None:
+        """Start a job that needs neither the office key nor the write lock; see `begin`."""
         with self._starting:
             if (running := self.running) is not None:
                 if running.title == title:
@@ -135,9 +147,9 @@ class Jobs:
                 raise InputError([Problem("the office's key", text)])
             return work(office, key)
 
-    def _run(self, job: Job, work: Work) -> None:
+    def _run(self, job: Job, work: ReadingWork) -> None:
         try:
-            job.result = self.run_now(lambda office, key: work(office, key, job.tell))
+            job.result = work(job.tell)
         except GridpactError as error:
             job.error = error
         finally:  # after any other exception there is no result, and Python writes the trace

@@ -1,126 +1,114 @@
-"""The form for prices, and the dated values that it writes into the settings."""
+"""Fields for prices, fees, tariffs and prices by time of day."""
 
 from __future__ import annotations
 
 import re
 from datetime import date
-from decimal import Decimal
-from typing import TYPE_CHECKING
+from typing import get_args
 
-from gridpact.apps.web.data.jobs import PageError
-from gridpact.apps.web.layout import field
-from gridpact.apps.web.office.settings.settings_text import with_values
-from gridpact.community.tariffs.validation import ENERGY_PRICES
-from gridpact.core.text.markup import Html, joined
-from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
+from gridpact.apps.web.office.settings.controls import Choice, Choices, Day, Number, Text
+from gridpact.apps.web.office.settings.fields import Dating, Field, Group
+from gridpact.apps.web.templating import get_price_unit
+from gridpact.community.invoicing.tax_profile import TaxProfile
+from gridpact.community.tariffs.time_of_day import Weekday
+from gridpact.core.text.translation import Message, Translator
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+RETAIL, FEED_IN = Message("Price at members' own suppliers"), Message("Feed-in tariff")
+NETWORK_FEE = Message("Network fee")
+FEE_BASES = {
+    "member-month": Message("Monthly, for each member"),
+    "meter-month": Message("Monthly, for each metering point"),
+    "joining": Message("On joining"),
+    "once": Message("Once, for all members"),
+}
+_SHARED, _DELIVERED = Message("Consumers pay"), Message("Producers receive")
+_TEXT = Message("Name on invoices")
+_CLOCK = r"([01]?[0-9]|2[0-3]):(00|15|30|45)"
 
-    from gridpact.apps.web.words import Words
-    from gridpact.community.settings import Settings
-    from gridpact.community.tariffs.prices import Prices
 
-FEE = "fee_per_month"
-NAMES = (*ENERGY_PRICES, FEE)
-_TYPED = re.compile(r"\d{1,7}([.,]\d{1,4})?", re.ASCII)
+def build_price_control(profile: TaxProfile) -> Number:
+    """Return the control for a price of energy."""
+    return Number(0, profile.max_price, 4, get_price_unit(profile.currency))
 
 
-def price_fields(words: Words, settings: Settings, unbilled: date | None, proposed: date) -> Html:
-    """Render a field for each price and one for the effective date of changes.
+def build_monthly_fee_field(profile: TaxProfile) -> Field:
+    """Return the field for the fee that every member pays."""
+    hint = Message("Without VAT. Due in full for every month of membership.")
+    control = Number(0, profile.max_fee, 4, profile.currency)
+    return Field("prices.fee_per_month", Message("Monthly fee"), control, hint, Dating.STARTS)
 
-    Args:
-        unbilled: first day that is not invoiced; None if there are no readings yet.
-        proposed: default effective date.
-    """
-    fields = [
-        field(
-            words(f"office.settings.{name}", words.currency),
-            name,
-            inputmode="decimal",
-            required=True,
-            value=f"{list_steps(settings.prices, name)[-1][1]:f}".replace(
-                ".", "," if words.language == "de" else "."
-            ),
-        )
-        for name in _list_names(settings)
+
+def build_price_groups(profile: TaxProfile) -> list[Group]:
+    """Return the prices of a community that shares energy."""
+
+    def build(name: str, label: Message, hint: Message) -> Field:
+        control = build_price_control(profile)
+        return Field(f"prices.{name}", label, control, hint, Dating.EXTENDS_BACK)
+
+    own = (
+        build("shared", _SHARED, Message("Without VAT.")),
+        build("delivered", _DELIVERED, Message("Without VAT. The community keeps the difference.")),
+        build_monthly_fee_field(profile),
+    )
+    comparison = (
+        build("retail", RETAIL, Message("With VAT and all fees.")),
+        build("feed_in", FEED_IN, Message("What the grid pays, without VAT.")),
+        build("network_fee", NETWORK_FEE, Message("For shared energy, with VAT.")),
+    )
+    note = Message("These are never billed. They show members what they save.")
+    return [Group(Message("Shared energy"), own), Group(Message("For comparison"), comparison, note)]
+
+
+def build_fee_fields(profile: TaxProfile, _: Translator) -> list[Field]:
+    """Return the fields of a fee."""
+    control, hint = Number(0, profile.max_fee, 4, profile.currency), Message("Without VAT.")
+    return [
+        Field("fees.NAME.text", _TEXT, Text(required=True, max_length=100)),
+        Field("fees.NAME.per", Message("Charged"), Choice(FEE_BASES)),
+        Field("fees.NAME.amount", Message("Amount"), control, hint, Dating.REQUIRED),
     ]
-    if unbilled is not None:
-        first, usual = unbilled.isoformat(), max(unbilled, proposed).isoformat()
-        since = field(words("office.settings.since"), "since", "date", value=usual, min=first)
-        fields.append(since)
-    return joined(*fields)
 
 
-def _list_names(settings: Settings) -> tuple[str, ...]:
-    """Return the editable prices; those of a market are terms on its ledger."""
-    return (FEE,) if settings.is_trading else NAMES
+def build_tariff_fields(profile: TaxProfile, _: Translator) -> list[Field]:
+    """Return the fields of a tariff."""
+    control, hint = build_price_control(profile), Message("Without VAT.")
+    return [Field("tariffs.NAME", Message("Price"), control, hint, Dating.STARTS)]
 
 
-def with_prices(
-    text: str, settings: Settings, typed: Mapping[str, str], unbilled: date | None
-) -> str:
-    """Return the text of the settings file with the submitted prices.
+def build_time_price_fields(profile: TaxProfile, translator: Translator) -> list[Field]:
+    """Return the fields of a price by time of day."""
+    price, hint = build_price_control(profile), Message("Without VAT.")
+    hours = Text(
+        required=True,
+        normalize=_normalize_hours,
+        error=Message("Enter two different quarter hours, such as 10:00-16:00."),
+    )
+    weekdays = {
+        name: translator.format_weekday(date.fromisocalendar(2026, 1, number))
+        for number, name in enumerate(get_args(Weekday), 1)
+    }
+    months = {
+        number: translator.format_month(date(2026, number, 1), year=False, short=True)
+        for number in range(1, 13)
+    }
+    return [
+        Field("time_of_day.NAME.text", _TEXT, Text(max_length=60), Message("Optional.")),
+        Field("time_of_day.NAME.hours", Message("Hours"), hours, Message("Such as 10:00-16:00.")),
+        Field("time_of_day.NAME.shared", _SHARED, price, hint, Dating.REQUIRED),
+        Field("time_of_day.NAME.delivered", _DELIVERED, price, hint, Dating.EXTENDS_BACK),
+        Field("time_of_day.NAME.weekdays", Message("Days of the week"), Choices(weekdays)),
+        Field("time_of_day.NAME.months", Message("Months"), Choices(months)),
+        Field("time_of_day.NAME.last_day", Message("Last day"), Day(), Message("Optional.")),
+    ]
 
-    Args:
-        text: current file contents, with LF line endings.
-        settings: the parsed contents.
-        typed: submitted form fields.
-        unbilled: first day that is not invoiced; None if there are no readings yet.
 
-    Raises:
-        PageError: a price is not a number or too high, the date is invalid or already invoiced,
-            or the text has no `prices` table.
+def _normalize_hours(text: str) -> str | None:
+    """Return a range of quarter hours as the settings write it.
+
+    >>> _normalize_hours("9:00 - 24:00"), _normalize_hours("9:10-10:00")
+    ('09:00-24:00', None)
     """
-    return with_values(text, "prices", _list_changes(settings, typed, unbilled))
-
-
-def _list_changes(
-    settings: Settings, typed: Mapping[str, str], unbilled: date | None
-) -> Iterator[tuple[str, str]]:
-    prices, profile = settings.prices, settings.general_profile
-    for name in _list_names(settings):
-        value = typed.get(name, "").strip()
-        if not _TYPED.fullmatch(value):
-            raise PageError("office.settings.no_number", value)
-        number = Decimal(value.replace(",", "."))
-        limit = profile.max_fee if name == FEE else profile.max_price
-        if number > limit:
-            raise PageError("office.settings.range", value, f"{limit:.10g}")
-        if number == list_steps(prices, name)[-1][1]:
-            continue
-        if unbilled is None:  # Without readings there is no earlier price to keep.
-            yield name, f"{number}"
-        else:
-            day = _first_day(typed.get("since", ""), unbilled)
-            yield name, _format_price_steps(prices, name, number, day)
-
-
-def _first_day(typed: str, unbilled: date) -> date:
-    try:
-        day = date.fromisoformat(typed.strip())
-    except ValueError as error:
-        raise PageError("office.settings.no_day", typed) from error
-    if day > LAST_DATE:
-        raise PageError("office.settings.no_day", typed)
-    if day < unbilled:
-        raise PageError("office.settings.billed")
-    return day
-
-
-def _format_price_steps(prices: Prices, name: str, value: Decimal, day: date) -> str:
-    """Return a TOML inline table with the earlier price steps and a new one from `day`."""
-    steps = list_steps(prices, name)
-    before = [step for step in steps if step[0] < day]
-    if (
-        not before and name != FEE
-    ):  # A first price applies before its day too, a first fee does not.
-        before = [(FIRST_DATE, steps[0][1])]
-    return f"{{{', '.join(f'{start} = {number:f}' for start, number in [*before, (day, value)])}}}"
-
-
-def list_steps(prices: Prices, name: str) -> list[tuple[date, Decimal]]:
-    """Return the (first day, value) steps of a price or the fee, as given in the settings."""
-    value = getattr(prices, name)
-    steps = value if isinstance(value, dict) else {FIRST_DATE: value}
-    return [(day, Decimal(str(number)).normalize()) for day, number in sorted(steps.items())]
+    start, _, end = text.replace(" ", "").replace("\N{EN DASH}", "-").partition("-")
+    if not (re.fullmatch(_CLOCK, start) and re.fullmatch(f"{_CLOCK}|24:00", end)):
+        return None
+    return None if start.zfill(5) == end.zfill(5) else f"{start.zfill(5)}-{end.zfill(5)}"

@@ -3,10 +3,28 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.settings.prices import settings_pages
+from gridpact.apps.web.office.settings import (
+    backups,
+    entries,
+    general,
+    mail,
+    market,
+    prices,
+    unlock,
+)
 from gridpact.apps.web.site import Part
 
 
-def build_part(community: Community) -> Part:
-    """Return the section's routes, relative to `/office`."""
-    return Part([*settings_pages(community)])
+def build_part(_: Community) -> Part:
+    """Return the section's routes, relative to `/office`, and its backup schedule."""
+    handlers = [
+        *(general.show_general, general.save_general, general.show_file, general.save_file),
+        *(general.show_sender, general.save_sender, general.show_payments, general.save_payments),
+        *(prices.show_prices, prices.save_prices, prices.withdraw_change),
+        *(entries.show_entry, entries.save_entry, market.show_terms, market.save_terms),
+        *(mail.show_mail, mail.save_mail, mail.send_test_mail),
+        *(backups.show_backups, backups.save_schedule, backups.back_up_now),
+        *(backups.download_backup, backups.check_stored_backup, backups.check_uploaded_backup),
+        *(unlock.show_unlock, unlock.unlock_server),
+    ]
+    return Part(handlers, backups.run_schedule)

@@ -1,0 +1,199 @@
+"""Fields for the community's identity, bank account, billing and mail server."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from functools import cache
+from types import ModuleType
+from zoneinfo import available_timezones
+
+from babel import Locale
+from stdnum import bic, iban
+from stdnum.eu import at_02
+
+from gridpact.apps.web.office.settings.controls import Choice, Flag, Lines, Number, Text
+from gridpact.apps.web.office.settings.fields import Dating, Field
+from gridpact.community.invoicing import Party
+from gridpact.community.invoicing.tax_profile import TaxProfile, load_shipped_profiles
+from gridpact.community.periods.mail import address_of
+from gridpact.community.settings import CO2_MAX
+from gridpact.core.text.translation import Message, Translator, list_languages
+
+DAYS = Message("days", context="unit")
+_CONTINENTS = ("Africa", "America", "Asia", "Atlantic", "Australia", "Europe", "Indian", "Pacific")
+_VAT_STATUSES = {
+    "private": Message("No VAT: not a business"),
+    "small_business": Message("Exempt as a small business"),
+    "standard": Message("Standard rate"),
+    "reverse_charge": Message("Reverse charge"),
+    "flat_rate_farmer": Message("Flat rate for farmers"),
+}
+
+
+def _compact(standard: ModuleType) -> Callable[[str], str | None]:
+    """Return a function that validates a number of python-stdnum and removes its spaces."""
+    return lambda text: standard.compact(text) if standard.is_valid(text) else None
+
+
+def _normalize_address(text: str) -> str | None:
+    is_single = not re.search("[;,]", text)
+    return (is_single and address_of(Party("", "", email=text))) or None
+
+
+def _normalize_host(text: str) -> str | None:
+    is_name = re.fullmatch(r"[\w-]{1,63}(\.[\w-]{1,63})*", text, re.ASCII)
+    return text.lower() if is_name or text == "::1" else None
+
+
+ADDRESS = Text(
+    normalize=_normalize_address, error=Message("Enter one address, such as office@example.org.")
+)
+NAME = Field(
+    "name",
+    Message("Name of the community"),
+    Text(required=True),
+    Message("As it appears on invoices and bank statements."),
+)
+POSTAL_ADDRESS = (
+    Field("sender.street", Message("Street and number"), Text()),
+    Field("sender.post_code", Message("Postcode"), Text(max_length=20)),
+    Field("sender.town", Message("Town"), Text()),
+    Field("sender.email", Message("E-mail address"), ADDRESS, Message("For members' questions.")),
+)
+TAX_NUMBERS = (
+    Field("sender.tax_number", Message("Tax number"), Text(max_length=40)),
+    Field("sender.vat_id", Message("VAT ID"), Text(max_length=40), Message("If you have one.")),
+    Field(
+        "sender.register_id",
+        Message("Register number"),
+        Text(max_length=40),
+        Message("In the register of associations or companies."),
+    ),
+)
+BANK_ACCOUNT = (
+    Field(
+        "sender.iban",
+        Message("IBAN"),
+        Text(
+            normalize=_compact(iban),
+            error=Message("This is not a valid IBAN. Copy it from a bank statement."),
+        ),
+    ),
+    Field(
+        "sender.bic",
+        Message("BIC"),
+        Text(normalize=_compact(bic), error=Message("A BIC has 8 or 11 letters and digits.")),
+        Message("Optional."),
+    ),
+    Field(
+        "sender.creditor_id",
+        Message("Creditor identifier"),
+        Text(
+            normalize=_compact(at_02),
+            error=Message("This is not a valid identifier, such as AT61ZZZ01234567890."),
+        ),
+        Message("Needed for direct debits. Ask your bank for it."),
+    ),
+)
+PAYOUTS = (
+    Field(
+        "netting",
+        Message("Set off invoices against credit notes"),
+        Flag(),
+        Message(
+            "A member who both buys and sells pays or receives only the difference, which saves "
+            "transfers and bank fees."
+        ),
+    ),
+    Field(
+        "payout_after_collection",
+        Message("Pay producers after the direct debits have arrived"),
+        Flag(),
+        Message("Payouts follow a week later, so the community needs no money of its own."),
+    ),
+)
+BILLING = Field(
+    "billing",
+    Message("Billing period"),
+    Choice(
+        {
+            "month": Message("Monthly"),
+            "two-months": Message("Every two months"),
+            "quarter": Message("Quarterly"),
+            "year": Message("Yearly"),
+        }
+    ),
+    dating=Dating.EXTENDS_BACK,
+)
+DUE_DAYS = Field(
+    "due_days", Message("Time to pay"), Number(0, 90, unit=DAYS), Message("From the invoice date.")
+)
+CORRECTION_DAYS = Field(
+    "correction_days",
+    Message("Time for corrections"),
+    Number(1, 1100, unit=DAYS),
+    Message("How long the readings of a day can be corrected."),
+)
+FINAL_VALUES = Field(
+    "wait_for_final_values",
+    Message("Bill only final readings"),
+    Flag(),
+    Message("A period stays open while the grid operator marks values as provisional."),
+)
+NOTES = Field(
+    "notes", Message("Notes on every invoice"), Lines(), Message("One sentence on each line.")
+)
+GRID_CO2 = Field(
+    "grid_co2_g_per_kwh",
+    Message("CO₂ of electricity from the grid"),
+    Number(0, CO2_MAX, 1, "g/kWh", required=False),
+    Message("Optional, for comparison. Suppliers print it on their bills."),
+)
+MAIL = (
+    Field(
+        "mail.server",
+        Message("Mail server (SMTP)"),
+        Text(normalize=_normalize_host, error=Message("Enter a name such as smtp.example.org.")),
+        Message("Leave it empty to print all documents."),
+    ),
+    Field("mail.port", Message("Port"), Number(1, 65_535), Message("Usually 587 or 465.")),
+    Field(
+        "mail.sender",
+        Message("Sender address"),
+        ADDRESS,
+        Message("If empty, the address on the invoices."),
+    ),
+    Field("mail.user", Message("User name"), Text(), Message("Often the e-mail address.")),
+)
+
+
+def build_country_field(translator: Translator, *others: str) -> Field:
+    """Return the choice among the countries with an included tax profile, and any others."""
+    names = Locale(translator.language).territories
+    options = {code: names.get(code, code) for code in (*load_shipped_profiles(), *others)}
+    return Field("country", Message("Country"), Choice(options), Message("Selects the VAT rules."))
+
+
+def build_language_field() -> Field:
+    """Return the choice among the languages that have a translation."""
+    options = {code: Locale.parse(code).get_display_name() or code for code in list_languages()}
+    return Field("language", Message("Language of invoices"), Choice(options))
+
+
+def build_zone_field(current: str) -> Field:
+    """Return the choice among the time zones of places, and the current one."""
+    options = {zone: zone.replace("_", " ") for zone in sorted({*_list_zones(), current})}
+    return Field("time_zone", Message("Time zone"), Choice(options))
+
+
+def build_vat_field(profile: TaxProfile) -> Field:
+    """Return the choice among the VAT statuses of a tax profile."""
+    options = {name: _VAT_STATUSES.get(name, name) for name in profile.vat}
+    hint = Message("Members have their own status.")
+    return Field("vat", Message("VAT status of the community"), Choice(options), hint)
+
+
+@cache
+def _list_zones() -> list[str]:
+    return [zone for zone in available_timezones() if zone.partition("/")[0] in _CONTINENTS]

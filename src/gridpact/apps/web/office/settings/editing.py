@@ -1,0 +1,147 @@
+"""The steps that all settings pages share: show a form, check it and save it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from datetime import date, timedelta
+from typing import Any
+
+from litestar import Response
+
+from gridpact.apps.web.data.jobs import JobResult, Work
+from gridpact.apps.web.forms import Form
+from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.office.settings.fields import (
+    SINCE,
+    Group,
+    Timeline,
+    list_fields,
+    show_values,
+)
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.office import Office
+from gridpact.community.readings.gaps import days_with_readings
+from gridpact.community.readings.settlement import first_unbilled_day
+from gridpact.community.settings_file import (
+    Changes,
+    SettingsText,
+    check_settings,
+    edit_settings,
+    read_settings_text,
+    save_settings,
+)
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import FIRST_DATE
+from gridpact.node.signer.keyfile import SigningKey
+
+PATH = "/office/settings"
+VERSION = "before"
+"""Name of the hidden field with the version of the settings that a form was filled from."""
+SAVED = Message("The settings are saved.")
+SAVING = Message("Saving the settings")
+
+
+def read_timeline(office: Office) -> Timeline:
+    """Return the days that limit changes of prices."""
+    unbilled = first_unbilled_day(office)
+    return Timeline(
+        unbilled, unbilled > FIRST_DATE or office.is_trading or bool(days_with_readings(office))
+    )
+
+
+def propose_day(office: Office, today: date) -> date:
+    """Return the start of the next billing period, so that energy used so far keeps its price.
+
+    A community without invoices begins with the period of its first readings, or the current one.
+    """
+    settings, unbilled = office.settings, first_unbilled_day(office)
+    if unbilled == FIRST_DATE:
+        return settings.days_of(settings.period(min(days_with_readings(office), default=today)))[0]
+    first, last = settings.days_of(settings.period(today))
+    return max(unbilled, today if today == first else last + timedelta(days=1))
+
+
+def fill_form(context: RequestContext, groups: Sequence[Group], entry: str = "") -> Form:
+    """Return a form with the stored values."""
+    # The version is read first: an edit between the two reads then causes a conflict, not a loss.
+    version = read_settings_text(context.folder.path).version
+    office = context.community.read().office
+    values = show_values(list_fields(groups), office.settings, context.translator, entry)
+    return Form(values | {VERSION: version, SINCE: str(propose_day(office, context.today))})
+
+
+def render_tab(request: WebRequest, template: str, form: Form, **values: object) -> Response[Any]:
+    """Render a settings page with its form."""
+    office = get_context(request).community.read().office
+    return render(
+        request,
+        f"office/settings/{template}.html",
+        status=200 if form.is_valid else 422,
+        form=form,
+        office=office,
+        **values,
+    )
+
+
+def check_changes(
+    request: WebRequest, form: Form, changes: Changes, blamed_field: str = ""
+) -> SettingsText | None:
+    """Return the changed text if it can be saved; otherwise record the errors in the form.
+
+    Args:
+        blamed_field: the field that shows errors which arise from a combination of values.
+    """
+    if not form.is_valid:
+        return None
+    stored = read_settings_text(get_context(request).folder.path)
+    return check_text(request, form, edit_settings(stored.text, changes), blamed_field)
+
+
+def check_text(
+    request: WebRequest, form: Form, text: str, blamed_field: str = ""
+) -> SettingsText | None:
+    """Check a whole settings text, as `check_changes` does."""
+    community = get_context(request).community
+    new = SettingsText(text, form.values.get(VERSION, ""))
+    try:
+        community.jobs.require_key()
+        check_settings(community.read().office, new)
+    except InputError as error:
+        for problem in error.problems:
+            if blamed_field and problem.where:
+                form.reject(blamed_field, Problem("", problem.message_source))
+            else:
+                form.problems.append(problem)
+        return None
+    return new
+
+
+def begin_saving(request: WebRequest, new: SettingsText, back: str) -> Response[Any]:
+    """Save a checked text in a job, because new prices may settle many days again."""
+
+    def work(office: Office, key: SigningKey, progress: Callable[[int, int], None]) -> JobResult:
+        before = office.settings
+        days = save_settings(office, new, key, progress)
+        after, warnings = office.settings, []
+        if (before.tariffs, before.certificates) != (after.tariffs, after.certificates):
+            warnings = [Message("Upload the member table again, so that this change takes effect.")]
+        repriced = Message(
+            "The settings are saved. {count} day with readings now has the new price.",
+            "The settings are saved. {count} days with readings now have the new price.",
+            count=days,
+        )
+        return JobResult(repriced if days else SAVED, warnings)
+
+    begin_job(request, back, work)
+    return to_job()
+
+
+def begin_job(request: WebRequest, back: str, work: Work) -> None:
+    """Start a job that saves settings."""
+    jobs = get_context(request).community.jobs
+    # `begin` takes a second job of the same title for a double click, and would drop its changes.
+    if (running := jobs.running) is not None and running.title == SAVING:
+        running.ended.wait()
+    jobs.begin(SAVING, back, work)

@@ -1,0 +1,210 @@
+"""Pages that add, change and remove a fee, a tariff or a price by time of day."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from datetime import date, timedelta
+from secrets import token_hex
+from typing import Any, NamedTuple
+
+from litestar import Response, get, post
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath, FromQuery
+
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.settings import price_fields
+from gridpact.apps.web.office.settings.controls import Choices
+from gridpact.apps.web.office.settings.editing import (
+    PATH,
+    begin_saving,
+    check_changes,
+    fill_form,
+    read_timeline,
+    render_tab,
+)
+from gridpact.apps.web.office.settings.fields import (
+    SINCE,
+    Dating,
+    Field,
+    Group,
+    Timeline,
+    list_steps,
+    read_changes,
+)
+from gridpact.apps.web.office.settings.steps import format_value, list_step_rows
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.community.invoicing.tax_profile import TaxProfile
+from gridpact.community.office import Office
+from gridpact.community.settings_file import Changes
+from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX
+from gridpact.core.text.translation import Message, Translator
+from gridpact.energy.tables.calendar import FIRST_DATE
+
+FEES, TARIFFS, TIME_PRICES = "fees", "tariffs", "time_of_day"
+
+
+class Table(NamedTuple):
+    """A table of the settings with named entries."""
+
+    title: Message
+    explanation: Message
+    add: Message
+    build_fields: Callable[[TaxProfile, Translator], list[Field]]
+
+
+TABLES = {
+    FEES: Table(
+        Message("Other fees"),
+        Message("For example a joining fee, or a fee for each metering point."),
+        Message("Add fee"),
+        price_fields.build_fee_fields,
+    ),
+    TIME_PRICES: Table(
+        Message("Prices by time of day"),
+        Message("They replace the common prices in certain hours. If two overlap, the first wins."),
+        Message("Add time window"),
+        price_fields.build_time_price_fields,
+    ),
+    TARIFFS: Table(
+        Message("Tariffs"),
+        Message("A tariff replaces the common prices for the metering points that name it."),
+        Message("Add tariff"),
+        price_fields.build_tariff_fields,
+    ),
+}
+
+
+class EntryRow(NamedTuple):
+    """An entry with its latest price."""
+
+    name: str
+    title: str
+    detail: Message | str
+    price: Message | str
+    since: date | None
+
+
+def list_tables(office: Office) -> dict[str, Table]:
+    """Return the tables that have an effect in a community."""
+    return {FEES: TABLES[FEES]} if office.is_trading else TABLES
+
+
+def list_entry_rows(table: str, office: Office, translator: Translator) -> list[EntryRow]:
+    """Summarize the entries of a table."""
+    settings, rows = office.settings, []
+    field = _find_price(TABLES[table].build_fields(settings.general_profile, translator))
+    for name, entry in getattr(settings, table).items():
+        title, detail = name, ""
+        if table == FEES:
+            title, detail = entry.text, translator.render(price_fields.FEE_BASES[entry.per])
+        elif table == TIME_PRICES:
+            title, detail = entry.label, entry.hours if entry.text else ""
+        steps = list_steps(field.get_value(settings, name))
+        day = max(steps, default=FIRST_DATE)
+        price = format_value(field, steps[day], translator) if steps else ""
+        rows.append(EntryRow(name, title, detail, price, None if day == FIRST_DATE else day))
+    return rows
+
+
+class _Entry(NamedTuple):
+    """The entry that a request addresses."""
+
+    table: str
+    name: str
+    """Empty for a new entry."""
+    fields: list[Field]
+    timeline: Timeline
+    is_billed: bool
+    """Whether it applied on an invoiced day."""
+
+
+@get("/settings/prices/{table:str}", sync_to_thread=True)
+def show_entry(
+    request: WebRequest, table: FromPath[str], name: FromQuery[str] = ""
+) -> Response[Any]:
+    """Show the form for a new or an existing entry."""
+    context = get_context(request)
+    entry = _open_entry(context, table, name)
+    form, settings = _fill_form(context, entry), context.community.read().office.settings
+    if table == FEES and name and settings.fees[name].per == "once":
+        form.values[SINCE] = str(min(settings.fees[name].amount))
+    return _render(request, entry, form)
+
+
+@post("/settings/prices/{table:str}", sync_to_thread=True)
+def save_entry(
+    request: WebRequest, table: FromPath[str], name: FromQuery[str] = ""
+) -> Response[Any]:
+    """Add, change or remove an entry."""
+    context, form = get_context(request), get_form(request)
+    entry, office = _open_entry(context, table, name), context.community.read().office
+    changes: Changes = {(table, name): None}
+    if not (name and form.read_flag("remove")):
+        changes = _read_entry(entry, form, office)
+    elif entry.is_billed:
+        form.problems.append(Message("This cannot be removed, because it applied to invoiced days."))
+    if new := check_changes(request, form, changes, "delivered" if table == TIME_PRICES else ""):
+        return begin_saving(request, new, f"{PATH}/prices")
+    form.values = _fill_form(context, entry).values | form.values
+    return _render(request, entry, form)
+
+
+def _open_entry(context: RequestContext, table: str, name: str) -> _Entry:
+    office = context.community.read().office
+    settings, timeline = office.settings, read_timeline(office)
+    if table not in list_tables(office) or (name and name not in getattr(settings, table)):
+        raise NotFoundException
+    fields = TABLES[table].build_fields(settings.general_profile, context.translator)
+    days = list_steps(_find_price(fields).get_value(settings, name)) if name else {}
+    is_billed = any(day < timeline.unbilled for day in days)
+    if is_billed and table == FEES:
+        fixed = {"per", "amount"} if settings.fees[name].per == "once" else {"per"}
+        fields = [replace(field, is_fixed=field.name in fixed) for field in fields]
+    return _Entry(table, name, fields, timeline, is_billed)
+
+
+def _find_price(fields: list[Field]) -> Field:
+    """Return the field whose first day starts an entry."""
+    return next(field for field in fields if field.dating is not None)
+
+
+def _fill_form(context: RequestContext, entry: _Entry) -> Form:
+    form = fill_form(context, [Group("", entry.fields)], entry.name)
+    for field in entry.fields:
+        if isinstance(field.control, Choices):
+            form.values.setdefault(field.name, " ".join(map(str, field.control.options)))
+    return form
+
+
+def _read_entry(entry: _Entry, form: Form, office: Office) -> Changes:
+    settings, name, fields = office.settings, entry.name, entry.fields
+    if not name and entry.table == TARIFFS:
+        name = form.read_text("tariff", required=True, max_length=60)
+        if name in settings.tariffs:
+            form.reject("tariff", Message("A tariff with this name exists already."))
+    elif not name:
+        # Invoices recognise a one-off fee by its key, so a key is never used for another fee.
+        name = f"{'fee' if entry.table == FEES else 'window'}-{token_hex(3)}"
+        if entry.table == TIME_PRICES and len(settings.time_of_day) >= TIME_PRICES_MAX:
+            message = Message("There can be at most {limit} time windows.", limit=TIME_PRICES_MAX)
+            form.problems.append(message)
+    if entry.table == FEES and not entry.is_billed and form.values.get("per") == "once":
+        fields = [replace(field, dating=field.dating and Dating.SINGLE) for field in fields]
+    changes = read_changes(fields, form, settings, entry.timeline, name)
+    if form.is_valid and (last_day := changes.get((TIME_PRICES, name, "last_day"))):
+        shared = changes.get((TIME_PRICES, name, "shared")) or settings.time_of_day[name].shared
+        earliest = max(min(shared), entry.timeline.unbilled - timedelta(days=1))
+        if last_day < earliest:
+            form.reject("last_day", Message("Choose {day} or a later day.", day=earliest))
+    return changes
+
+
+def _render(request: WebRequest, entry: _Entry, form: Form) -> Response[Any]:
+    context = get_context(request)
+    office, translator = context.community.read().office, context.translator
+    titles = {row.name: row.title for row in list_entry_rows(entry.table, office, translator)}
+    steps = list_step_rows(entry.fields, office.settings, entry.timeline, translator, entry.name)
+    table = TABLES[entry.table]
+    title = titles.get(entry.name, table.add)
+    return render_tab(request, "entry", form, entry=entry, table=table, title=title, steps=steps)

@@ -1,0 +1,163 @@
+"""Form fields that are bound to keys of the settings, and the changes that a form makes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import date
+from enum import Enum, auto
+from typing import Any, NamedTuple
+
+from gridpact.apps.web.forms import Form
+from gridpact.apps.web.office.settings.controls import Control, Day
+from gridpact.community.settings import Settings
+from gridpact.core.text.translation import Message, Translator
+from gridpact.energy.tables.calendar import FIRST_DATE
+
+ENTRY = "NAME"
+"""In a key, this stands for the name of a fee, a tariff or a price by time of day."""
+SINCE = "since"
+"""Name of the field with the first day of changed values."""
+
+
+class Dating(Enum):
+    """How a setting changes from a date."""
+
+    EXTENDS_BACK = auto()
+    """Its first value also applies before its first day."""
+    STARTS = auto()
+    """It has no value before its first day."""
+    REQUIRED = auto()
+    """As STARTS, but it cannot be written without a day."""
+    SINGLE = auto()
+    """It has exactly one day."""
+
+
+@dataclass(frozen=True, slots=True)
+class Field:
+    """A labelled control for one setting."""
+
+    key: str
+    """Dotted key in the settings file; its last part is the field's name in forms."""
+    label: Message
+    control: Control
+    hint: Message | str = ""
+    dating: Dating | None = None
+    is_fixed: bool = False
+    """Whether the setting is only shown, because it can no longer change."""
+
+    @property
+    def name(self) -> str:
+        """The field's name in forms."""
+        return self.key.rpartition(".")[2]
+
+    def locate(self, entry: str = "") -> tuple[str, ...]:
+        """Return the path of the key in the settings file."""
+        return tuple(entry if part == ENTRY else part for part in self.key.split("."))
+
+    def get_value(self, settings: Settings, entry: str = "") -> Any:
+        """Return the stored value, or None if the entry does not exist."""
+        value: Any = settings
+        for part in self.locate(entry):
+            value = value.get(part) if isinstance(value, dict) else getattr(value, part, None)
+        return value
+
+
+class Group(NamedTuple):
+    """Fields under one heading."""
+
+    title: Message | str
+    fields: Sequence[Field]
+    note: Message | str = ""
+
+
+def list_fields(groups: Iterable[Group]) -> list[Field]:
+    """Return the fields of all groups."""
+    return [field for group in groups for field in group.fields]
+
+
+def list_steps(value: Any) -> dict[date, Any]:
+    """Return a setting's values by their first day, the earliest first."""
+    if value is None:
+        return {}
+    return dict(sorted(value.items())) if isinstance(value, dict) else {FIRST_DATE: value}
+
+
+def show_values(
+    fields: Iterable[Field], settings: Settings, translator: Translator, entry: str = ""
+) -> dict[str, str]:
+    """Return the texts with which a form starts. A dated setting shows its latest value."""
+    return {
+        field.name: field.control.show(value, translator)
+        for field in fields
+        for value in list_steps(field.get_value(settings, entry)).values()
+    }
+
+
+def read_values(fields: Iterable[Field], form: Form) -> dict[str, Any]:
+    """Return the submitted values by field name, and record errors in the form."""
+    return {
+        field.name: field.control.read(form, field.name) for field in fields if not field.is_fixed
+    }
+
+
+class Timeline(NamedTuple):
+    """The days that decide from when a dated setting can change."""
+
+    unbilled: date = FIRST_DATE
+    """First day that is not invoiced."""
+    has_energy: bool = False
+    """Whether any day has readings. Until then, there is no earlier value to keep."""
+
+    def read_since(self, form: Form) -> date | None:
+        """Return the first day of changed values."""
+        day = Day().read(form, SINCE)
+        if day is None:
+            form.reject(SINCE, Message("Enter the day from which the change applies."))
+        elif day < self.unbilled:
+            self.reject_billed(form, SINCE)
+        return day
+
+    def reject_billed(self, form: Form, name: str) -> None:
+        """Record that a field's day is already invoiced."""
+        message = Message(
+            "Invoiced days cannot change. Choose {day} or a later day.", day=self.unbilled
+        )
+        form.reject(name, message)
+
+
+def read_changes(
+    fields: Iterable[Field], form: Form, settings: Settings, timeline: Timeline, entry: str = ""
+) -> dict[tuple[str, ...], Any]:
+    """Return the submitted values that differ from the settings, by the path of their key."""
+    changes = {}
+    for field in fields:
+        stored = field.get_value(settings, entry)
+        # Forms of earlier releases have fewer fields, and must not clear the others.
+        is_omitted = field.name not in form.values and field.control.kind not in {"flag", "choices"}
+        if field.is_fixed or (is_omitted and stored is not None):
+            continue
+        value = field.control.read(form, field.name)
+        if field.dating is not None:
+            value = _apply_dating(field.dating, stored, value, form, timeline)
+        if value != (None if stored == date.max else stored):
+            changes[field.locate(entry)] = value
+    return changes
+
+
+def _apply_dating(dating: Dating, stored: Any, value: Any, form: Form, timeline: Timeline) -> Any:
+    """Return a dated setting with a new value, which replaces all values from its day on."""
+    steps = list_steps(stored)
+    if dating is Dating.SINGLE:
+        return {timeline.read_since(form): value}
+    if steps and value == steps[max(steps)]:
+        return stored
+    is_first = not steps and dating is Dating.EXTENDS_BACK
+    if is_first or (dating is not Dating.REQUIRED and not timeline.has_energy):
+        return value
+    if (day := timeline.read_since(form)) is None:
+        return stored
+    earlier = {start: old for start, old in steps.items() if start < day}
+    if not earlier and dating is Dating.EXTENDS_BACK:
+        earlier = {FIRST_DATE: steps[min(steps)]}
+    return earlier | {day: value}

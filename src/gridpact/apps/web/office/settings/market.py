@@ -1,0 +1,123 @@
+"""The tab for a trading community's market terms, which are stored on its ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import date
+from typing import Any, NamedTuple
+
+from litestar import Response, get, post
+from litestar.exceptions import NotFoundException
+
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.office.settings.controls import Day
+from gridpact.apps.web.office.settings.editing import PATH, VERSION, begin_job, render_tab
+from gridpact.apps.web.office.settings.fields import SINCE, Group, list_fields
+from gridpact.apps.web.office.settings.market_fields import (
+    TIMETABLE,
+    build_band_group,
+    read_terms,
+    reject_terms,
+)
+from gridpact.apps.web.office.settings.steps import StepRow, format_value
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.office import Office, Task
+from gridpact.community.settings_file import CONFLICT
+from gridpact.community.trading.terms import format_terms, warn_of_low_prices
+from gridpact.community.trading.terms_update import find_first_unopened_day, plan_terms
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message, Translator
+from gridpact.node.signer.keyfile import SigningKey
+
+
+class _Change(NamedTuple):
+    """Submitted terms, with the version of the terms from which the form was filled."""
+
+    values: dict[str, str]
+    first_day: date | None
+    version: str
+
+    def plan(self, office: Office) -> list[Task]:
+        if self.version != _get_version(office):
+            raise InputError([Problem("", CONFLICT)])
+        shown = format_terms(office.terms.terms[-1])
+        changes = {key: text for key, text in self.values.items() if text != shown[key]}
+        return plan_terms(office, changes, self.first_day) if changes else []
+
+    def write(self, office: Office, key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
+        office.finish(key)
+        office.write(tasks := self.plan(office), key)
+        summary = Message("The terms are saved.") if tasks else Message("Nothing was changed.")
+        return JobResult(summary, list(warn_of_low_prices(office.terms.terms[-1])))
+
+
+@get("/settings/market", sync_to_thread=True)
+def show_terms(request: WebRequest) -> Response[Any]:
+    """Show the latest terms and their history."""
+    office, translator = _open_office(request), get_context(request).translator
+    terms = format_terms(office.terms.terms[-1])
+    values = {key: text.replace(".", translator.decimal_symbol) for key, text in terms.items()}
+    return _render(request, Form(values | {VERSION: _get_version(office)}))
+
+
+@post("/settings/market", sync_to_thread=True)
+def save_terms(request: WebRequest) -> Response[Any]:
+    """Change the terms from a day on which nobody has traded yet."""
+    office, form = _open_office(request), get_form(request)
+    values, earliest = read_terms(_build_groups(office), form), find_first_unopened_day(office)
+    change = _Change(values, Day().read(form, SINCE), form.values.get(VERSION, ""))
+    if (change.first_day or earliest) < earliest:
+        form.reject(SINCE, Message("Choose {day} or a later day.", day=earliest))
+    if form.is_valid:
+        try:
+            change.plan(office)
+            begin_job(request, f"{PATH}/market", change.write)
+            return to_job()
+        except InputError as error:
+            reject_terms(form, error)
+    return _render(request, form)
+
+
+def _open_office(request: WebRequest) -> Office:
+    office = get_context(request).community.read().office
+    if not office.is_trading:
+        raise NotFoundException
+    return office
+
+
+def _get_version(office: Office) -> str:
+    return sha256(repr(office.terms).encode()).hex()
+
+
+def _build_groups(office: Office) -> list[Group]:
+    return [build_band_group(office.settings.general_profile), TIMETABLE]
+
+
+def _list_changes(office: Office, translator: Translator) -> list[StepRow]:
+    """Return the values of each term that has ever changed."""
+    history = {date.fromisoformat(item.first_day): format_terms(item) for item in office.terms.terms}
+    rows = []
+    for field in list_fields(_build_groups(office)):
+        own: list[StepRow] = []
+        for day, values in history.items():
+            text = format_value(field, values.get(field.name, ""), translator)
+            if not own or own[-1].text != text:
+                own.append(StepRow(field, day, text, is_removable=False))
+        rows += own if len(own) > 1 else []
+    return rows
+
+
+def _render(request: WebRequest, form: Form) -> Response[Any]:
+    office = _open_office(request)
+    return render_tab(
+        request,
+        "market",
+        form,
+        groups=_build_groups(office),
+        earliest=find_first_unopened_day(office),
+        first_day=date.fromisoformat(office.terms.terms[0].first_day),
+        steps=_list_changes(office, get_context(request).translator),
+    )

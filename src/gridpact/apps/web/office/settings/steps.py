@@ -1,0 +1,60 @@
+"""The history of dated settings, and the withdrawal of a change that is not invoiced yet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import date
+from typing import Any, NamedTuple
+
+from gridpact.apps.web.office.settings.controls import Choice, Number
+from gridpact.apps.web.office.settings.fields import Field, Timeline, list_steps
+from gridpact.community.settings import Settings
+from gridpact.core.text.translation import Message, Translator
+from gridpact.energy.tables.calendar import FIRST_DATE
+
+
+class StepRow(NamedTuple):
+    """A value of a dated setting."""
+
+    field: Field
+    first_day: date | None
+    """None if the value has always applied."""
+    text: Message | str
+    is_removable: bool
+
+
+def list_step_rows(
+    fields: Iterable[Field],
+    settings: Settings,
+    timeline: Timeline,
+    translator: Translator,
+    entry: str = "",
+) -> list[StepRow]:
+    """Return the values of all settings that have dates, the earliest of each first."""
+    return [
+        StepRow(
+            field,
+            None if day == FIRST_DATE else day,
+            format_value(field, value, translator),
+            day > min(stored) and day >= timeline.unbilled,
+        )
+        for field in fields
+        if isinstance(stored := field.get_value(settings, entry), dict)
+        for day, value in list_steps(stored).items()
+    ]
+
+
+def format_value(field: Field, value: Any, translator: Translator) -> Message | str:
+    """Return a value as text, with its unit."""
+    control = field.control
+    if isinstance(control, Choice):
+        return control.options.get(value, value)
+    unit = translator.render(control.unit) if isinstance(control, Number) else ""
+    return f"{control.show(value, translator)}\N{NO-BREAK SPACE}{unit}".strip()
+
+
+def remove_step(row: StepRow, settings: Settings, entry: str = "") -> Any:
+    """Return a dated setting without one of its values."""
+    steps = list_steps(row.field.get_value(settings, entry))
+    rest = {day: value for day, value in steps.items() if day != row.first_day}
+    return rest[FIRST_DATE] if rest.keys() == {FIRST_DATE} else rest

@@ -1,0 +1,63 @@
+"""To-do items about the settings, backups and the server's disk."""
+
+from __future__ import annotations
+
+import shutil
+import time
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+
+from gridpact.apps.web.data.snapshot import Snapshot
+from gridpact.apps.web.office.tasks import Task
+from gridpact.community.backup_schedule import read_failure, read_last_backup, read_schedule
+from gridpact.community.demo_guard import is_demo
+from gridpact.community.settings import Sender
+from gridpact.core.text.translation import Message
+
+BACKUPS = "/office/settings/backups"
+DAILY_AGE_MAX, MANUAL_AGE_MAX = timedelta(days=2), timedelta(days=7)
+"""Age at which a backup is overdue, with and without a daily schedule."""
+FREE_BYTES_MIN = 2**30
+"""Free disk space below which a warning is shown. A month of 300 households takes a tenth."""
+
+
+def is_complete(sender: Sender) -> bool:
+    """Return whether the community's sender details are sufficient for invoices."""
+    return bool(
+        sender.street and sender.town and sender.iban and (sender.tax_number or sender.vat_id)
+    )
+
+
+def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
+    """Return the open tasks of this section."""
+    office, tasks = snapshot.office, []
+    if not is_complete(office.settings.sender):
+        title = Message("Your details for invoices are incomplete")
+        detail = Message("Invoices need the community's address, tax number and bank account.")
+        path = "/office/settings/sender"
+        tasks.append(Task(title, detail, Message("Enter details"), path, "settings"))
+    if is_demo(office.folder):
+        return tasks
+    # Backups are dated by the wall clock, even in a rehearsal.
+    wall_time = datetime.fromtimestamp(time.time(), now.tzinfo) if office.is_rehearsal else now
+    tasks += _check_backups(snapshot, wall_time)
+    if (free := shutil.disk_usage(office.folder).free) < FREE_BYTES_MIN:
+        title = Message("The server's disk is almost full")
+        detail = Message("{size} MB are free. Delete or move other files.", size=free // 10**6)
+        tasks.append(Task(title, detail, Message("Review backups"), BACKUPS, "alert", "bad"))
+    return tasks
+
+
+def _check_backups(snapshot: Snapshot, now: datetime) -> Iterator[Task]:
+    folder, action = snapshot.office.folder, Message("Review backups")
+    schedule, last = read_schedule(folder), read_last_backup(folder)
+    is_daily = schedule is not None and schedule.is_daily
+    if failure := read_failure(folder):
+        detail = Message("The last attempt was on {time}.", time=failure.time)
+        yield Task(Message("The backup failed"), detail, action, BACKUPS, "shield", "bad")
+    elif last is None and not is_daily:
+        title, action = Message("There is no backup yet"), Message("Set up backups")
+        yield Task(title, Message("The server can make one every night."), action, BACKUPS, "shield")
+    elif last is not None and now - last.made > (DAILY_AGE_MAX if is_daily else MANUAL_AGE_MAX):
+        detail = Message("The last one is from {day}.", day=last.made.astimezone(now.tzinfo).date())
+        yield Task(Message("A backup is overdue"), detail, action, BACKUPS, "shield", "bad")
