@@ -55,7 +55,9 @@ def stream_archive(backup: Path) -> Iterator[bytes]:
     output = _Chunks()
     with ZipFile(output, "w") as archive:
         for path in sorted(filter(Path.is_file, backup.rglob("*"))):
-            entry = ZipInfo.from_file(path, path.relative_to(backup.parent), strict_timestamps=False)
+            entry = ZipInfo.from_file(
+                path, path.relative_to(backup.parent), strict_timestamps=False
+            )
             entry.compress_type = ZIP_DEFLATED
             with path.open("rb") as source, archive.open(entry, "w") as sink:
                 for chunk in iter(partial(source.read, CHUNK_BYTES), b""):

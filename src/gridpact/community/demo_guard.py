@@ -11,7 +11,12 @@ DEMO = "demo"
 """Name of an empty file in the folder."""
 
 
+def is_demo(folder: Path) -> bool:
+    """Return whether a community's folder is that of a demo."""
+    return (folder / DEMO).exists()
+
+
 def require_real(folder: Path) -> None:
     """Raise InputError in a demo. Call it before using a host or a path that the office chose."""
-    if (folder / DEMO).exists():
+    if is_demo(folder):
         raise InputError([Problem("", Message("The demo sends no e-mail and makes no backups."))])

@@ -260,8 +260,8 @@ class Office:
         office = copy(self)
         office.settings = settings
         check_currency(settings, self.genesis.currency)
-        office._apply_market()
-        office._check_calendar()
+        Office._apply_market(office)
+        Office._check_calendar(office)
         return office
 
     def _check_calendar(self) -> None:

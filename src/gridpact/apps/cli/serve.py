@@ -13,7 +13,6 @@ from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
     from gridpact.apps.web.server import Place
-    from gridpact.apps.web.site import Site
 
 ONLY_HERE = (
     "Only this computer can open that address. Members need HTTPS and --url; see "
@@ -24,7 +23,10 @@ ONLY_HERE = (
 def serve(
     what: Annotated[
         Path | None,
-        typer.Argument(help="Folder of a community or a validator, or a scenario to simulate."),
+        typer.Argument(
+            help="Folder of a community, a validator or a run's results, or a scenario to "
+            "simulate. A new or empty folder starts the setup of a community in the browser."
+        ),
     ] = None,
     demo: Annotated[
         bool, typer.Option("--demo", help="Serve a simulated village that trades live.")
@@ -63,15 +65,11 @@ def serve(
     passphrase_file: Passphrase = None,
     mail_password_file: Annotated[Path | None, typer.Option(help=PASSWORD_HELP)] = None,
 ) -> None:
-    """Run the web app, in which members see their energy and check their invoices.
+    """Run the web app, in which the office works and members see their energy and invoices.
 
     Example: `gridpact serve sonnfeld`, `gridpact serve --demo`
     """
     from gridpact.apps.web.server import Place
-    from gridpact.apps.web.server import serve as serve_site
-    from gridpact.apps.web.sites import open_site
-    from gridpact.node.duty_key import has_duties
-    from gridpact.node.replica.settings import NODE
 
     place = Place(host, port, url, tuple(proxy or ()), certificate, key)
     place.check()
@@ -80,71 +78,70 @@ def serve(
             [Problem("serve", "give either a community's folder, a scenario or --demo")]
         )
     place.check_port()
-    if what is not None and (homes := sorted(what.glob(f"*/{NODE}"))):
-        text = f"holds several validators; name one of them, such as {homes[0].parent}"
-        raise InputError([Problem(str(what), text)])
-    if what is not None and has_duties(what):
-        _serve_node(what, place, passphrase_file, mail_password_file)
-        return
-    if what is not None and (what / NODE).is_file():
-        site = open_site(what)
-        typer.echo(f"{site.name}, beside {what.name}: {place.address}")
-        serve_site(site, place)
-        return
-    if what is not None and what.is_dir():
-        office_key = key_for_pages(what, passphrase_file)
-        site = open_site(what, office_key, mail_password(mail_password_file))
-        _announce(site, place)
-        serve_site(site, place)
-        return
-    if what is not None:
+    if what is None:
+        from gridpact.apps.demo.server import serve_demo
+
+        serve_demo(place, speed, begin, typer.echo)
+    elif what.is_dir() and any(what.iterdir()):
+        _serve_folder(what, place, passphrase_file, mail_password(mail_password_file))
+    # A missing name with a suffix is a mistyped scenario, and not a folder to create.
+    elif what.is_dir() or not (what.exists() or what.suffix):
+        _serve_wizard(what, place, passphrase_file, mail_password(mail_password_file))
+    else:
         _serve_scenario(what, speed, begin, place)
-        return
-    from gridpact.apps.demo.server import serve_demo
-
-    serve_demo(place, speed, begin, typer.echo)
 
 
-def _announce(site: Site, place: Place) -> None:
-    """Print a community's address, and the office's invitation if it has no account yet."""
+def _serve_folder(folder: Path, place: Place, passphrase_file: Path | None, password: str) -> None:
+    """Serve a community, a validator or the results of a simulation."""
     from gridpact.apps.web.addresses import is_local
+    from gridpact.apps.web.duties import add_duties
     from gridpact.apps.web.server import first_invitation
-
-    typer.echo(f"{site.name}: {place.address}")
-    if is_local(place.address):
-        typer.echo(ONLY_HERE)
-    if invitation := first_invitation(site):
-        typer.echo(f"choose the office's password: {place.address}{invitation}")
-
-
-def _serve_node(
-    folder: Path, place: Place, passphrase_file: Path | None, mail_password_file: Path | None
-) -> None:
-    """Serve a folder that has duties; on the embedded engine, also run them."""
-    from contextlib import nullcontext
-    from dataclasses import replace
-
-    from gridpact.apps.cli.validators.duties import build_service
-    from gridpact.apps.web.health import health_route
     from gridpact.apps.web.server import serve as serve_site
     from gridpact.apps.web.sites import open_site
     from gridpact.community.office import SETTINGS
     from gridpact.node.replica.settings import NODE
 
-    office_key, is_validator = None, (folder / NODE).is_file()
-    if (folder / SETTINGS).is_file():
-        office_key = key_for_pages(folder, passphrase_file)
-        if office_key is None and not is_validator:
-            typer.echo("Without it, the office's agents send no orders either.")
-        site = open_site(folder, office_key, mail_password(mail_password_file))
-        _announce(site, place)
-    else:
-        site = open_site(folder)
+    if homes := sorted(folder.glob(f"*/{NODE}")):
+        text = f"holds several validators; name one of them, such as {homes[0].parent}"
+        raise InputError([Problem(str(folder), text)])
+    office_key = key_for_pages(folder, passphrase_file) if (folder / SETTINGS).is_file() else None
+    site = add_duties(open_site(folder, office_key, password))
+    if site.folder.community is None:
         typer.echo(f"{site.name}, beside {folder.name}: {place.address}")
-    service = build_service(folder, office_key)
-    # A validator's duties run in `gridpact node`, and each key is used by one process only.
-    with nullcontext() if is_validator else service.in_background():
-        serve_site(replace(site, parts=[*site.parts, health_route(service)]), place)
+    else:
+        typer.echo(f"{site.name}: {place.address}")
+        if is_local(place.address):
+            typer.echo(ONLY_HERE)
+        if office_key is None and site.folder.has_market and not (folder / NODE).is_file():
+            typer.echo("Without it, the office's agents send no orders either.")
+        if invitation := first_invitation(site):
+            typer.echo(f"choose the office's password: {place.address}{invitation}")
+    serve_site(site, place)
+
+
+def _serve_wizard(folder: Path, place: Place, passphrase_file: Path | None, password: str) -> None:
+    """Serve the setup of a new community, and then that community."""
+    from gridpact.apps.web.duties import add_duties
+    from gridpact.apps.web.server import build_app, run_app
+    from gridpact.apps.web.setup.app import SetupApp
+    from gridpact.apps.web.setup.wizard import Wizard, check_new_folder
+    from gridpact.apps.web.sites import open_site
+    from gridpact.node.signer.keyfile import find_passphrase
+
+    check_new_folder(folder)
+    passphrase = find_passphrase("", passphrase_file, None)
+    if passphrase == b"":
+        text = "is empty; choose one, or leave it out to enter it in the browser"
+        raise InputError([Problem("passphrase", text)])
+    wizard = Wizard(folder.resolve(), passphrase)
+    app = SetupApp(
+        wizard,
+        place.hosts,
+        lambda key: build_app(add_duties(open_site(wizard.folder, key, password)), place),
+    )
+    typer.echo(f"There is no community in {folder} yet. Set one up with this private link:")
+    typer.echo(f"{place.address}{wizard.link}")
+    run_app(app, place)
 
 
 def _serve_scenario(file: Path, speed: int, begin: int, place: Place) -> None:

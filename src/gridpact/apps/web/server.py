@@ -8,7 +8,7 @@ import socket
 import sys
 from dataclasses import dataclass
 from threading import Timer
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 import uvicorn
@@ -20,7 +20,10 @@ from gridpact.apps.web.app import make_app
 from gridpact.core.errors import InputError, Problem
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
+
+    from litestar import Litestar
 
     from gridpact.apps.web.site import Site
 
@@ -43,7 +46,8 @@ class Place:
     def address(self) -> str:
         """Public base URL of the server."""
         scheme = "https" if self.certificate else "http"
-        return self.url.rstrip("/") or f"{scheme}://{self.host}:{self.port}"
+        host = f"[{self.host}]" if ":" in self.host else self.host
+        return self.url.rstrip("/") or f"{scheme}://{host}:{self.port}"
 
     @property
     def hosts(self) -> list[str]:
@@ -51,7 +55,7 @@ class Place:
 
         Any other name that resolves to this machine was pointed here by a third party.
         """
-        return [*LOCAL, self.host, urlsplit(self.address).hostname or ""]
+        return [*LOCAL, self.host, _encode_host(urlsplit(self.address).hostname or "")]
 
     def check(self) -> None:
         """Reject a configuration that serves other machines without encryption.
@@ -59,9 +63,13 @@ class Place:
         Raises:
             InputError: passwords and bills would be sent in plain text, or the URL is invalid.
         """
-        parts = urlsplit(self.address)
+        text = f"{self.url!r} is no address such as https://energie.example.org"
+        try:
+            parts = urlsplit(self.address)
+            _encode_host(parts.hostname or "")
+        except ValueError as error:
+            raise InputError([Problem("--url", f"{text}; {error}")]) from error
         if parts.scheme not in {"http", "https"} or not parts.hostname or parts.path:
-            text = f"{self.url!r} is no address such as https://energie.example.org"
             raise InputError([Problem("--url", text)])
         if parts.scheme == "http" and parts.hostname not in LOCAL:
             text = (
@@ -94,6 +102,23 @@ class Place:
                     raise InputError([Problem("--port", text)]) from error
 
 
+def _encode_host(name: str) -> str:
+    """Return a host name as browsers send it.
+
+    >>> _encode_host("grünstrom.example")
+    'xn--grnstrom-75a.example'
+    """
+    # Python implements IDNA 2003, which maps these letters to others and so names another domain.
+    if {"ß", "ς"} & set(name):
+        raise ValueError("write this name in its form that starts with xn--")
+    return name.encode("idna").decode()
+
+
+def build_app(site: Site, place: Place) -> Litestar:
+    """Create the application that serves a site at a place."""
+    return make_app(site, place.hosts, "" if is_local(place.address) else place.address)
+
+
 def first_invitation(site: Site) -> str:
     """Return the path of an invitation for the operator; empty when one has an account."""
     if any(account.role is Role.OPERATOR for account in site.accounts.everyone()):
@@ -104,8 +129,13 @@ def first_invitation(site: Site) -> str:
 
 def serve(site: Site, place: Place, lifetime_s: float | None = None) -> bool:
     """Serve until the process is told to stop, or for a time; return whether that time ran out."""
+    return run_app(build_app(site, place), place, lifetime_s)
+
+
+def run_app(app: Callable[..., Any], place: Place, lifetime_s: float | None = None) -> bool:
+    """Run an ASGI application, as `serve` does."""
     config = uvicorn.Config(
-        make_app(site, place.hosts, "" if is_local(place.address) else place.address),
+        app,
         host=place.host,
         port=place.port,
         log_level="warning",

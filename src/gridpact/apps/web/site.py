@@ -28,6 +28,16 @@ class Part(NamedTuple):
     """Lifespan context for background work while the server runs."""
 
 
+@dataclass(slots=True)
+class SetupProgress:
+    """The steps of the setup wizard that remain after it has created the folder."""
+
+    next_path: str = ""
+    """The page at which the office continues; empty if it has finished."""
+    recovery_code: str = ""
+    """It is kept only in memory, and only until the office has written it down."""
+
+
 @dataclass(frozen=True, slots=True)
 class Site:
     """Configuration and state shared by all pages of a server."""
@@ -49,6 +59,7 @@ class Site:
     """Requests for a password reset, which must not use up the attempts to sign in."""
     challenges: Challenges = field(default_factory=Challenges)
     toasts: ToastStore = field(default_factory=ToastStore)
+    setup: SetupProgress = field(default_factory=SetupProgress)
     currency: str = "EUR"
     is_rehearsal: bool = False
     is_preparing: Callable[[], bool] = bool

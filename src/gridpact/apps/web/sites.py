@@ -23,6 +23,7 @@ from gridpact.apps.web.office.routes import build_office_parts
 from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.passkeys.pages import PASSKEYS
 from gridpact.apps.web.password_reset import PASSWORD_RESET
+from gridpact.apps.web.setup.last_steps import LAST_STEPS
 from gridpact.apps.web.site import Part, Site
 from gridpact.apps.web.words import language_for
 from gridpact.community.office import LEDGER, SETTINGS, Office
@@ -85,6 +86,7 @@ def build_site(
             *build_office_parts(folder, board),
             *build_api_parts(folder),
             *build_demo_parts(folder),
+            *([] if folder.community is None else [LAST_STEPS]),
             SIGNING_IN,
             PASSKEYS,
             PASSWORD_RESET,

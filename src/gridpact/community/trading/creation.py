@@ -135,6 +135,11 @@ def create_trading_community(
     return genesis
 
 
+def preview_terms(founding: Founding, settings: Settings) -> MarketTerms:
+    """Return the first terms without creating anything; raise InputError if they are invalid."""
+    return _choose_terms(founding, _define_market(founding), settings)
+
+
 def _build_genesis(folder: Path, founding: Founding) -> Genesis:
     settings, market = read_settings(folder / SETTINGS), _define_market(founding)
     terms = _choose_terms(founding, market, settings)

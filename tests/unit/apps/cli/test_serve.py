@@ -8,6 +8,10 @@ from collections.abc import Iterator
 import pytest
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.apps.web.server import Place
+from gridpact.core.errors import InputError
+from gridpact.node.runtime.ports import free_ports
+
 
 @pytest.fixture
 def taken_port() -> Iterator[int]:
@@ -23,3 +27,29 @@ def test_a_port_that_is_taken_is_refused_before_an_address_is_shown(what, taken_
     assert f"{taken_port} cannot be used on 127.0.0.1" in done.err
     assert "choose another one with --port" in done.err
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(
+    ("what", "message"),
+    [
+        ("vilage.toml", "vilage.toml"),
+        ("village", "did you mean village.toml"),
+        ("out/new", "check the path"),
+    ],
+)
+def test_a_mistyped_name_starts_no_setup(what, message, tmp_path):
+    (tmp_path / "village.toml").touch()
+    (port,) = free_ports("127.0.0.1", 1)
+    done = call("serve", what, "--port", port, cwd=tmp_path)
+    assert (done.code, done.out, message in done.err) == (2, "", True)
+    assert [path.name for path in tmp_path.iterdir()] == ["village.toml"]
+
+
+def test_a_host_name_with_an_umlaut_is_allowed_as_browsers_send_it():
+    assert "xn--grnstrom-75a.example" in Place(url="https://Grünstrom.example").hosts
+
+
+@pytest.mark.parametrize("url", ["https://straße.example", "https://a..example", "https://[::1"])
+def test_a_host_name_that_cannot_be_encoded_is_rejected(url):
+    with pytest.raises(InputError, match="--url"):
+        Place(url=url).check()

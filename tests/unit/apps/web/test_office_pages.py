@@ -27,9 +27,8 @@ from gridpact.apps.web.data import uploads
 from gridpact.community.backup import back_up
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import SETTINGS, Office, alone
+from gridpact.community.office import Office
 from gridpact.community.periods.cancellation import cancel
-from gridpact.node.signer.keyfile import new_key
 
 
 @pytest.fixture
@@ -228,106 +227,6 @@ def test_documents_in_one_file(office):
     assert office.get("/office/closing/2026-11/print.pdf").content.startswith(b"%PDF")
     for name in ("2026-12", "2026-10", "..", "x"):
         assert office.get(f"/office/closing/{name}/print.pdf").status_code == 404
-
-
-PRICES = {
-    "shared": "12,5",
-    "since": "2026-12-01",
-    "delivered": "10",
-    "retail": "32",
-    "feed_in": "8",
-    "network_fee": "5",
-}
-
-
-def test_a_price_is_typed_into_its_field(own, office):
-    path = own / SETTINGS
-    before, page = path.read_text(encoding="utf-8"), office.get("/office/settings")
-    assert 'name="since" value="2027-01-01" min="2026-12-01"' in page.text
-    said = press(office, page, "Save", **PRICES, fee_per_month="0")
-    assert "Saved. 1 day that has readings already is now billed at the new" in words_of(said)
-    after = path.read_text(encoding="utf-8")
-    dated = "{1971-01-01 = 12, 2026-12-01 = 12.5}"
-    assert after == before.replace(f"shared = 12{' ' * 14}", f"shared = {dated} ")
-    day = settled_day(Office.open(own), date(2026, 12, 1))
-    assert day is not None
-    assert day.price_micro_per_kwh == 125_000
-    page = office.get("/office/settings")
-    assert "from 1 December 2026 12.5 cents/kWh" in words_of(page)
-    for name, wrong, told in (
-        ("retail", "viel", "viel"),
-        ("delivered", "15", "15"),
-        ("feed_in", "900", "900"),
-        ("since", "2026-11-30", "too early"),
-        ("since", "morgen", "morgen"),
-    ):
-        typed = PRICES | {"shared": "14", "fee_per_month": "0", name: wrong}
-        assert told in words_of(press(office, page, "Save", **typed))
-    assert path.read_text(encoding="utf-8") == after
-
-
-def test_a_changed_fee_and_comparison_price_apply_from_their_day(own, office):
-    typed = PRICES | {"retail": "29", "fee_per_month": "2,5", "since": "2027-01-01"}
-    press(office, office.get("/office/settings"), "Save", **typed)
-    prices = Office.open(own).settings.prices
-    assert prices.fee_per_month == {date(1971, 1, 1): 0, date(2027, 1, 1): 2.5}
-    assert prices.retail == {date(1971, 1, 1): 32, date(2027, 1, 1): 29}
-    assert "Fee per month from 1 January 2027 €2.50" in words_of(office.get("/office/settings"))
-
-
-def test_the_communitys_address_is_asked_for(own, office):
-    path = own / SETTINGS
-    full, todo = path.read_text(encoding="utf-8"), "Documents lack the community's address"
-    assert todo not in words_of(office.get("/office"))
-    bare = full.replace("Hauptplatz 1", "").replace("AT611904300234573201", "")
-    path.write_text(bare, encoding="utf-8")
-    assert todo in words_of(office.get("/office"))
-    page, save = office.get("/office/settings"), "Save address and account"
-    typed = {"street": 'Am "Eck" # 1', "town": "Linz", "tax_number": "12 345/6789"}
-    assert "is no IBAN" in words_of(press(office, page, save, **typed, iban="AT62"))
-    assert path.read_text(encoding="utf-8") == bare
-    account = "AT611904300234573201"
-    said = press(office, page, save, **typed, iban="at61 1904 3002 3457 3201")
-    assert "Saved" in words_of(said)
-    sender = Office.open(own).settings.sender
-    assert (sender.street, sender.iban) == (typed["street"], account)
-    assert todo not in words_of(office.get("/office"))
-    typed["street"] = "Hauptplatz 1"
-    page = office.get("/office/settings")
-    press(office, page, save, **typed, iban=account)
-    assert path.read_text(encoding="utf-8") == full
-
-
-def test_settings_keep_their_comments(own, office):
-    path = own / SETTINGS
-    before = path.read_text(encoding="utf-8")
-    page, changed = office.get("/office/settings"), before.replace("shared = 12", "shared = 13")
-    sent = changed.replace("\n", "\r\n")  # as browsers do
-    assert "Saved" in words_of(press(office, page, "Save all", text=sent))
-    assert path.read_text(encoding="utf-8") == changed
-    assert 'value="13"' in office.get("/office/settings").text
-    assert "Somebody else has changed the settings" in words_of(
-        press(office, page, "Save all", text=before)
-    )
-    page = office.get("/office/settings")
-    assert "is not TOML" in words_of(press(office, page, "Save all", text="shared = "))
-    assert path.read_text(encoding="utf-8") == changed
-
-
-def test_a_command_at_work_is_waited_for(own, office):
-    page = office.get("/office/settings")
-    with alone(own):
-        answer = press(office, page, "Save all", text=(own / SETTINGS).read_text(encoding="utf-8"))
-    assert "another command is changing this community" in words_of(answer)
-
-
-def test_a_replaced_key_is_asked_for(own):
-    with clicking(own) as office:
-        (own / KEY).unlink()
-        new_key(own / KEY, None)
-        page = office.get("/office/settings")
-        answer = press(office, page, "Save all", text=(own / SETTINGS).read_text(encoding="utf-8"))
-    assert "start it again" in words_of(answer)
 
 
 def test_a_restored_backup_stops_closing_cancelling_and_bank_files(own, tmp_path):

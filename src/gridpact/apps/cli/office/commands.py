@@ -406,6 +406,7 @@ def key_for_pages(folder: Path, passphrase_file: Path | None) -> SigningKey | No
     if given or sys.stdin.isatty() or not is_sealed(folder / KEY):
         return open_key(office, passphrase_file)
     typer.echo("Without a passphrase the office's pages are read-only; give --passphrase-file.")
+    typer.echo("The office can also sign in and enter the passphrase in the browser.")
     return None
 
 

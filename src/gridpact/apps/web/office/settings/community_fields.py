@@ -183,8 +183,7 @@ def build_language_field() -> Field:
 
 def build_zone_field(current: str) -> Field:
     """Return the choice among the time zones of places, and the current one."""
-    options = {zone: zone.replace("_", " ") for zone in sorted({*_list_zones(), current})}
-    return Field("time_zone", Message("Time zone"), Choice(options))
+    return Field("time_zone", Message("Time zone"), Choice(list_zones(current)))
 
 
 def build_vat_field(profile: TaxProfile) -> Field:
@@ -195,5 +194,7 @@ def build_vat_field(profile: TaxProfile) -> Field:
 
 
 @cache
-def _list_zones() -> list[str]:
-    return [zone for zone in available_timezones() if zone.partition("/")[0] in _CONTINENTS]
+def list_zones(current: str) -> dict[str, str]:
+    """Return the labels of the time zones of places, and of the current one."""
+    zones = {zone for zone in available_timezones() if zone.partition("/")[0] in _CONTINENTS}
+    return {zone: zone.replace("_", " ") for zone in sorted({*zones, current})}

@@ -40,7 +40,7 @@ class Text:
     """Returns the text as it is stored, or None if it is invalid."""
     error: Message = field(default_factory=lambda: Message("Check this entry."))
 
-    def show(self, value: str, translator: Translator) -> str:  # noqa: ARG002
+    def show(self, value: str, translator: Translator) -> str:
         """Return the text."""
         return value
 
@@ -59,7 +59,7 @@ class Lines:
 
     kind: ClassVar[str] = "lines"
 
-    def show(self, value: list[str], translator: Translator) -> str:  # noqa: ARG002
+    def show(self, value: list[str], translator: Translator) -> str:
         """Return the lines."""
         return "\n".join(value)
 
@@ -104,7 +104,7 @@ class Day:
 
     kind: ClassVar[str] = "date"
 
-    def show(self, value: date | None, translator: Translator) -> str:  # noqa: ARG002
+    def show(self, value: date | None, translator: Translator) -> str:
         """Return the date as browsers expect it."""
         return "" if value in {None, date.max} else str(value)
 
@@ -122,7 +122,7 @@ class Flag:
 
     kind: ClassVar[str] = "flag"
 
-    def show(self, value: object, translator: Translator) -> str:  # noqa: ARG002
+    def show(self, value: object, translator: Translator) -> str:
         """Return what browsers submit."""
         return "on" if value else ""
 
@@ -143,7 +143,7 @@ class Choice:
         """Return the value, label and explanation of each option."""
         return [(key, label, self.explanations[key]) for key, label in self.options.items()]
 
-    def show(self, value: str | None, translator: Translator) -> str:  # noqa: ARG002
+    def show(self, value: str | None, translator: Translator) -> str:
         """Return the option's value."""
         return value or ""
 
@@ -159,7 +159,7 @@ class Choices:
     kind: ClassVar[str] = "choices"
     options: Options
 
-    def show(self, value: tuple[object, ...], translator: Translator) -> str:  # noqa: ARG002
+    def show(self, value: tuple[object, ...], translator: Translator) -> str:
         """Return the selected values, separated by spaces."""
         return " ".join(map(str, value))
 

@@ -122,17 +122,13 @@ def begin_saving(request: WebRequest, new: SettingsText, back: str) -> Response[
     """Save a checked text in a job, because new prices may settle many days again."""
 
     def work(office: Office, key: SigningKey, progress: Callable[[int, int], None]) -> JobResult:
-        before = office.settings
         days = save_settings(office, new, key, progress)
-        after, warnings = office.settings, []
-        if (before.tariffs, before.certificates) != (after.tariffs, after.certificates):
-            warnings = [Message("Upload the member table again, so that this change takes effect.")]
         repriced = Message(
-            "The settings are saved. {count} day with readings now has the new price.",
-            "The settings are saved. {count} days with readings now have the new price.",
+            "The settings are saved. {count} day was settled again.",
+            "The settings are saved. {count} days were settled again.",
             count=days,
         )
-        return JobResult(repriced if days else SAVED, warnings)
+        return JobResult(repriced if days else SAVED)
 
     begin_job(request, back, work)
     return to_job()

@@ -143,7 +143,9 @@ def save_entry(
     if not (name and form.read_flag("remove")):
         changes = _read_entry(entry, form, office)
     elif entry.is_billed:
-        form.problems.append(Message("This cannot be removed, because it applied to invoiced days."))
+        form.problems.append(
+            Message("This cannot be removed, because it applied to invoiced days.")
+        )
     if new := check_changes(request, form, changes, "delivered" if table == TIME_PRICES else ""):
         return begin_saving(request, new, f"{PATH}/prices")
     form.values = _fill_form(context, entry).values | form.values

@@ -37,7 +37,9 @@ from gridpact.node.signer.keyfile import SigningKey
 GROUP = Group(
     Message("E-mail account"),
     MAIL,
-    Message("It sends invoices, reminders and invitations. Your e-mail provider has these details."),
+    Message(
+        "It sends invoices, reminders and invitations. Your e-mail provider has these details."
+    ),
 )
 
 

@@ -98,7 +98,9 @@ def _build_groups(office: Office) -> list[Group]:
 
 def _list_changes(office: Office, translator: Translator) -> list[StepRow]:
     """Return the values of each term that has ever changed."""
-    history = {date.fromisoformat(item.first_day): format_terms(item) for item in office.terms.terms}
+    history = {
+        date.fromisoformat(item.first_day): format_terms(item) for item in office.terms.terms
+    }
     rows = []
     for field in list_fields(_build_groups(office)):
         own: list[StepRow] = []

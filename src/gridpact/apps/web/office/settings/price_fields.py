@@ -56,7 +56,10 @@ def build_price_groups(profile: TaxProfile) -> list[Group]:
         build("network_fee", NETWORK_FEE, Message("For shared energy, with VAT.")),
     )
     note = Message("These are never billed. They show members what they save.")
-    return [Group(Message("Shared energy"), own), Group(Message("For comparison"), comparison, note)]
+    return [
+        Group(Message("Shared energy"), own),
+        Group(Message("For comparison"), comparison, note),
+    ]
 
 
 def build_fee_fields(profile: TaxProfile, _: Translator) -> list[Field]:

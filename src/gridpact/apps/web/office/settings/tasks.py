@@ -57,7 +57,9 @@ def _check_backups(snapshot: Snapshot, now: datetime) -> Iterator[Task]:
         yield Task(Message("The backup failed"), detail, action, BACKUPS, "shield", "bad")
     elif last is None and not is_daily:
         title, action = Message("There is no backup yet"), Message("Set up backups")
-        yield Task(title, Message("The server can make one every night."), action, BACKUPS, "shield")
+        yield Task(
+            title, Message("The server can make one every night."), action, BACKUPS, "shield"
+        )
     elif last is not None and now - last.made > (DAILY_AGE_MAX if is_daily else MANUAL_AGE_MAX):
         detail = Message("The last one is from {day}.", day=last.made.astimezone(now.tzinfo).date())
         yield Task(Message("A backup is overdue"), detail, action, BACKUPS, "shield", "bad")

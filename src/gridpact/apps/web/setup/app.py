@@ -1,0 +1,80 @@
+"""The wizard's own application, which hands the server over to the community that it creates."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from litestar import Litestar
+from litestar.concurrency import sync_to_thread
+from litestar.datastructures import State
+from litestar.exceptions import HTTPException
+
+from gridpact.apps.web.app import BODY_BYTES_MAX, add_headers, prepare_request
+from gridpact.apps.web.assets import send_asset
+from gridpact.apps.web.auth import choose_language
+from gridpact.apps.web.errors import explain_bug
+from gridpact.apps.web.setup import pages
+from gridpact.apps.web.setup.last_steps import RECOVERY
+from gridpact.apps.web.setup.wizard import Founded, Wizard
+from gridpact.node.signer.keyfile import SigningKey
+
+
+class SetupApp:
+    """An ASGI application that is the wizard at first, and the real site afterwards."""
+
+    def __init__(
+        self, wizard: Wizard, hosts: Sequence[str], open_site: Callable[[SigningKey], Litestar]
+    ) -> None:
+        """Create the wizard's application.
+
+        Args:
+            hosts: allowed values of the Host header.
+            open_site: creates the application of the new folder from the office's key.
+        """
+        self._open_site, self._stop = open_site, asyncio.Event()
+        self._site_task: asyncio.Task[None] | None = None
+        state = {"wizard": wizard, "hosts": frozenset(hosts), "hand_over": self._hand_over}
+        self._current = Litestar(
+            [send_asset, choose_language, *pages.HANDLERS],
+            before_request=prepare_request,
+            before_send=[add_headers],
+            exception_handlers={HTTPException: pages.explain_error, Exception: explain_bug},
+            openapi_config=None,
+            request_max_body_size=BODY_BYTES_MAX,
+            on_shutdown=[self._stop_site],
+            state=State(state | {"turn": asyncio.Lock()}),
+            logging_config=None,
+        )
+
+    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
+        """Serve a request, or the server's lifespan."""
+        await self._current(scope, receive, send)
+
+    async def _hand_over(self, founded: Founded) -> None:
+        """Start the real site, and route all further requests to it."""
+        app = await sync_to_thread(self._open_site, founded.key)
+        progress = app.state.site.setup
+        progress.next_path, progress.recovery_code = RECOVERY, founded.recovery_code
+        started = asyncio.Event()
+
+        # A lifespan must begin and end in the same task, and this request's task ends too soon.
+        async def run_site() -> None:
+            try:
+                async with app.lifespan():
+                    self._current = app
+                    started.set()
+                    await self._stop.wait()
+            finally:
+                started.set()
+
+        self._site_task = asyncio.create_task(run_site())
+        await started.wait()
+        if self._current is not app:
+            await self._site_task  # raises the error that kept it from starting
+
+    async def _stop_site(self) -> None:
+        self._stop.set()
+        if self._site_task is not None:
+            await self._site_task

@@ -1,0 +1,139 @@
+"""The wizard's steps and their fields, most of which are those of the settings pages."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from importlib.util import find_spec
+
+from gridpact.apps.web.office.settings import community_fields as community
+from gridpact.apps.web.office.settings import market_fields as market
+from gridpact.apps.web.office.settings.controls import Choice, Day, Text
+from gridpact.apps.web.office.settings.fields import Field, Group
+from gridpact.apps.web.office.settings.price_fields import (
+    build_monthly_fee_field,
+    build_price_groups,
+)
+from gridpact.community.invoicing.tax_profile import TaxProfile
+from gridpact.core.registry import MARKETS
+from gridpact.core.text.translation import Message, Translator
+
+STEPS = {
+    "community": Message("Community"),
+    "bank": Message("Bank and tax"),
+    "model": Message("Model", context="sharing or trading"),
+    "prices": Message("Prices"),
+    "access": Message("Passwords"),
+    "review": Message("Review", context="step"),
+    "members": Message("Members"),
+    "readings": Message("Readings"),
+}
+"""The last two steps follow the creation of the folder, and are served by the real site."""
+FORMS = ("community", "bank", "model", "prices", "access")
+TRADING = "trading"
+ZONES = {"AT": "Europe/Vienna", "DE": "Europe/Berlin"}
+"""Time zones of the countries with an included tax profile."""
+DEFAULTS = {
+    "country": "AT",
+    "vat": "small_business",
+    "netting": "on",
+    "payout_after_collection": "on",
+    "model": "sharing",
+    "key": "dynamic",
+    "shared": "12",
+    "delivered": "12",
+    "fee_per_month": "0",
+    "retail": "32",
+    "feed_in": "8",
+    "network_fee": "5",
+    "market": "auction",
+    "readings": "files",
+    "account": "office",
+}
+_MODEL = Field(
+    "model",
+    Message("How do members exchange energy?"),
+    Choice(
+        {"sharing": Message("Sharing at fixed prices"), TRADING: Message("Trading in a market")},
+        {
+            "sharing": Message(
+                "Solar power is divided among the members by a key, at prices that you set. "
+                "Most energy communities work this way."
+            ),
+            TRADING: Message(
+                "Members set price limits, and agents trade for them every quarter of an hour. "
+                "The server has to run day and night."
+            ),
+        },
+    ),
+    Message("This cannot change later."),
+)
+_CLOCK = Field(
+    "rehearsal",
+    Message("Clock"),
+    Choice(
+        {
+            "": Message("Real market"),
+            "1": Message("Rehearsal in real time"),
+            "60": Message("Rehearsal, an hour a minute"),
+            "600": Message("Rehearsal, ten hours a minute"),
+        }
+    ),
+    Message("A rehearsal starts at once and nobody owes anything. It cannot become a real market."),
+)
+_START = Field("start", Message("First trading day"), Day(), Message("If empty, tomorrow."))
+_ACCOUNT = Field(
+    "account",
+    Message("Name for signing in"),
+    Text(required=True),
+    Message("A name or an e-mail address."),
+)
+
+
+def build_groups(
+    step: str, values: Mapping[str, str], profile: TaxProfile, translator: Translator
+) -> list[Group]:
+    """Return the fields of a step, which depend on the answers of earlier steps."""
+    if step == "community":
+        return _build_community_groups(translator)
+    if step == "bank":
+        note = Message("You can add these later. They are needed for the first invoices.")
+        return [
+            Group(Message("Bank account"), community.BANK_ACCOUNT, note),
+            Group(Message("Tax"), (community.build_vat_field(profile), *community.TAX_NUMBERS)),
+            Group(Message("Payments"), community.PAYOUTS, Message("We recommend both.")),
+        ]
+    if step == "model":
+        return [Group("", [_MODEL])]
+    if step == "access":
+        return [Group(Message("The office's account"), [_ACCOUNT])]
+    if values["model"] == TRADING:
+        return _build_market_groups(profile)
+    return [*build_price_groups(profile), Group(Message("Allocation"), [market.SHARING_KEY])]
+
+
+def _build_community_groups(translator: Translator) -> list[Group]:
+    zone = community.build_zone_field(ZONES["AT"])
+    zones = Choice({"": Message("That of the country")} | community.list_zones(ZONES["AT"]))
+    identity = (
+        community.NAME,
+        community.build_country_field(translator),
+        community.build_language_field(),
+        replace(zone, control=zones),
+    )
+    return [Group("", identity), Group(Message("Address on invoices"), community.POSTAL_ADDRESS)]
+
+
+def _build_market_groups(profile: TaxProfile) -> list[Group]:
+    designs = {
+        name: label
+        for name, label in market.DESIGNS.items()
+        if all(map(find_spec, MARKETS[name].solver_packages))
+    }
+    hint = Message("If in doubt, keep the double auction. It cannot change later.")
+    design = Field("market", Message("Market design"), Choice(designs), hint)
+    return [
+        Group(Message("Market"), (design, _CLOCK, _START, market.READINGS)),
+        market.build_band_group(profile),
+        Group(Message("Membership"), [build_monthly_fee_field(profile)]),
+    ]

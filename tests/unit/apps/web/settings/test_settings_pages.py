@@ -1,0 +1,231 @@
+"""The settings tabs: fields, dated changes, rejections and the file's text."""
+
+from __future__ import annotations
+
+import re
+from datetime import date
+
+import msgspec
+from tests.support.community_folder import ADA, KEY, TABLE, join
+from tests.support.web_forms import read_errors, read_form, submit
+from tests.unit.apps.web.office_client import clicking, words_of
+
+from gridpact.community.ledger_days import settled_day, settled_windows
+from gridpact.community.office import SETTINGS, Office, alone
+from gridpact.community.settings import Settings
+from gridpact.community.trading.terms import KEYS, format_terms
+from gridpact.node.signer.keyfile import new_key
+
+PATH, DECEMBER, JANUARY = "/office/settings", date(2026, 12, 1), date(2027, 1, 1)
+TABS = {
+    "": ("", "/payments"),
+    "sender": ("/sender",),
+    "mail": ("/mail",),
+    "prices": ("/prices",),
+    "fees": ("/prices/fees",),
+    "time_of_day": ("/prices/time_of_day",),
+    "tariffs": ("/prices/tariffs",),
+}
+"""The pages that have the fields of each table."""
+
+
+def text_of(folder):
+    return (folder / SETTINGS).read_text(encoding="utf-8")
+
+
+def save(client, tab, **changes):
+    return submit(client, client.get(PATH + tab), "Save", **changes)
+
+
+def list_keys():
+    """Yield the table and the name of every key that the settings accept."""
+    for field in msgspec.inspect.type_info(Settings).fields:
+        kind = getattr(field.type, "value_type", field.type)
+        if isinstance(kind, msgspec.inspect.StructType):
+            yield from ((field.name, inner.name) for inner in kind.fields)
+        else:
+            yield ("tariffs", "NAME") if field.name == "tariffs" else ("", field.name)
+
+
+def list_labelled(client, *tabs):
+    pattern = r'<label for="(\w+)"|<label class="check"><input id="(\w+)"|<fieldset[^>]* id="(\w+)"'
+    pages = "".join(client.get(PATH + tab).text for tab in tabs)
+    return {"".join(names) for names in re.findall(pattern, pages)}
+
+
+def test_every_setting_has_a_labelled_field(office, trading):
+    names = {table: list_labelled(office, *tabs) for table, tabs in TABS.items()}
+    with clicking(trading) as market:
+        names[""] |= list_labelled(market, "")
+        assert list_labelled(market, "/market") >= set(KEYS)
+    assert [(table, name) for table, name in list_keys() if name not in names[table]] == []
+
+
+def test_saving_unchanged_forms_keeps_the_file(own, office):
+    before = text_of(own)
+    for tab in ("", "/sender", "/prices", "/payments", "/mail", "/file"):
+        assert "The settings are saved" in save(office, tab).text
+    assert text_of(own) == before
+
+
+def test_a_price_changes_from_its_day_and_can_be_withdrawn(own, office):
+    before, page = text_of(own), office.get(f"{PATH}/prices")
+    assert read_form(page, "Save")[1]["since"] == ["2027-01-01"]
+    page = submit(office, page, "Save", shared="12,5", since="2026-12-01")
+    assert "1 day was settled again" in page.text
+    assert "1 December 2026 12.5 ct/kWh" in words_of(page)
+    dated = "shared = {1971-01-01 = 12, 2026-12-01 = 12.5}"
+    assert text_of(own) == before.replace("shared = 12", dated)
+    assert settled_day(Office.open(own), DECEMBER).price_micro_per_kwh == 125_000
+    submit(office, page, "Withdraw")
+    assert text_of(own) == before
+    assert settled_day(Office.open(own), DECEMBER).price_micro_per_kwh == 120_000
+
+
+def test_an_invoiced_change_cannot_be_withdrawn(own, office):
+    dated = text_of(own).replace("retail = 32", "retail = {2026-01-01 = 32, 2026-11-15 = 30}")
+    (own / SETTINGS).write_text(dated, encoding="utf-8")
+    page = office.get(f"{PATH}/prices")
+    assert "Withdraw" not in page.text
+    data = read_form(page, "Save")[1] | {"key": "prices.retail", "day": "2026-11-15"}
+    assert "already invoiced" in office.post(f"{PATH}/withdraw", data=data).text
+    assert text_of(own) == dated
+
+
+def test_a_wrong_value_is_kept_and_marked_at_its_field(own, office):
+    before = text_of(own)
+    for tab, name, wrong, others in (
+        ("", "name", "", {}),
+        ("", "grid_co2_g_per_kwh", "5000", {}),
+        ("/sender", "iban", "AT62", {}),
+        ("/sender", "email", "a@b.example, c@d.example", {}),
+        ("/sender", "creditor_id", "AT00", {}),
+        ("/prices", "retail", "viel", {}),
+        ("/prices", "delivered", "15", {}),
+        ("/prices", "feed_in", "900", {}),
+        ("/prices", "since", "2026-11-30", {"shared": "14"}),
+        ("/prices", "since", "morgen", {"shared": "14"}),
+        ("/payments", "due_days", "1,5", {}),
+        ("/payments", "since", "2026-12-01", {"billing": "quarter"}),
+        ("/mail", "server", "https://mail.example", {}),
+        ("/prices/fees", "since", "2026-11-30", {"text": "Fee", "amount": "1"}),
+        ("/prices/time_of_day", "hours", "10:10-12:00", {"shared": "8", "delivered": "6"}),
+        ("/prices/time_of_day", "delivered", "9", {"shared": "8", "hours": "10:00-12:00"}),
+    ):
+        page = save(office, tab, **others, **{name: wrong})
+        assert (page.status_code, list(read_errors(page))) == (422, [name]), (tab, name)
+        assert read_form(page, "Save")[1][name] == [wrong]
+    assert text_of(own) == before
+
+
+def test_flags_lists_and_billing_periods_are_saved(own, office):
+    changes = {"netting": "on", "wait_for_final_values": [], "billing": "quarter"}
+    save(office, "/payments", notes='Danke "sehr" # 1\r\n\r\nGrüße', **changes)
+    save(office, "", grid_co2_g_per_kwh="210,5")
+    settings = Office.open(own).settings
+    assert (settings.netting, settings.wait_for_final_values) == (True, False)
+    assert (settings.notes, settings.grid_co2_g_per_kwh) == (['Danke "sehr" # 1', "Grüße"], 210.5)
+    assert (settings.period(DECEMBER), settings.period(JANUARY)) == ("2026-12", "2027-q1")
+    save(office, "", grid_co2_g_per_kwh="", currency="CHF", time_zone="Asia/Tokyo")
+    assert Office.open(own).settings == msgspec.structs.replace(settings, grid_co2_g_per_kwh=None)
+
+
+def test_the_released_sender_form_keeps_the_fields_that_it_lacks(own, office):
+    save(office, "/sender", vat_id="ATU12345675")
+    (version,) = read_form(office.get(f"{PATH}/sender"), "Save")[1]["before"]
+    data = {"street": 'Am "Eck" # 1', "iban": "at61 1904 3002 3457 3201", "before": version}
+    office.post(f"{PATH}/sender", data=data)
+    sender = Office.open(own).settings.sender
+    assert (sender.street, sender.iban) == (data["street"], "AT611904300234573201")
+    assert sender.vat_id == "ATU12345675"
+
+
+def test_fees_are_added_changed_and_removed(own, office):
+    save(office, "/prices/fees", text="Zähler", per="meter-month", amount="0,5")
+    ((key, fee),) = Office.open(own).settings.fees.items()
+    assert (fee.text, fee.per, fee.amount) == ("Zähler", "meter-month", {JANUARY: 0.5})
+    save(office, f"/prices/fees?name={key}", amount="1", since="2027-07-01")
+    assert Office.open(own).settings.fees[key].amount == {JANUARY: 0.5, date(2027, 7, 1): 1}
+    save(office, f"/prices/fees?name={key}", remove="yes")
+    assert not Office.open(own).settings.fees
+
+
+def test_an_invoiced_fee_cannot_be_removed(own, office):
+    fee = '\n[fees.entry]\ntext = "Entry"\nper = "once"\namount = {2026-11-01 = 5}\n'
+    (own / SETTINGS).write_text(before := text_of(own) + fee, encoding="utf-8")
+    assert save(office, "/prices/fees?name=entry", remove="yes").status_code == 422
+    save(office, "/prices/fees?name=entry", amount="9", per="joining")
+    assert text_of(own) == before
+
+
+def test_a_time_window_reprices_unbilled_days(own, office):
+    window = {"hours": "9:00 - 16:00", "shared": "8", "delivered": "6", "since": "2026-12-01"}
+    save(office, "/prices/time_of_day", months=["12"], **window)
+    ((key, price),) = Office.open(own).settings.time_of_day.items()
+    assert (price.hours, price.months, len(price.weekdays)) == ("09:00-16:00", (12,), 7)
+    assert settled_windows(Office.open(own), DECEMBER) is not None
+    page = save(office, f"/prices/time_of_day?name={key}", last_day="2026-11-20")
+    assert list(read_errors(page)) == ["last_day"]
+    page = save(office, f"/prices/time_of_day?name={key}", weekdays=[])
+    assert list(read_errors(page)) == ["weekdays"]
+
+
+def test_a_tariff_takes_effect_but_never_on_invoiced_days(own, office):
+    save(office, "/prices/tariffs", tariff="Firma e.U.", NAME="14", since="2026-12-01")
+    table = TABLE.replace(";von\n", ";Tarif\n").replace(
+        f"{ADA};Verbrauch;", f"{ADA};Verbrauch;Firma e.U."
+    )
+    join(Office.open(own), table)
+    entries = Office.open(own).entries
+    page = save(office, "/prices/tariffs?name=Firma e.U.", NAME="15", since="2026-12-01")
+    assert "1 day was settled again" in page.text
+    assert Office.open(own).entries != entries
+    before = text_of(own)
+    page = save(office, "/file", text=before.replace("{2026-12-01 = 15}", "15"))
+    assert "would change invoiced days" in words_of(page)
+    assert text_of(own) == before
+
+
+def test_a_concurrent_edit_is_not_overwritten(own, office):
+    stale = {tab: office.get(PATH + tab) for tab in ("/sender", "/file")}
+    changed = text_of(own).replace("shared = 12", "shared = 13") + "# ours\n"
+    save(office, "/file", text=changed.replace("\n", "\r\n"))
+    for page in stale.values():
+        assert "Somebody else has changed the settings" in words_of(submit(office, page, "Save"))
+    assert text_of(own) == changed
+
+
+def test_a_text_that_the_records_contradict_is_rejected(own, office):
+    before = text_of(own)
+    for text, reason in (
+        ("shared = ", "is not TOML"),
+        (before.replace('billing = "month"', 'billing = "year"'), "contradicts the period"),
+    ):
+        page = save(office, "/file", text=text)
+        assert (page.status_code, reason in words_of(page)) == (422, True)
+    with alone(own):
+        assert "another command is changing" in words_of(save(office, "/sender", town="Wels"))
+    (own / KEY).unlink()
+    new_key(own / KEY, None)
+    assert "start it again" in words_of(save(office, "/sender", town="Wels"))
+    assert text_of(own) == before
+
+
+def test_market_terms_change_from_a_future_day(trading):
+    with clicking(trading) as office:
+        stale, before = office.get(f"{PATH}/market"), Office.open(trading).terms
+        for name, wrong in (
+            ("retail", "12"),
+            ("wait", "40d"),
+            ("gate", "soon"),
+            ("since", "2020-01-01"),
+        ):
+            assert list(read_errors(save(office, "/market", **{name: wrong}))) == [name]
+        assert save(office, "/market", gate="13h").status_code == 422
+        assert Office.open(trading).terms == before
+        page = save(office, "/market", retail="29,5", wait="2 d", since="2027-01-01")
+        assert "1 January 2027 29.5 ct/kWh" in words_of(page)
+        assert "Somebody else" in words_of(submit(office, stale, "Save", feed_in="7"))
+    first, second = Office.open(trading).terms.terms
+    assert (first, second.first_day) == (before.terms[0], "2027-01-01")
+    assert format_terms(second) == format_terms(first) | {"retail": "29.5", "wait": "2d"}

@@ -1,0 +1,157 @@
+"""The setup wizard, from the printed link to the running community."""
+
+from __future__ import annotations
+
+import re
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+from litestar.testing import TestClient
+from tests.support.web_forms import read_errors, read_form, submit
+from tests.unit.apps.web.office_client import words_of
+
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.duties import add_duties
+from gridpact.apps.web.office.settings.market_fields import DESIGNS
+from gridpact.apps.web.setup.app import SetupApp
+from gridpact.apps.web.setup.wizard import Wizard
+from gridpact.apps.web.sites import open_site
+from gridpact.community.office import KEY, Office
+from gridpact.community.office_key import recovered
+from gridpact.core.registry import MARKETS
+from gridpact.node.signer.keyfile import unlock
+
+HOSTS, PASSWORD, PASSPHRASE = ["testserver.local"], "sonnenblume 17", "grüne Wiese am Bach"
+SECRETS = {"password": PASSWORD, "password_again": PASSWORD}
+SECRETS |= {"passphrase": PASSPHRASE, "passphrase_again": PASSPHRASE}
+SWISS = Path(__file__).parents[5] / "examples/tax-profiles/switzerland.toml"
+pytestmark = pytest.mark.usefixtures("cheap_keys")
+
+
+@contextmanager
+def serve(wizard):
+    sites = []
+
+    def open_app(key):
+        sites.append(add_duties(open_site(wizard.folder, key)))
+        return make_app(sites[0], HOSTS)
+
+    with TestClient(SetupApp(wizard, HOSTS, open_app)) as client:
+        client.headers["accept-language"] = "en"
+        yield client
+    for site in sites:
+        site.accounts.close()
+
+
+def answer(client, page, *steps):
+    for changes in steps:
+        page = submit(client, page, "Continue", **changes)
+        assert page.status_code == 200, words_of(page)
+    return page
+
+
+def test_nobody_sets_up_without_the_link(tmp_path):
+    wizard = Wizard(tmp_path / "new")
+    with serve(wizard) as client:
+        pages = [client.get(path) for path in ("/", "/setup?secret=wröng", "/setup/review")]
+        pages += [
+            client.post(f"/setup/{step}", data={"name": "x"}) for step in ("community", "review")
+        ]
+        assert {page.status_code for page in pages} == {403}
+        assert not any(wizard.secret in page.text for page in pages)
+        client.get(wizard.link)
+        foreign = {"origin": "https://other.example"}
+        assert (
+            client.post("/setup/community", data={"name": "x"}, headers=foreign).status_code == 403
+        )
+        assert client.post("/setup/review").url.path == "/setup/community"
+    assert ("name" in wizard.values, list(tmp_path.iterdir())) == (False, [])
+
+
+def test_a_sharing_community_is_created_and_served(tmp_path):
+    wizard = Wizard(tmp_path / "new")
+    with serve(wizard) as client:
+        first = {"name": 'Sonne <&> "Süd"', "country": "DE", "street": "Weg 1", "town": "Ulm"}
+        page = answer(client, client.get(wizard.link), first)
+        page = submit(client, page, "Continue", iban="DE00", tax_number="12/345")
+        assert list(read_errors(page)) == ["iban"]
+        page = answer(client, submit(client, page, "Back", back="yes"), {})
+        assert read_form(page, "Continue")[1]["iban"] == ["DE00"]
+        page = answer(client, page, {"iban": "de89 3704 0044 0532 0130 00"}, {})
+        assert list(read_errors(submit(client, page, "Continue", delivered="13"))) == ["delivered"]
+        page = answer(client, page, {"shared": "14,5", "key": "static"})
+        wrong = submit(client, page, "Continue", **SECRETS | {"passphrase_again": "other"})
+        assert (list(read_errors(wrong)), PASSWORD in wrong.text) == (["passphrase_again"], False)
+        page = answer(client, page, SECRETS)
+        assert "Consumers pay 14.5 ct/kWh" in words_of(page)
+        assert not list(tmp_path.iterdir())
+
+        page = submit(client, page, "Create community")
+        (code,) = re.findall(r'class="recovery-code">(.*?)<', page.text)
+        assert 'href="/setup/recovery-code"' in client.get("/office/settings").text
+        assert submit(client, page, "Continue").url.path == "/setup/members"
+        assert code not in client.get("/setup/recovery-code").text
+        page = submit(client, client.get("/setup/readings"), "Finish setup")
+        assert (page.url.path, "/setup/" in page.text) == ("/office", False)
+        client.cookies.clear()
+        assert client.get(wizard.link).url.path == "/sign-in"
+        page = client.post("/sign-in", data={"name": "office", "password": PASSWORD})
+        assert page.url.path == "/office"
+
+    office = Office.open(wizard.folder)
+    settings = office.settings
+    assert (settings.name, settings.country, settings.time_zone) == (
+        first["name"],
+        "DE",
+        "Europe/Berlin",
+    )
+    assert (settings.sender.iban, settings.sender.tax_number) == (
+        "DE89370400440532013000",
+        "12/345",
+    )
+    assert (settings.netting, settings.payout_after_collection) == (True, True)
+    assert (settings.prices.shared, office.sharing_key) == (14.5, "static")
+    assert unlock(wizard.folder / KEY, PASSPHRASE.encode()).public == office.public_key
+    assert recovered(wizard.folder, code).public == office.public_key
+
+
+def test_a_rehearsal_abroad_uses_the_servers_passphrase(tmp_path):
+    wizard = Wizard(tmp_path / "new", b"from a file")
+    wizard.folder.mkdir()
+    with serve(wizard) as client:
+        page = submit(client, client.get(wizard.link), "Continue", name="Aare", own_profile="x = 1")
+        assert list(read_errors(page)) == ["own_profile"]
+        page = submit(client, page, "Continue", own_profile=SWISS.read_text("utf-8"))
+        assert list(read_errors(page)) == ["time_zone"]
+        page = answer(client, page, {"time_zone": "Europe/Zurich"}, {}, {"model": "trading"})
+        for name, wrong in (("retail", "13"), ("start", "2020-01-01")):
+            assert list(read_errors(submit(client, page, "Continue", **{name: wrong}))) == [name]
+        page = answer(client, page, {"rehearsal": "60", "retail": "29", "market": "uniform"})
+        assert 'name="passphrase"' not in page.text
+        submit(client, answer(client, page, SECRETS), "Create community")
+        assert "overdue" in client.get("/health").json()
+    office = Office.open(wizard.folder)
+    assert (office.settings.currency, office.market.mechanism) == ("CHF", "uniform")
+    assert (office.genesis.rehearsal.speed, office.terms.terms[0].retail_micro_per_kwh) == (
+        60,
+        290_000,
+    )
+    assert unlock(wizard.folder / KEY, b"from a file").public == office.public_key
+
+
+def test_a_failed_creation_keeps_the_answers(tmp_path):
+    wizard = Wizard(tmp_path / "new")
+    with serve(wizard) as client:
+        page = answer(client, client.get(wizard.link), {"name": "Sonne"}, {}, {}, {}, SECRETS)
+        wizard.folder.mkdir()
+        (wizard.folder / "notes.txt").touch()
+        page = submit(client, page, "Create community")
+        assert (page.status_code, "is not empty" in page.text) == (422, True)
+        assert "Sonne" in words_of(page)
+    assert [path.name for path in tmp_path.rglob("*")] == ["new", "notes.txt"]
+
+
+def test_every_included_market_is_offered():
+    included = {name for name, market in MARKETS.items() if ".plugin." not in market.ledger}
+    assert {*DESIGNS, "sharing"} == included
