@@ -8,7 +8,7 @@ from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
 import tomlkit
-from tomlkit.items import InlineTable
+from tomlkit.items import InlineTable, Item
 
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.fields import read_sites
@@ -68,11 +68,18 @@ def edit_settings(text: str, changes: Changes) -> str:
         if value is None:
             table.pop(key, None)
         elif isinstance(value, dict):
-            steps = (f"{day} = {tomlkit.item(value[day]).as_string()}" for day in sorted(value))
+            steps = (f"{day} = {_build_item(value[day]).as_string()}" for day in sorted(value))
             table[key] = tomlkit.value(f"{{{', '.join(steps)}}}")
         else:
-            table[key] = value
+            table[key] = _build_item(value)
     return document.as_string()
+
+
+def _build_item(value: Any) -> Item:
+    """Convert a value to TOML; whole numbers, which the settings read as floats, get no `.0`."""
+    is_whole = isinstance(value, float) and value.is_integer()
+    item: Item = tomlkit.item(int(value) if is_whole else value)
+    return item
 
 
 def parse_settings(text: str, folder: Path) -> Settings:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from traceback import format_exception
 from typing import Any
 from urllib.parse import urlencode, urlsplit
 
@@ -98,6 +99,7 @@ def explain_input_error(request: WebRequest, error: InputError) -> Response[Any]
 
 def explain_bug(request: WebRequest, error: Exception) -> Response[Any]:
     """Log an unexpected exception and respond with status 500, without details."""
-    _log.error("request failed", path=request.url.path, exc_info=error)
+    # The logger's own tracebacks show local variables, which may hold passwords.
+    _log.error("request failed", path=request.url.path, exception="".join(format_exception(error)))
     text = "The server could not complete this request. Its log has the details."
     return Response(text, status_code=500, media_type=MediaType.TEXT)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -19,7 +18,6 @@ from gridpact.apps.web.office import progress
 from gridpact.apps.web.site import Site
 from gridpact.apps.web.sites import open_site
 from gridpact.community.periods.close import close
-from gridpact.node.signer import keyfile
 
 PASSWORD = "sonnenblume 17"  # noqa: S105 - of made-up members
 NAMES = {"m1": "ada@example.org", "m2": "sun@example.org"}
@@ -74,9 +72,3 @@ def _generous_deadlines() -> Iterator[None]:
     """Let pages wait for jobs and validators however slow they are."""
     with extend_deadlines((progress, "FIRST_S"), (engine, "PATIENCE_S"), (health, "WAITS_S")):
         yield
-
-
-@pytest.fixture
-def cheap_keys(monkeypatch) -> None:
-    """Encrypt new key files at the lowest cost; the real one takes a second for each."""
-    monkeypatch.setattr(keyfile, "Effort", partial(keyfile.Effort, 1, 8192))

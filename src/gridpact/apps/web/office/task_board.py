@@ -13,6 +13,7 @@ from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.office.billing import tasks as billing
 from gridpact.apps.web.office.payments import tasks as payments
 from gridpact.apps.web.office.readings import tasks as readings
+from gridpact.apps.web.office.settings import tasks as settings
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.readings.inbox import list_held
 from gridpact.core.errors import GridpactError
@@ -28,6 +29,7 @@ _SLOW_SOURCES: dict[str, _Source] = {
 """Sections whose tasks require a pass over all open days."""
 _QUICK_SOURCES: dict[str, _Source] = {
     "/office/payments": payments.list_tasks,
+    "/office/settings": settings.list_tasks,
 }
 _AUDIT_FAILED = Task(
     Message("The last audit failed"),

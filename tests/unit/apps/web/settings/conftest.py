@@ -25,7 +25,7 @@ def office(own):
 
 @pytest.fixture(scope="session")
 def trading_template(tmp_path_factory):
-    return found(tmp_path_factory.mktemp("terms"))
+    return found(tmp_path_factory.mktemp("terms")).folder
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from gridpact.community.settings import Mail
 from gridpact.node.signer import keyfile
 
 MAIL, SECRET = "/office/settings/mail", "nur-für-den-Test§"
-pytestmark = pytest.mark.usefixtures("cheap_keys")
+pytestmark = pytest.mark.usefixtures("quick_keys")
 
 
 @pytest.fixture

@@ -26,7 +26,7 @@ HOSTS, PASSWORD, PASSPHRASE = ["testserver.local"], "sonnenblume 17", "grüne Wi
 SECRETS = {"password": PASSWORD, "password_again": PASSWORD}
 SECRETS |= {"passphrase": PASSPHRASE, "passphrase_again": PASSPHRASE}
 SWISS = Path(__file__).parents[5] / "examples/tax-profiles/switzerland.toml"
-pytestmark = pytest.mark.usefixtures("cheap_keys")
+pytestmark = pytest.mark.usefixtures("quick_keys")
 
 
 @contextmanager

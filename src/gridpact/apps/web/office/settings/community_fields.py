@@ -38,7 +38,7 @@ def _compact(standard: ModuleType) -> Callable[[str], str | None]:
 
 def _normalize_address(text: str) -> str | None:
     is_single = not re.search("[;,]", text)
-    return (is_single and address_of(Party("", "", email=text))) or None
+    return (is_single and address_of(Party(id="", name="", email=text))) or None
 
 
 def _normalize_host(text: str) -> str | None:

@@ -84,7 +84,7 @@ def send_test_mail(request: WebRequest) -> Response[Any]:
         subject = translator.gettext("Test message from {name}", name=office.settings.name)
         text = translator.gettext("The e-mail settings of your energy community work.")
         now = datetime.fromtimestamp(context.site.now_s(), office.settings.zone)
-        recipient, password = Party("", "", email=address), context.community.mail_password
+        recipient, password = Party(id="", name="", email=address), context.community.mail_password
         try:
             send_text(office, recipient, subject, text, password, now)
         except InputError as error:
