@@ -8,7 +8,7 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from datetime import date, timedelta
+from datetime import UTC, datetime
 from http.client import HTTPConnection
 from pathlib import Path
 from subprocess import DEVNULL, Popen
@@ -18,19 +18,13 @@ from urllib.parse import urlencode
 import numpy as np
 
 from gridpact.apps.web.accounts import FILE, Accounts, Role
+from gridpact.apps.web.bench_community import write_community
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.registration import apply_update, update_of
-from gridpact.community.office import INTERVAL_S, KEY, Office, create
-from gridpact.community.readings.series import FED_IN, TAKEN, Readings
-from gridpact.community.readings.settlement import settling
-from gridpact.community.readings.updates import find_updates, plan_reports
-from gridpact.community.settings import example
+from gridpact.community.office import LEDGER
 from gridpact.core.errors import invariant
-from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.lab.benches.day import Figures
-from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.runtime.ports import free_ports
-from gridpact.node.signer.keyfile import unlock
+from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -39,100 +33,85 @@ MEMBERS, VISITS, CONNECTIONS = 1000, 20, 8
 """Number of members, page views per member and day, and concurrent connections."""
 WITH_PASSWORD = 80
 """Number of members who set a password, which is slow by design. The others have a session."""
-FIRST_DAY = date(2025, 1, 1)
-SLOTS = 96
+LIST = "/office/members"
 HOST = "127.0.0.1"
 PASSWORD = "sonnenblume 17"  # noqa: S105 - of made-up members
-START_S = 60.0
+START_S = 300.0
 
 
 def bench_web(days: int = 7, members: int = MEMBERS, visits: int = VISITS) -> dict[str, Figures]:
     """Serve a community and measure sign-ins and one day's page views of its members.
 
     Args:
-        days: number of settled days; up to 90 stay in memory.
+        days: number of settled days up to yesterday; complete months are invoiced.
         members: number of members; a quarter feed in and the others consume.
         visits: page views per member.
 
     Returns:
         Requests per second and latency in milliseconds with concurrent connections, the median
         latency of a single connection, and the server's memory after the first page, after the
-        last page and at its peak, which occurs during sign-in.
+        last page and at its peak, which occurs during sign-in. Also the median latencies of the
+        members' year view and of the office's member list, and the time of their first views.
     """
     with tempfile.TemporaryDirectory(prefix="gridpact-") as place:
         folder = Path(place) / "community"
-        _write_community(folder, days, members)
-        links, sessions = _create_accounts(folder)
-        with _run_server(folder) as (port, process):
-            with ThreadPoolExecutor(CONNECTIONS) as pool:
-                began = time.perf_counter()
-                sessions += pool.map(lambda link: _sign_in(port, link), links)
-                signing_in_s = time.perf_counter() - began
-                _time_page_views(port, sessions[:1])
-                memory_mb = _memory_mb(process, "VmRSS")
-                alone_ms = _time_page_views(port, sessions[:200])
-                began = time.perf_counter()
-                parts = [sessions[part::CONNECTIONS] * visits for part in range(CONNECTIONS)]
-                looks_ms = np.concatenate(
-                    list(pool.map(lambda part: _time_page_views(port, part), parts))
-                )
-                seconds = time.perf_counter() - began
-            figures: Figures = {
-                "sign_ins_per_s": len(links) / signing_in_s,
-                "requests": len(looks_ms),
-                "requests_per_s": len(looks_ms) / seconds,
-                "median_ms": float(np.median(looks_ms)),
-                "p99_ms": float(np.percentile(looks_ms, 99)),
-                "median_alone_ms": float(np.median(alone_ms)),
-                "memory_before_mb": memory_mb,
-                "memory_after_mb": _memory_mb(process, "VmRSS"),
-                "peak_memory_mb": _memory_mb(process, "VmHWM"),
-            }
-    return {f"{members} members x {days} days": figures}
+        write_community(folder, days, members, datetime.now(UTC).date())
+        return {f"{members} members x {days} days": measure_folder(folder, visits)}
 
 
-def _write_community(folder: Path, days: int, members: int) -> None:
-    """Create a community as the commands do, but without meter files."""
-    create(folder, example("Village", "UTC", "en"), SharingKey.DYNAMIC, None)
-    office, key = Office.open(folder), unlock(folder / KEY)
-    points = [f"AT{number:031}" for number in range(members)]
-    ways = [("consumption", "generation")[number % 4 == 0] for number in range(members)]
-    table = folder.with_name("members.csv")
-    rows = (f"Home {point[2:]};{point};{way}" for point, way in zip(points, ways, strict=True))
-    table.write_text("\n".join(["name;metering point;direction", *rows]), "utf-8")
-    apply_update(office, update_of(office, table), key)
-    people = read_people(folder)
-    energies, _ = find_updates(office, people, _readings(points, days), estimates=False)
-    settlements = settling(office, people, {day for _, day in energies}, energies)
-    office.write([*plan_reports(energies), *settlements.tasks], key)
+def measure_folder(folder: Path, visits: int = VISITS) -> Figures:
+    """Serve a folder of `write_community` and return the figures of `bench_web`."""
+    links, sessions, office = _create_accounts(folder)
+    year_path = f"/me?period=year&day={_find_fullest_year(folder)}"
+    with _run_server(folder) as (port, process), ThreadPoolExecutor(CONNECTIONS) as pool:
+        began = time.perf_counter()
+        sessions += pool.map(lambda link: _sign_in(port, link), links)
+        signing_in_s = time.perf_counter() - began
+        # The first views wait until the server has derived its history from the ledger.
+        first_ms = _time_page_views(port, sessions[:1], year_path)
+        first_ms += _time_page_views(port, sessions[:1]) + _time_page_views(port, [office], LIST)
+        memory_mb = _memory_mb(process, "VmRSS")
+        alone_ms = _time_page_views(port, sessions[:200])
+        year_ms = _time_page_views(port, sessions[:200], year_path)
+        list_ms = _time_page_views(port, [office] * 2 * visits, LIST)
+        began = time.perf_counter()
+        parts = [sessions[part::CONNECTIONS] * visits for part in range(CONNECTIONS)]
+        views_ms = np.concatenate(list(pool.map(lambda part: _time_page_views(port, part), parts)))
+        seconds = time.perf_counter() - began
+        return {
+            "sign_ins_per_s": len(links) / signing_in_s,
+            "requests": len(views_ms),
+            "requests_per_s": len(views_ms) / seconds,
+            "median_ms": float(np.median(views_ms)),
+            "p99_ms": float(np.percentile(views_ms, 99)),
+            "median_alone_ms": float(np.median(alone_ms)),
+            "year_median_ms": float(np.median(year_ms)),
+            "member_list_median_ms": float(np.median(list_ms)),
+            "first_views_s": sum(first_ms) / 1000,
+            "memory_before_mb": memory_mb,
+            "memory_after_mb": _memory_mb(process, "VmRSS"),
+            "peak_memory_mb": _memory_mb(process, "VmHWM"),
+        }
 
 
-def _create_accounts(folder: Path) -> tuple[list[str], list[str]]:
-    """Return invitation tokens for some members and session cookies for the others."""
+def _find_fullest_year(folder: Path) -> str:
+    """Return a settled day of the calendar year that has the most of them."""
+    with read_ledger(folder / LEDGER) as view:
+        days = [key.rpartition("/")[2] for key in view.keys("day/")]
+    return days[len(days) // 2]
+
+
+def _create_accounts(folder: Path) -> tuple[list[str], list[str], str]:
+    """Return invitation tokens for some members, the others' cookies and the office's cookie."""
     people, now_s = read_people(folder), int(time.time())
     with closing(Accounts(folder / FILE)) as accounts:
         links = [
             accounts.invite(user.id, Role.MEMBER, user.id, now_s) for user in people[:WITH_PASSWORD]
         ]
         others = [accounts.guest(user.id, Role.MEMBER, user.id) for user in people[WITH_PASSWORD:]]
-        return links, [f"session={accounts.begin_session(user, now_s)}" for user in others]
-
-
-def _readings(points: Sequence[str], days: int) -> Readings:
-    """Generate random meter readings of up to 1.2 kW in each interval."""
-    slots = days * SLOTS
-    wh = np.zeros((4, len(points), slots), dtype=np.int64)
-    seen_wh = np.random.default_rng(1).integers(0, 300, wh.shape[1:])
-    wh[FED_IN, ::4], wh[TAKEN] = seen_wh[::4], seen_wh
-    wh[TAKEN, ::4] = 0
-    return Readings(
-        points,
-        [FIRST_DAY + timedelta(days=day) for day in range(days)],
-        range(0, slots, SLOTS),
-        midnight_s(FIRST_DAY, parse_zone("UTC")) + INTERVAL_S * np.arange(slots),
-        wh,
-        np.zeros(wh.shape[1:], dtype=np.uint8),
-    )
+        others.append(accounts.guest("office", Role.OPERATOR, ""))
+        *sessions, office = (f"session={accounts.begin_session(user, now_s)}" for user in others)
+        return links, sessions, office
 
 
 @contextmanager
@@ -173,17 +152,17 @@ def _sign_in(port: int, link: str) -> str:
     )
 
 
-def _time_page_views(port: int, sessions: Sequence[str]) -> list[float]:
-    """Request the members' pages sequentially and return each latency in milliseconds."""
+def _time_page_views(port: int, sessions: Sequence[str], path: str = "/me") -> list[float]:
+    """Request a page once with each cookie, and return each latency in milliseconds."""
     spent_ms = []
     with closing(HTTPConnection(HOST, port)) as connection:
         for cookie in sessions:
             began = time.perf_counter()
-            connection.request("GET", "/me", headers={"cookie": cookie})
+            connection.request("GET", path, headers={"cookie": cookie})
             answer = connection.getresponse()
             page = answer.read()
             spent_ms.append(1000 * (time.perf_counter() - began))
-            invariant(answer.status == 200 and b"Home " in page, "a member did not get its page")
+            invariant(answer.status == 200 and b"Home " in page, f"{path} shows no member")
     return spent_ms
 
 

@@ -53,14 +53,22 @@ def issue_bills(
     all_bills = [*read_bills(office, period), *new_bills]
     bills, folder = exclude_forgotten(office, all_bills), office.folder / DOCUMENTS / period
     with stage_pdfs(office, period, bills, progress):
-        with write_database(office.folder) as db:
-            for bill in new_bills:
-                insert_bill(db, period, bill)
-        pending = (bill for bill in bills if bill.issued_as(period) not in office.entries)
-        office.write([_make_task(office, period, bill) for bill in pending], key)
+        record_bills(office, period, new_bills, key)
         # Other programs read this file; gridpact itself reads only the database.
         write_list(folder / PLAN, all_bills)
     return [folder / f"{document.number}.pdf" for bill in bills for document in bill.documents]
+
+
+def record_bills(
+    office: Office, period: str, new_bills: Sequence[ClosedBill], key: SigningKey
+) -> None:
+    """Store new bills, and put all of a period's bills on the ledger that are not there yet."""
+    bills = exclude_forgotten(office, [*read_bills(office, period), *new_bills])
+    with write_database(office.folder) as db:
+        for bill in new_bills:
+            insert_bill(db, period, bill)
+    pending = (bill for bill in bills if bill.issued_as(period) not in office.entries)
+    office.write([_make_task(office, period, bill) for bill in pending], key)
 
 
 def total_nano(document: Document) -> int:

@@ -12,7 +12,7 @@ PATHS = {"/api/market": "get", "/api/ledger/values": "post", "/api/ledger/transa
 
 
 def test_the_description_has_all_requests(visitor):
-    assert set(visitor.get("/api/openapi.json").json()["paths"]) == set(PATHS)
+    assert set(visitor.get("/api/openapi.json").json()["paths"]) == {*PATHS, "/api/household"}
 
 
 @pytest.mark.parametrize("mode", GenerationMode)

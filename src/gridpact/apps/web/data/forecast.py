@@ -71,6 +71,8 @@ _Days = Mapping[date, Mapping[int, _Hour]]
 def forecast(folder: MarketFolder, now: datetime, member: str = "") -> Forecast | None:
     """Return the forecast for a member, or for an average one; None with too little history.
 
+    A producer gets the average, if that is public.
+
     Args:
         now: the market time in the members' time zone.
     """
@@ -79,21 +81,25 @@ def forecast(folder: MarketFolder, now: datetime, member: str = "") -> Forecast 
     days = list(known)[-DAYS_MAX - 1 :]  # the last one may be today, and incomplete
     now_s = int(now.timestamp())
     public = _sum_hours(history.read_public_days(days), zone, now_s)
+    if not any(hour.bought_wh for day in public.values() for hour in day.values()):
+        public = {}  # withheld sums are zero, and must not pass for a community without sharing
     own = _sum_hours(history.read_days(member, days), zone, now_s) if member else {}
     if (count := len({*public, *own} - {today})) < DAYS_MIN:
         return None
     first_s = now_s - 60 * now.minute - now.second
     starts = range(first_s, first_s + HOURS * SECONDS_PER_HOUR, SECONDS_PER_HOUR)
-    has_surplus = any(hour.export_wh for day in public.values() for hour in day.values())
+    # A producer imports by day only when nobody has sun, so its own share would mislead.
+    is_producer = any(hour.export_wh for day in own.values() for hour in day.values())
+    sources = [public, own] if is_producer else [own, public]
     hours = []
     with folder.read_ledger() as view:
         settings = folder.community.read().office.settings if folder.community else None
         prices = ExpectedPrices(view, settings, member, shows_everything=history.shows_everything)
         for start_s in starts:
             time = datetime.fromtimestamp(start_s, zone)
-            share = _predict_first([own, public], time, _get_share) or 0.0
-            surplus_wh = _predict_first([public], time, _get_surplus_wh) if has_surplus else None
-            usual_price = _predict_first([own, public], time, _get_price)
+            share = _predict_first(sources, time, _get_share) or 0.0
+            surplus_wh = _predict_first([public], time, _get_surplus_wh)
+            usual_price = _predict_first(sources, time, _get_price)
             if (expected := prices.predict(time, usual_price)) is None:
                 return None
             local, retail = expected
