@@ -15,6 +15,7 @@ from litestar.exceptions import (
 from litestar.openapi.config import OpenAPIConfig
 
 from gridpact.apps.web.assets import send_asset
+from gridpact.apps.web.data.uploads import FILES_MAX
 from gridpact.apps.web.errors import API, explain_bug, explain_http_error, explain_input_error
 from gridpact.apps.web.forms import receive_form
 from gridpact.core.errors import InputError
@@ -66,6 +67,7 @@ def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
         ),
         include_in_schema=False,  # API routes opt in
         request_max_body_size=BODY_BYTES_MAX,
+        multipart_form_part_limit=FILES_MAX,
         lifespan=[part.running for part in site.parts if part.running is not None],
         state=State({"site": site, "hosts": frozenset(hosts), "address": address}),
         logging_config=None,

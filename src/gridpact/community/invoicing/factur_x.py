@@ -27,7 +27,9 @@ def write_xml(document: Document) -> bytes:
     # A reason belongs to what is not taxed (BR-S-10); that of a special rate is a note.
     rates = [total.vat.reason for total in document.vat_totals if total.vat.category == "S"]
     translator = Translator(document.language, document.community.country)
-    notes = (translator.render(REHEARSAL) if document.rehearsal else "", *document.notes, *rates)
+    rehearsal = translator.render(REHEARSAL) if document.rehearsal else ""
+    introduction, closing = (" ".join(t or ()) for t in (document.introduction, document.closing))
+    notes = (rehearsal, introduction, *document.notes, *rates, closing)
     before_cents = document.owed_cents - document.due_cents
     parts: dict[str, Any] = {
         "BT-1": document.number,

@@ -1,5 +1,6 @@
 // A4 pages from the texts that `pdf.py` writes. Texts of users stay text: they arrive as strings.
 #let d = json(bytes(sys.inputs.page))
+#let logo = bytes(json(bytes(sys.inputs.logo)))
 #let green = rgb("#1f7a4d")
 #let grey = rgb("#5b6762")
 #let light = rgb("#c9d1cd")
@@ -24,10 +25,16 @@
 
 // The address lies where the window of an envelope shows it (DIN 5008, form B).
 #block(height: 75mm, width: 100%, {
-  let size = if d.community.len() > 50 { 11pt } else { 17pt }
+  let size = if d.community.len() > 50 { 11pt } else if logo.len() > 0 { 13pt } else { 17pt }
+  let name = text(size, green, weight: "semibold", d.community)
+  if logo.len() > 0 {
+    let picture = image.with(logo, format: "png", alt: d.community)
+    let fitted = context if measure(picture(height: 18mm)).width > 45mm { picture(width: 45mm) } else { picture(height: 18mm) }
+    name = grid(columns: (auto, 1fr), column-gutter: 4mm, align: horizon, fitted, name)
+  }
   grid(
     columns: (1fr, auto), column-gutter: 8mm, align: (left, right),
-    text(size, green, weight: "semibold", d.community), small(lines(d.community_lines)),
+    name, small(lines(d.community_lines)),
   )
   place(top + left, dy: 29mm, block(width: 80mm, height: 40mm, {
     text(6.5pt, grey, d.sender)
@@ -39,6 +46,7 @@
 #text(15pt, weight: "semibold", d.title)
 #v(3mm, weak: true)
 #small(lines(d.facts))
+#if d.introduction.len() > 0 { block(lines(d.introduction)) }
 
 #block(fill: green.lighten(90%), inset: 5mm, radius: 2mm, width: 100%, grid(
   columns: (auto, 1fr), column-gutter: 10mm, align: horizon,
@@ -65,6 +73,7 @@
   }).flatten(),
 )
 #small(lines(d.notes))
+#if d.closing.len() > 0 { block(lines(d.closing)) }
 
 #if d.chart != none {
   let dot(colour) = box(width: 2mm, height: 2mm, fill: colour)

@@ -10,7 +10,8 @@ from datetime import UTC, date, datetime
 from decimal import Decimal
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, cast
+from threading import Lock
+from typing import TYPE_CHECKING, Any, Literal, cast
 
 from gridpact.community.invoicing import labels
 from gridpact.community.invoicing.factur_x import write_xml
@@ -27,6 +28,8 @@ if TYPE_CHECKING:
 HOME = Path(__file__).parent
 DAYS_MAX = 62
 """More days than this are shown as months."""
+_COMPILING = Lock()
+"""The compiler takes one document at a time, but a server previews while it issues."""
 
 
 class MissingFontError(InputError):
@@ -37,18 +40,21 @@ class MissingFontError(InputError):
         self.text = text
 
 
-def write_pdf(document: Document, attachments: Mapping[str, bytes] | None = None) -> bytes:
+def write_pdf(
+    document: Document, attachments: Mapping[str, bytes] | None = None, *, logo: bytes = b""
+) -> bytes:
     """Write a document as PDF/A-3 with its Factur-X in it; a preview is a page without.
 
     Args:
         document: what to write.
         attachments: name -> content of files that travel in the PDF, such as its proof.
+        logo: a PNG for the letterhead.
 
     Raises:
         InputError: something in the document is missing or wrong.
     """
     check_document(document)
-    page = _draw(document)
+    page = _draw(document, logo, "pdf")
     if not document.number:
         return page
     from facturx import generate_from_file
@@ -77,16 +83,25 @@ def write_pdf(document: Document, attachments: Mapping[str, bytes] | None = None
     return pdf.getvalue()
 
 
-def _draw(document: Document) -> bytes:
+def draw_first_page(document: Document, logo: bytes = b"") -> bytes:
+    """Return a document's first page as a PNG. It raises the same errors as `write_pdf`."""
+    check_document(document)
+    return _draw(document, logo, "png")
+
+
+def _draw(document: Document, logo: bytes, file_format: Literal["pdf", "png"]) -> bytes:
     import typst
 
+    # Typst's inputs are strings, so the logo travels as a JSON array of bytes.
+    inputs = {"page": json.dumps(page_of(document)), "logo": json.dumps(list(logo))}
     try:
-        pdf = _compiler().compile(
-            format="pdf",
-            sys_inputs={"page": json.dumps(page_of(document))},
-            pdf_standards="a-3b",
-            timestamp=datetime.combine(document.issued, datetime.min.time(), UTC),
-        )
+        with _COMPILING:
+            result = _compiler().compile(
+                format=file_format,
+                sys_inputs=inputs,
+                pdf_standards="a-3b",
+                timestamp=datetime.combine(document.issued, datetime.min.time(), UTC),
+            )
     except typst.TypstError as error:
         name = f"document {document.number or 'preview'}"
         problem = Problem(name, f"{error.message}; change it, or install a font that has it")
@@ -94,15 +109,22 @@ def _draw(document: Document) -> bytes:
             text = re.sub(r"\\u\{(\w+)\}", lambda code: chr(int(code[1], 16)), match[1])
             raise MissingFontError(problem, text) from error
         raise InputError([problem]) from error
-    return cast("bytes", pdf)
+    return result[0] if isinstance(result, list) else cast("bytes", result)
+
+
+@cache
+def load_fonts() -> typst.Fonts:
+    """Read the fonts once. Those of the system only help where ours lack a character."""
+    import typst
+
+    return typst.Fonts(font_paths=[HOME / "fonts"])
 
 
 @cache
 def _compiler() -> typst.Compiler:
-    """Read the fonts once. Those of the system only help where ours lack a character."""
     import typst
 
-    return typst.Compiler(HOME / "page.typ", font_paths=typst.Fonts(font_paths=[HOME / "fonts"]))
+    return typst.Compiler(HOME / "page.typ", font_paths=load_fonts())
 
 
 def page_of(document: Document) -> dict[str, Any]:
@@ -129,6 +151,8 @@ def page_of(document: Document) -> dict[str, Any]:
         "sender": ", ".join(format_address(community)),
         "member_lines": format_address(member, community.country),
         "facts": _facts(document, translator),
+        "introduction": document.introduction or (),
+        "closing": document.closing or (),
         "preview": "" if document.number else translator.gettext("Amounts may still change."),
         "due": " · ".join([*prepaid, translator.render(labels.name_amount_due(document, payment))]),
         "sum": translator.format_cents(abs(document.due_cents)),

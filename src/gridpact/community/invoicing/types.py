@@ -177,6 +177,11 @@ class Document:
     """Like a payment, a set-off outlasts a cancellation, and a replacement states it again."""
     rehearsal: bool | UnsetType = UNSET
     """Set on a document of a rehearsal, which nobody has to pay."""
+    logo: str | UnsetType = UNSET
+    """SHA-256 digest of the community's logo."""
+    introduction: tuple[str, ...] | UnsetType = UNSET
+    """Lines of the community's own text above the amount; `closing` is below the table."""
+    closing: tuple[str, ...] | UnsetType = UNSET
 
     @property
     def purpose(self) -> Purpose:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from msgspec import UNSET
 
 from gridpact.community.database.invoices import ClosedBill
+from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.issue import issue_bills
 from gridpact.community.periods.issue_log import DOCUMENTS, Numbering, plans, require_issued
 from gridpact.community.restore import require_confirmed_restore
@@ -75,6 +76,7 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
             issued=today,
             due=today,
         )
+        cancellation = apply_design(cancellation, read_design(office.folder))
         bill = ClosedBill(
             old.member, sequence, [cancellation], old.proof, name, source_proofs=old.source_proofs
         )

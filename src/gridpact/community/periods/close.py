@@ -15,6 +15,7 @@ from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.office import MARKET, Task
 from gridpact.community.periods.bill_lines import BillLines
+from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.documents import documents_of, list_billed_fees
 from gridpact.community.periods.issue import issue_bills
 from gridpact.community.periods.issue_log import (
@@ -87,10 +88,10 @@ def close(
     return paths
 
 
-def preview(office: Office, period: str, today: date) -> list[ClosedBill]:
+def preview(office: Office, period: str, today: date, issue_date: date | None = None) -> list[ClosedBill]:
     """Return `drafts` as they will be once `close` has billed a market's final days."""
     office, lines = project_billing(office)
-    return drafts(office, period, today, projected=lines)
+    return drafts(office, period, today, issue_date, projected=lines)
 
 
 def drafts(
@@ -138,6 +139,9 @@ def drafts(
         require_current(office, period)
     if any(bill.documents for bill in bills):
         _require_chronological(office, issue_date, today)
+        design = read_design(office.folder)
+        for bill in bills:
+            bill.documents[:] = [apply_design(document, design) for document in bill.documents]
     return bills
 
 

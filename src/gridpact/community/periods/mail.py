@@ -37,6 +37,7 @@ from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.json_lists import read_list, write_list
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS, command_line
+from gridpact.community.periods.design import read_design
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills, require_issued
 from gridpact.community.periods.pdf_files import repair_bics
 from gridpact.core.errors import InputError, Problem
@@ -245,25 +246,31 @@ def _sender_of(office: Office) -> re.Match[str]:
 def _message(office: Office, folder: Path, letter: Letter) -> EmailMessage:
     """Compose a message that attaches the documents and lists their amounts."""
     settings = office.settings
-    pages = [page_of(repair_bics(document)) for document in letter.documents]
-    lines = "\n".join(f"{page['title']}: {page['due']}, {page['sum']}" for page in pages)
     translator = Translator(settings.language, settings.country, settings.currency)
     message = EmailMessage(STRICT.clone(cte_type="7bit"))
     message["To"] = Address(letter.name, *letter.address.rsplit("@", 1))
     titles = (format_title(replace(item, rehearsal=UNSET), translator) for item in letter.documents)
-    body = translator.gettext(
-        "Hello {name},\n\nattached:\n{documents}\n\n"
-        "If you have questions, just reply.\n\n{community}\n",
-        name=letter.name,
-        documents=lines,
-        community=settings.name,
-    )
+    body = compose_body(office, letter.name, letter.documents, read_design(office.folder).mail_text)
     _set_text(office, message, f"{settings.name}: {', '.join(titles)}", body)
     for document in letter.documents:
         name = f"{document.number}.pdf"
         data = (folder / name).read_bytes()
         message.add_attachment(data, maintype="application", subtype="pdf", filename=name)
     return message
+
+
+def compose_body(office: Office, name: str, documents: Sequence[Document], own_text: str) -> str:
+    """Return the text of the e-mail that carries a member's documents."""
+    settings = office.settings
+    translator = Translator(settings.language, settings.country, settings.currency)
+    pages = [page_of(repair_bics(document)) for document in documents]
+    return translator.gettext(
+        "Hello {name},\n\nattached:\n{documents}\n\n{text}\n\n{community}\n",
+        name=name,
+        documents="\n".join(f"{page['title']}: {page['due']}, {page['sum']}" for page in pages),
+        text=own_text or Message("If you have questions, just reply."),
+        community=settings.name,
+    )
 
 
 def _set_text(office: Office, message: EmailMessage, subject: str, text: str) -> None:

@@ -12,6 +12,7 @@ from stdnum import bic
 from gridpact.community.invoicing.pdf import MissingFontError, write_pdf
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS
+from gridpact.community.periods.design import DESIGN, read_logo
 from gridpact.community.periods.documents import community_of
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.core.errors import InputError, Problem, StoreError
@@ -88,9 +89,10 @@ def _render(office: Office, document: Document, bill: ClosedBill, member: Party)
     attachments = {"bill.proof.json": bill.proof} | {
         f"{index}.source-bill.json": proof for index, proof in enumerate(bill.source_proofs, 1)
     }
+    logo = read_logo(office.folder, document.logo or "")
     while True:
         try:
-            return write_pdf(document, attachments)
+            return write_pdf(document, attachments, logo=logo)
         except MissingFontError as error:
             updated = _update_text(office, document, member, error.text)
             if updated == document:
@@ -126,6 +128,8 @@ def _blame_text(document: Document, text: str) -> Problem:
         where = f"{SETTINGS}, {'name' if fields[0] == 'name' else f'[sender] {fields[0]}'}"
     elif any(text in note for note in document.notes):
         where = f"{SETTINGS}, notes"
+    elif any(text in line for line in (*(document.introduction or ()), *(document.closing or ()))):
+        where = DESIGN
     else:
         where = ", ".join([document.member.name, *_find_fields(document.member, text)])
     message = Message(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from datetime import date
 from decimal import Decimal
 from statistics import median, median_low
@@ -163,6 +164,19 @@ def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals
     if not any(amount.usual_consumption_wh or amount.usual_feed_in_wh for amount in amounts):
         note = None
     return Comparison(amounts, [*_find_shift(ratios), *outliers], note)
+
+
+def compare_meters(
+    members: Sequence[Member], new: DayTotals, stored: DayTotals
+) -> list[tuple[str, MemberAmount]]:
+    """Return each metering point with its own amounts, the outliers first."""
+    meters = []
+    for member in members:
+        for point in dict.fromkeys(holding.point for holding in member.holdings):
+            holdings = tuple(holding for holding in member.holdings if holding.point == point)
+            comparison = compare_amounts([replace(member, holdings=holdings)], new, stored)
+            meters += [(point, amount) for amount in comparison.amounts]
+    return sorted(meters, key=lambda meter: not meter[1].outlier)
 
 
 def _select_series(

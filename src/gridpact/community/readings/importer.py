@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from dataclasses import replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -15,7 +16,7 @@ from gridpact.community.periods.corrections import Correction, corrections
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.periods.market_days import plan_day_billing
 from gridpact.community.preview_pages import csv_bytes
-from gridpact.community.readings.amounts import Comparison, compare_amounts, sum_ledger, sum_updates
+from gridpact.community.readings.amounts import Comparison, DayTotals, compare_amounts, sum_ledger, sum_updates
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.gaps import days_with_readings, in_spans, silent_days
@@ -50,6 +51,7 @@ if TYPE_CHECKING:
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
     from gridpact.community.readings.series import Readings
+    from gridpact.energy.metering.profile import FormatProfile
     from gridpact.ledger.days.types import MarkedEnergy
 
 
@@ -89,6 +91,8 @@ class Import(NamedTuple):
     """Credits and charges that result for days that were already invoiced."""
     comparison: Comparison
     """Each member's new or changed readings beside the usual amount."""
+    totals: DayTotals
+    """The new or changed readings and the estimates, by metering point and day."""
     replaces: bool
     """Whether any stored readings change."""
     formats: Sequence[FileFormat]
@@ -132,7 +136,12 @@ class Import(NamedTuple):
 
 
 def import_of(
-    office: Office, files: Sequence[Path], form: Mapping[str, str], *, estimates: bool
+    office: Office,
+    files: Sequence[Path],
+    form: Mapping[str, str],
+    *,
+    estimates: bool,
+    mapped: Sequence[FormatProfile] = (),
 ) -> Import:
     """Read meter files and plan the ledger transactions for them.
 
@@ -140,6 +149,7 @@ def import_of(
         files: meter files, or folders that contain them.
         form: keys of [profiles] for format details that cannot be detected.
         estimates: whether to fill gaps and members' missing days from the previous week.
+        mapped: profiles that the user has just defined; they precede the stored ones.
 
     Raises:
         InputError: a file cannot be read, or no series belongs to a member.
@@ -150,9 +160,11 @@ def import_of(
     require_enrolled(office, people)
     members = [item.member for item in people]
     digests = [hash_file(path) for path in files if path.is_file()]
-    confirmed = list(load_formats(office.folder).values())
+    confirmed = [*mapped, *load_formats(office.folder).values()]
     options = ReadOptions(office.settings.time_zone, form, confirmed, fill_whole_days=False)
     readings, formats, about_files, skipped = read_member_readings(files, members, options)
+    # Only chosen and detected profiles are remembered.
+    formats = [replace(f, basis="chosen") if f.profile in mapped else f for f in formats]
     warnings: list[str | Message] = [*skipped_files, *skipped]
     differing: list[Difference] = []
     reported = None
@@ -163,7 +175,7 @@ def import_of(
         zone = parse_zone(office.settings.time_zone)
         differing = list(differences(readings, rules_for(members, office.sharing_key, zone), zone))
     energies, ignored = find_updates(office, people, readings, estimates=estimates)
-    ended = {day for day in {day for _, day in energies} if _has_ended(office, day)}
+    ended = {day for day in {day for _, day in energies} if has_ended(office, day)}
     if late := {day for day in ended if not _matches_settled_sums(office, day, energies)}:
         text = f"from {min(late)} to {max(late)}" if len(late) > 1 else f"of {min(late)}"
         warnings.append(f"readings {text} come too late: those days can no longer be corrected")
@@ -182,7 +194,7 @@ def import_of(
     silent = silent_days(office, people, {day for _, day in energies})
     if estimates and (span := days_with_readings(office, {day for _, day in energies})):
         filled = with_estimates(office, people, energies, span)
-        energies = {key: item for key, item in filled.items() if not _has_ended(office, key[1])}
+        energies = {key: item for key, item in filled.items() if not has_ended(office, key[1])}
     estimated = _find_estimated_days(office, people, energies)
     changed = {day for _, day in energies}
     days = sorted(changed.difference(silent))
@@ -190,9 +202,8 @@ def import_of(
     settlements = settling(office, people, {*changed, *silent, *unsettled}, energies)
     tasks = [*plan_reports(energies), *settlements.tasks]
     tasks += plan_day_billing(office, tasks)
-    taken_wh, fed_in_wh = _sums_wh(
-        office, {key: energy for key, energy in energies.items() if key not in aligned.stored}
-    )
+    new = {key: energy for key, energy in energies.items() if key not in aligned.stored}
+    taken_wh, fed_in_wh = _sums_wh(office, new)
     return Import(
         days=days,
         taken_wh=taken_wh,
@@ -212,6 +223,7 @@ def import_of(
         operator_points=reported,
         changes=list(corrections(office, people, tasks)),
         comparison=comparison,
+        totals=sum_updates(office, new),
         replaces=_replaces_readings(office, energies),
         formats=formats,
         digests=digests,
@@ -333,7 +345,7 @@ def unsettled_days(office: Office) -> set[date]:
     return days
 
 
-def _has_ended(office: Office, day: date) -> bool:
+def has_ended(office: Office, day: date) -> bool:
     """Return whether a day can no longer be corrected."""
     settled = settled_day(office, day)
     if settled is not None:

@@ -12,6 +12,7 @@ from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.node.engine.clock import is_stepped
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
+from gridpact.operations.duty import Overdue
 from gridpact.operations.overdue import read_overdue_work
 
 if TYPE_CHECKING:
@@ -42,9 +43,20 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
         else:
             yield f"! the node is not running; start it: {command}"
     yield from describe_pending_keys(office, people)
-    names = {person.id: person.member.name for person in people if not person.is_forgotten}
-    for what, since_s, responsible in read_overdue_work(office.folder):
+    for what, since_s, responsible in list_overdue_work(office, people):
         since = f" since {format_time(since_s)}" if since_s else ""
-        line = f"! overdue{since}: {what}; responsible: {responsible}"
+        yield f"! overdue{since}: {what}; responsible: {responsible}"
+
+
+def list_overdue_work(office: Office, people: Sequence[Person]) -> list[Overdue]:
+    """Return the market's overdue work, with the names of members."""
+    names = {person.id: person.member.name for person in people if not person.is_forgotten}
+
+    def insert_names(text: str) -> str:
         # The ledger knows members only by pseudonyms such as m1.
-        yield re.sub(r"\bm[0-9]+\b(?!-)", lambda match: names.get(match[0], match[0]), line)
+        return re.sub(r"\bm[0-9]+\b(?!-)", lambda match: names.get(match[0], match[0]), text)
+
+    return [
+        Overdue(insert_names(what), since_s, insert_names(responsible))
+        for what, since_s, responsible in read_overdue_work(office.folder)
+    ]

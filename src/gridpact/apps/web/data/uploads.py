@@ -12,7 +12,7 @@ from typing import IO, TYPE_CHECKING, Any
 
 from litestar.concurrency import sync_to_thread
 from litestar.datastructures import UploadFile
-from litestar.exceptions import NotFoundException
+from litestar.exceptions import ClientException, NotFoundException
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
@@ -24,9 +24,11 @@ if TYPE_CHECKING:
 
 FILE_BYTES_MAX = 50 * 2**20
 REQUEST_BYTES_MAX = 10 * FILE_BYTES_MAX
+FILES_MAX = 5000
+"""Maximum number of parts of a form: enough for a month of daily files from 160 meters."""
 SETS_MAX = 5
 """Maximum number of pending uploads; older ones are removed."""
-NAME_LETTERS = 100
+NAME_BYTES_MAX = 200
 
 
 class Uploads:
@@ -41,9 +43,19 @@ class Uploads:
         """Store the files of the form field `files` and return their key.
 
         Raises:
-            InputError: no file was sent, or one is too large.
+            InputError: no file was sent, too many were, or one is too large.
         """
-        sent = [upload for upload in (await request.form()).getall("files", []) if _is_file(upload)]
+        try:
+            fields = await request.form()
+        except ClientException as error:
+            # Litestar tells the limit of parts from a malformed body only by this text.
+            if (error.status_code, error.detail) != (400, "Request Entity Too Large"):
+                raise
+            message = Message(
+                "Upload at most {limit} files at once, and the rest afterwards.", limit=FILES_MAX
+            )
+            raise InputError([Problem("", message)]) from error
+        sent = [upload for upload in fields.getall("files", []) if _is_file(upload)]
         if not sent:
             raise InputError([Problem("", Message("Choose a file first."))])
         return await sync_to_thread(self._keep, [(file.filename, file.file) for file in sent])
@@ -73,12 +85,12 @@ class Uploads:
         folder = self._folder / key
         folder.mkdir()
         paths: list[Path] = []
-        for sent_name, content in sent:
+        for number, (sent_name, content) in enumerate(sent, start=1):
             name = file_name(sent_name)
             path = folder / name
-            while path in paths:
-                name = f"2-{name}"
-                path = folder / name
+            if path.exists():  # The name may identify the meter, so it stays.
+                path = folder / f".{number}" / name
+                path.parent.mkdir()
             with path.open("wb") as file:
                 shutil.copyfileobj(content, file)
             if path.stat().st_size > FILE_BYTES_MAX:
@@ -103,8 +115,8 @@ def file_name(sent: str) -> str:
     ('2026-11.csv', 'Zähler 1.xlsx', 'file')
     """
     name = re.split(r"[/\\]", sent)[-1]
-    name = "".join(sign for sign in name if sign.isprintable())[-NAME_LETTERS:].strip(". ")
-    return name or "file"
+    name = "".join(sign for sign in name if sign.isprintable())
+    return name.encode()[-NAME_BYTES_MAX:].decode(errors="ignore").strip(". ") or "file"
 
 
 def _is_file(sent: object) -> bool:

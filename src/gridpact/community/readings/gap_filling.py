@@ -1,0 +1,62 @@
+"""Estimates for missing days without an import."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.enrolment import require_enrolled
+from gridpact.community.periods.corrections import Correction, corrections
+from gridpact.community.periods.issue_log import require_issued
+from gridpact.community.periods.market_days import plan_day_billing
+from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
+from gridpact.community.readings.estimates import with_estimates
+from gridpact.community.readings.importer import has_ended, unsettled_days
+from gridpact.community.readings.settlement import awaits_files, settling
+from gridpact.community.readings.updates import plan_reports
+from gridpact.energy.tables.calendar import days_between
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.office import Office, Task
+
+
+class GapFilling(NamedTuple):
+    """The estimates for a range of days, and their consequences."""
+
+    totals: DayTotals
+    settled: list[date]
+    """Days that become complete."""
+    waiting: dict[date, list[str]]
+    """Names of members whose readings cannot be estimated, by day."""
+    changes: list[Correction]
+    tasks: list[Task]
+
+
+def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFilling:
+    """Plan estimates from the week or the day before, for meters without readings on these days."""
+    require_issued(office)
+    people = read_people(office.folder)
+    require_enrolled(office, people)
+    start = min((min(days) for days in sum_ledger(office).values()), default=None)
+    if start is None or start > last_day:
+        return GapFilling({}, [], {}, [], [])
+    days = {
+        day
+        for day in days_between(max(start, first_day), last_day)
+        if awaits_files(office, day) and not has_ended(office, day)
+    }
+    filled = with_estimates(office, people, {}, days_between(start, last_day))
+    energies = {key: energy for key, energy in filled.items() if key[1] in days}
+    incomplete = settling(office, people, days, {}).waiting.keys() | (days & unsettled_days(office))
+    settlements = settling(office, people, incomplete, energies)
+    tasks = [*plan_reports(energies), *settlements.tasks]
+    tasks += plan_day_billing(office, tasks) if tasks else []
+    return GapFilling(
+        sum_updates(office, energies),
+        sorted(incomplete - settlements.waiting.keys()),
+        settlements.waiting,
+        list(corrections(office, people, tasks)),
+        tasks,
+    )
