@@ -83,7 +83,7 @@ def _read_size(data: bytes) -> tuple[int, int]:
             _, marker, length, _, height, width = struct.unpack_from(">BBHBHH", data, position)
             if marker in _JPEG_FRAMES:
                 return width, height
-            position += 1 if marker == 0xFF else 2 + length  # noqa: PLR2004 - a fill byte
+            position += 1 if marker == 0xFF else 2 + length
     _reject(_UNREADABLE)
 
 
@@ -117,7 +117,7 @@ def _check_svg(data: bytes) -> None:
     parser.CharacterDataHandler = styles.append
     parser.EntityDeclHandler = lambda name, *_: _reject_content(f"<!ENTITY {name}>")
     try:
-        parser.Parse(data, True)  # noqa: FBT003 - it takes no keyword
+        parser.Parse(data, True)
     except (expat.ExpatError, ValueError, LookupError):  # also bad Base64 or an unknown encoding
         _reject(_UNREADABLE)
     if match := _EXTERNAL_STYLE.search("".join(styles)):

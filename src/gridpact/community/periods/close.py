@@ -88,7 +88,9 @@ def close(
     return paths
 
 
-def preview(office: Office, period: str, today: date, issue_date: date | None = None) -> list[ClosedBill]:
+def preview(
+    office: Office, period: str, today: date, issue_date: date | None = None
+) -> list[ClosedBill]:
     """Return `drafts` as they will be once `close` has billed a market's final days."""
     office, lines = project_billing(office)
     return drafts(office, period, today, issue_date, projected=lines)

@@ -16,7 +16,13 @@ from gridpact.community.periods.corrections import Correction, corrections
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.periods.market_days import plan_day_billing
 from gridpact.community.preview_pages import csv_bytes
-from gridpact.community.readings.amounts import Comparison, DayTotals, compare_amounts, sum_ledger, sum_updates
+from gridpact.community.readings.amounts import (
+    Comparison,
+    DayTotals,
+    compare_amounts,
+    sum_ledger,
+    sum_updates,
+)
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.gaps import days_with_readings, in_spans, silent_days

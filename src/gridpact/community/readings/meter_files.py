@@ -56,7 +56,7 @@ def read_member_readings(
     Raises:
         InputError: a file cannot be read, or no series belongs to a member.
     """
-    finder = _PointFinder(members)
+    finder = PointFinder(members)
     data = read_meter_files(files, replace(options, meter_of=finder.identify_column))
     notes = [*(file_format.description for file_format in data.formats), *data.notes]
     if report := map_report(data, members, parse_zone(options.time_zone)):
@@ -82,7 +82,7 @@ def read_member_readings(
 
 
 def _assign_series(
-    data: MeterData, members: Sequence[Member], finder: _PointFinder
+    data: MeterData, members: Sequence[Member], finder: PointFinder
 ) -> tuple[Readings, list[Message]]:
     """Sum the series by metering point and direction, and describe those that fit none."""
     points = sorted({holding.point for member in members for holding in member.holdings})
@@ -200,7 +200,7 @@ def _describe_unassigned(series: MeterSeries, candidates: Sequence[Holding]) -> 
     )
 
 
-class _PointFinder:
+class PointFinder:
     """Finds the metering points of a series by their ids, or else by a member's name."""
 
     def __init__(self, members: Sequence[Member]) -> None:

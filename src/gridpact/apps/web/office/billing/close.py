@@ -1,125 +1,144 @@
-"""Pages for listing and closing billing periods."""
+"""The preview of a period's documents, and their issue."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from dataclasses import replace
+from datetime import date, timedelta
+from typing import TYPE_CHECKING
 
-from litestar import Request, Response, get, post
-from litestar.concurrency import sync_to_thread
+import msgspec
+from litestar import Response, get, post
+from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.data.jobs import PageError
-from gridpact.apps.web.layout import page
-from gridpact.apps.web.office.billing.drafts import PATH, drafts_of, hash_drafts
-from gridpact.apps.web.office.billing.periods import (
-    TO_CLOSE,
-    Period,
-    State,
-    list_open_days,
-    periods_of,
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.forms import Form, build_form, get_form
+from gridpact.apps.web.office.billing.amounts import (
+    DocumentRow,
+    build_rows,
+    sum_amounts,
+    sum_documents,
 )
-from gridpact.apps.web.office.components import button, button_link, format_count
-from gridpact.apps.web.office.context import today_of
+from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.office.progress import to_job
-from gridpact.apps.web.request_context import get_context
-from gridpact.community.periods.close import close
+from gridpact.apps.web.office.table_page import select_page
+from gridpact.apps.web.rendering import download, render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.invoicing import Document, write_pdf
+from gridpact.community.ledger_days import settled_day
+from gridpact.community.office import LEDGER
+from gridpact.community.periods.close import close, preview
+from gridpact.community.periods.design import read_logo
 from gridpact.community.periods.issue_log import read_bills
-from gridpact.community.periods.market_days import explain_open_days
-from gridpact.community.readings.quality import explain_wait_for_final_values
-from gridpact.core.text.markup import Html, joined, tag
+from gridpact.community.readings.completeness import assess_days
+from gridpact.community.readings.quality import find_period_marks
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import DayRange, Message
+from gridpact.node.client.submission import runs_by_itself
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Sequence
 
-    from litestar.handlers import HTTPRouteHandler
-
-    from gridpact.apps.web.data.community import Community
     from gridpact.apps.web.data.snapshot import Snapshot
-    from gridpact.apps.web.words import Words
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
 
-
-def closing_pages(community: Community) -> list[HTTPRouteHandler]:
-    """Create the routes for billing periods."""
-    source = community.source
-
-    @get("/closing")
-    async def show_periods(request: Request[Any, Any, Any]) -> Response[Any]:
-        """List billing periods."""
-        context, snapshot = get_context(request), await sync_to_thread(source.read)
-        words = context.words
-        periods = await sync_to_thread(
-            lambda: list(periods_of(snapshot, today_of(context, snapshot)))
-        )
-        rows = (_period_row(words, snapshot, period) for period in in_spans(periods))
-        listed = tag("ul", *rows, class_="tasks")
-        return page(
-            context,
-            words("office.closing.title"),
-            listed if periods else tag("p", words("office.readings.none")),
-        )
-
-    @post("/closing/{name:str}")
-    async def close_period(request: Request[Any, Any, Any], name: FromPath[str]) -> Redirect:
-        """Issue a period's invoices, or the remaining ones after an interruption."""
-        context, snapshot = get_context(request), await sync_to_thread(source.read)
-        words, today = context.words, today_of(context, snapshot)
-        period = words.writing.period(*snapshot.office.settings.days_of(name))
-        previewed_digest = (await request.form()).get("seen")
-
-        def work(office: Office, key: SigningKey, tell: Callable[[int, int], None]) -> Html:
-            if previewed_digest and previewed_digest != hash_drafts(drafts_of(office, name, today)):
-                raise PageError("office.drafts.meanwhile")
-            before = sum(len(bill.documents) for bill in read_bills(office, name))
-            pages = close(office, name, key, today, tell)
-            number = len(pages) - before or len(pages)  # none are new after an interruption
-            return tag(
-                "p", words("office.closing.closed", format_count(words, "documents", number))
-            )
-
-        address = f"{PATH}/{name}"
-        community.jobs.begin(words("office.closing.closing", period), address, work)
-        return to_job()
-
-    return [show_periods, close_period]
+_CHANGED = Message("The documents have changed since your preview. Look at the preview again.")
+_BACK_UP = Message("Make a backup now: older ones lack invoices that the validators now have.")
 
 
-def close_button(words: Words, period: Period) -> Html:
-    """Render a link to the preview, or a button that resumes an interrupted close."""
-    address = f"{PATH}/{period.name}"
-    if period.state is State.INTERRUPTED:
-        return button(words("office.closing.go_on"), address)
-    return button_link(words("office.closing.preview"), f"{address}/preview")
+@get("/closing/{name:str}/preview", sync_to_thread=True)
+def preview_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
+    """Show the documents that billing a period would issue, or the reasons why it cannot."""
+    context = get_context(request)
+    snapshot, today = context.community.read(), context.today
+    office = snapshot.office
+    days = DayRange(*office.settings.days_of(name))
+    form = Form({"date": today.isoformat()} | dict(request.query_params))
+    issue_date, documents = form.read_date("date"), []
+    try:
+        documents = _draft(office, name, today, issue_date) if form.is_valid else []
+    except InputError as error:
+        form.add_problems(error, {"--date": "date"})
+    rows = build_rows(documents)
+    page = select_page(
+        request, sorted(rows, key=lambda row: not row.corrected_days), DocumentRow.describe
+    )
+    coverage = assess_days(office, snapshot.members, *days, today)
+    return render(
+        request,
+        "office/billing/preview.html",
+        status=200 if form.is_valid else 422,
+        path=f"{PATH}/{name}",
+        days=days,
+        form=form,
+        rows=rows,
+        page=page,
+        sums=sum_amounts(page.matches),
+        totals=sum_documents(documents),
+        digest=_hash_drafts(documents),
+        is_closed=name in snapshot.plans,
+        earlier_period=_find_unbilled_predecessor(snapshot, days.first_day),
+        estimated_meters=len({meter for day in coverage for meter in day.estimated}),
+        marks=list(find_period_marks(office, snapshot.members, name).describe()),
+    )
 
 
-def in_spans(periods: Iterable[Period]) -> list[Period]:
-    """Merge consecutive periods that wait for readings, since they may span years."""
-    spans: list[Period] = []
-    for period in periods:
-        if spans and spans[-1].state is period.state is State.WAITING:
-            spans[-1] = spans[-1]._replace(first_day=period.first_day)
-        else:
-            spans.append(period)
-    return spans
+@get("/closing/{name:str}/preview/{index:int}", sync_to_thread=True)
+def download_draft(
+    request: WebRequest, name: FromPath[str], index: FromPath[int]
+) -> Response[bytes]:
+    """Send one draft as a PDF that is marked as a preview."""
+    context = get_context(request)
+    office = context.community.read().office
+    issue_date = build_form(request.query_params.multi_items()).read_date("date")
+    documents = _draft(office, name, context.today, issue_date)
+    if not 0 <= index < len(documents):
+        raise NotFoundException
+    draft = replace(documents[index], number="", check_code="")
+    data = write_pdf(draft, logo=read_logo(office.folder, draft.logo or ""))
+    return download(data, f"preview-{name}-{index + 1}.pdf", "application/pdf", inline=True)
 
 
-def _period_row(words: Words, snapshot: Snapshot, period: Period) -> Html:
-    name = words.writing.period(period.first_day, period.last_day)
-    text = joined(tag("b", name), " ", words(f"office.closing.{period.state}"))
-    if period.state is State.PROVISIONAL:
-        reasons = explain_wait_for_final_values(snapshot.office, snapshot.members, period.name)
-        text = joined(text, " ", " ".join(map(words.translator.render, reasons)))
-    if period.state is State.NOT_FINAL:
-        reasons = list(explain_open_days(snapshot.office, list_open_days(snapshot, period.name)))
-        text = joined(text, " ", " ".join(map(words.translator.render, reasons)))
-    if period.state in TO_CLOSE:
-        step = close_button(words, period)
-    elif period.state in {State.WAITING, State.PROVISIONAL}:
-        step = button_link(words("office.readings.send"), "/office/readings")
-    elif period.state is State.ISSUED:
-        step = button_link(words("office.closing.open"), f"{PATH}/{period.name}")
-    else:
-        step = Html()
-    return tag("li", tag("p", text), step)
+@post("/closing/{name:str}", sync_to_thread=True)
+def close_period(request: WebRequest, name: FromPath[str]) -> Redirect:
+    """Issue a period's documents, or the remaining ones after an interruption."""
+    context, form = get_context(request), get_form(request)
+    today, digest, issue_date = context.today, form.values.get("seen"), form.read_date("date")
+    if not form.is_valid:
+        raise InputError([Problem("", _CHANGED)])
+    days = DayRange(*context.community.read().office.settings.days_of(name))
+
+    def work(office: Office, key: SigningKey, report: Callable[[int, int], None]) -> JobResult:
+        if digest and digest != _hash_drafts(_draft(office, name, today, issue_date)):
+            raise InputError([Problem("", _CHANGED)])
+        before = sum(len(bill.documents) for bill in read_bills(office, name))
+        paths = close(office, name, key, today, report, issue_date=issue_date)
+        count = len(paths) - before or len(paths)  # none are new after an interruption
+        summary = Message("{count} document issued.", "{count} documents issued.", count=count)
+        warnings = [_BACK_UP] if runs_by_itself(office.folder / LEDGER) else []
+        return JobResult(summary, warnings, f"{PATH}/{name}")
+
+    back = f"{PATH}/{name}/preview" if digest else f"{PATH}/{name}"
+    context.community.jobs.begin(Message("Billing {period}", period=days), back, work)
+    return to_job()
+
+
+def _draft(office: Office, period: str, today: date, issue_date: date | None) -> list[Document]:
+    bills = preview(office, period, today, issue_date)
+    return [document for bill in bills for document in bill.documents]
+
+
+def _hash_drafts(documents: Sequence[Document]) -> str:
+    """Return a digest of everything on the documents but the check code, which any block changes."""
+    return sha256(msgspec.json.encode([replace(item, check_code="") for item in documents])).hex()
+
+
+def _find_unbilled_predecessor(snapshot: Snapshot, first_day: date) -> DayRange | None:
+    """Return the previous period if it has settled days and is not billed."""
+    settings, day = snapshot.office.settings, first_day - timedelta(1)
+    name = settings.period(day)
+    is_unbilled = name not in snapshot.plans and settled_day(snapshot.office, day) is not None
+    return DayRange(*settings.days_of(name)) if is_unbilled else None

@@ -1,105 +1,121 @@
-"""Send documents by e-mail, each once."""
+"""Delivery of a period's documents by e-mail or on paper."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, NamedTuple
 
-from litestar import Request, post
-from litestar.concurrency import sync_to_thread
+from litestar import post
 from litestar.params import FromPath, FromQuery
 from litestar.response import Redirect
 
-from gridpact.apps.web.office.billing.drafts import PATH
-from gridpact.apps.web.office.components import bullets, button, format_count
-from gridpact.apps.web.office.context import now_of
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.office.billing.periods import PATH, Period
 from gridpact.apps.web.office.progress import to_job
-from gridpact.apps.web.reasons import reason
-from gridpact.apps.web.request_context import get_context
-from gridpact.community.periods.mail import by_hand, hand_over, letters_of, send_letters
-from gridpact.core.text.markup import Html, joined, tag
+from gridpact.apps.web.rendering import redirect
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.json_lists import read_list
+from gridpact.community.periods.issue_log import DOCUMENTS
+from gridpact.community.periods.mail import (
+    SENT,
+    Letter,
+    Sent,
+    address_of,
+    by_hand,
+    hand_over,
+    letters_of,
+    send_letters,
+)
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import DayRange, Message
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable
 
-    from litestar.handlers import HTTPRouteHandler
-
-    from gridpact.apps.web.data.community import Community
     from gridpact.apps.web.data.snapshot import Snapshot
-    from gridpact.apps.web.words import Words
     from gridpact.community.office import Office
-    from gridpact.community.periods.mail import Letter
     from gridpact.node.signer.keyfile import SigningKey
 
 
-def letter_pages(community: Community) -> list[HTTPRouteHandler]:
-    """Create the routes that e-mail a period's invoices and record manual delivery."""
-    source = community.source
+class Delivery(NamedTuple):
+    """The state of a period's delivery. Documents are given by their numbers."""
 
-    @post("/closing/{name:str}/letters")
-    async def send_documents(
-        request: Request[Any, Any, Any], name: FromPath[str], again: FromQuery[str] = ""
-    ) -> Redirect:
-        """Send a period's documents by e-mail, each once."""
-        context, snapshot = get_context(request), await sync_to_thread(source.read)
-        words, now = context.words, now_of(context, snapshot)
-
-        def work(office: Office, _: SigningKey, tell: Callable[[int, int], None]) -> Html:
-            letters = letters_of(office, name, [again] if again else [])
-            mailed = [item for item in letters if item.documents and item.address]
-            refused, sent = [], 0
-            password = community.mail_password
-            for letter, wrong in (
-                send_letters(office, name, mailed, password, now) if mailed else ()
-            ):
-                if wrong:
-                    text = words("office.letters.refused", letter.name)
-                    refused.append(joined(text, " ", reason(words, wrong)))
-                sent += not wrong
-                tell(sent + len(refused), len(mailed))
-            return joined(
-                tag("p", words("office.letters.sent", format_count(words, "letters.number", sent))),
-                bullets(refused, class_="problem"),
-            )
-
-        community.jobs.begin(words("office.letters.sending"), f"{PATH}/{name}", work)
-        return to_job()
-
-    @post("/closing/{name:str}/handed")
-    async def note_handed(request: Request[Any, Any, Any], name: FromPath[str]) -> Redirect:
-        """Record that the invoices not sent by e-mail were delivered by hand."""
-        context, snapshot = get_context(request), await sync_to_thread(source.read)
-        words, now = context.words, now_of(context, snapshot)
-
-        def work(office: Office, _: SigningKey, tell: Callable[[int, int], None]) -> Html:
-            letters = by_hand(office, letters_of(office, name))
-            hand_over(office, name, letters, now)
-            number = sum(len(item.documents) for item in letters)
-            return tag("p", words("office.letters.noted", format_count(words, "documents", number)))
-
-        community.jobs.begin(words("office.letters.handed"), f"{PATH}/{name}", work)
-        return to_job()
-
-    return [send_documents, note_handed]
+    has_server: bool
+    mail: list[Letter]
+    paper: list[Letter]
+    pending: set[str]
+    delivered: set[str]
+    unanswered: set[str]
+    """Documents that the mail server neither accepted nor rejected."""
+    addresses: dict[str, str]
+    """The e-mail address for each document that can be sent."""
 
 
-def sending(words: Words, snapshot: Snapshot, letters: Sequence[Letter], address: str) -> Html:
-    """Render buttons to e-mail unsent invoices and to print those that cannot be e-mailed."""
-    parts, has_mail = [], bool(snapshot.office.settings.mail.server)
-    if not has_mail:
-        parts.append(tag("p", words("office.letters.no_server"), class_="note"))
-    elif mailed := sum(bool(letter.documents and letter.address) for letter in letters):
-        text = words("office.letters.send", format_count(words, "letters.number", mailed))
-        parts.append(button(text, f"{address}/letters"))
-    if papers := by_hand(snapshot.office, letters):
-        number = format_count(words, "documents", sum(len(letter.documents) for letter in papers))
-        names = ", ".join(letter.name for letter in papers)
-        text = words("office.letters.print", names) if has_mail else ""
-        link = tag("a", words("office.letters.paper"), href=f"{address}/print.pdf?paper=true")
-        parts.append(tag("p", text or words("office.letters.waiting", number), " ", link))
-        parts.append(button(words("office.letters.handed"), f"{address}/handed", quiet=True))
-    for letter in letters:
-        for number in letter.unanswered:
-            parts.append(tag("p", words("office.letters.unanswered", number, letter.name)))
-            again = button(words("office.letters.again"), f"{address}/letters?again={number}")
-            parts.append(again)
-    return joined(*parts) if parts else tag("p", words("office.letters.all"))
+def describe_delivery(snapshot: Snapshot, period: Period) -> Delivery:
+    """Find out which documents have reached their members, and how the others will."""
+    office = snapshot.office
+    letters, has_server = letters_of(office, period.name), bool(office.settings.mail.server)
+    records = read_list(office.folder / DOCUMENTS / period.name / SENT, Sent)
+    return Delivery(
+        has_server,
+        [letter for letter in letters if has_server and letter.documents and letter.address],
+        by_hand(office, letters),
+        {document.number for letter in letters for document in letter.documents},
+        {record.number for record in records if record.accepted},
+        {number for letter in letters for number in letter.unanswered},
+        {
+            document.number: address
+            for bill in period.bills
+            if has_server and (address := address_of(snapshot.people[bill.member].member.party))
+            for document in bill.documents
+        },
+    )
+
+
+@post("/closing/{name:str}/letters", sync_to_thread=True)
+def send_documents(
+    request: WebRequest, name: FromPath[str], again: FromQuery[str] = ""
+) -> Redirect:
+    """E-mail a period's unsent documents, or send one document again."""
+    context = get_context(request)
+    community, now = context.community, context.now
+    days = DayRange(*community.read().office.settings.days_of(name))
+
+    def work(office: Office, _: SigningKey, report: Callable[[int, int], None]) -> JobResult:
+        letters = [
+            letter
+            for letter in letters_of(office, name, [again] if again else [])
+            if letter.address and any(again in {"", item.number} for item in letter.documents)
+        ]
+        if not letters:
+            raise InputError([Problem("", Message("There is nothing to send by e-mail."))])
+        failures = []
+        results = send_letters(office, name, letters, community.mail_password, now)
+        for done, (letter, error) in enumerate(results, start=1):
+            if error:
+                failures.append(Problem(letter.name, error))
+            report(done, len(letters))
+        count = len(letters) - len(failures)
+        summary = Message("{count} e-mail sent.", "{count} e-mails sent.", count=count)
+        return JobResult(summary, failures)
+
+    title = Message("Sending the documents of {period}", period=days)
+    community.jobs.begin(title, f"{PATH}/{name}", work)
+    return to_job()
+
+
+@post("/closing/{name:str}/handed", sync_to_thread=True)
+def mark_delivered(request: WebRequest, name: FromPath[str]) -> Redirect:
+    """Record that the documents that cannot be e-mailed were delivered on paper."""
+    context = get_context(request)
+
+    def work(office: Office, _: SigningKey) -> int:
+        letters = by_hand(office, letters_of(office, name))
+        hand_over(office, name, letters, context.now)
+        return sum(len(letter.documents) for letter in letters)
+
+    confirmation = Message(
+        "{count} document marked as delivered.",
+        "{count} documents marked as delivered.",
+        count=context.community.jobs.run_now(work),
+    )
+    return redirect(request, f"{PATH}/{name}", confirmation)

@@ -21,6 +21,9 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing import Document
 
 
+PATH = "/office/closing"
+
+
 class State(StrEnum):
     """State of a billing period."""
 
@@ -36,9 +39,6 @@ class State(StrEnum):
     REPLACING = "replacing"
     """A cancelled invoice has not been replaced yet."""
     ISSUED = "issued"
-
-
-TO_CLOSE = {State.READY, State.INTERRUPTED, State.REPLACING}
 
 
 class Period(NamedTuple):
@@ -58,7 +58,7 @@ class Period(NamedTuple):
     @property
     def path(self) -> str:
         """The address of the period's page."""
-        return f"/office/closing/{self.name}"
+        return f"{PATH}/{self.name}"
 
     @property
     def documents(self) -> list[Document]:

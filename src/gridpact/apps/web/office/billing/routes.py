@@ -3,22 +3,28 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.billing.cancellation import cancelling_pages
-from gridpact.apps.web.office.billing.close import closing_pages
-from gridpact.apps.web.office.billing.documents import document_pages
-from gridpact.apps.web.office.billing.drafts import draft_pages
-from gridpact.apps.web.office.billing.mail import letter_pages
+from gridpact.apps.web.office.billing import cancellation, close, design, documents, mail, overview
 from gridpact.apps.web.site import Part
 
 
-def build_part(community: Community) -> Part:
+def build_part(_: Community) -> Part:
     """Return the section's routes, relative to `/office`."""
     return Part(
         [
-            *cancelling_pages(community),
-            *closing_pages(community),
-            *document_pages(community),
-            *draft_pages(community),
-            *letter_pages(community),
+            overview.list_periods,
+            close.preview_period,
+            close.download_draft,
+            close.close_period,
+            documents.show_period,
+            documents.download_archive,
+            documents.download_print_file,
+            mail.send_documents,
+            mail.mark_delivered,
+            cancellation.confirm_cancellation,
+            cancellation.cancel_document,
+            design.show_design,
+            design.change_design,
+            design.download_sample,
+            design.draw_sample,
         ]
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.apps.web.office.billing.periods import Period, State, periods_of
+from gridpact.apps.web.office.billing.periods import PATH, Period, State, periods_of
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.periods.mail import by_hand, letters_of
 from gridpact.core.text.translation import Message
@@ -52,7 +52,7 @@ def _find_step(period: Period) -> Task | None:
             detail = Message("Some days are not final yet.")
         case _:
             return None
-    return Task(title, detail, Message("Show details"), "/office/closing", "clock")
+    return Task(title, detail, Message("Show details"), f"{PATH}#periods", "clock")
 
 
 def _list_deliveries(snapshot: Snapshot, period: Period) -> Iterator[Task]:

@@ -1,185 +1,102 @@
-"""The inbox on the web: its background watcher, the held files and the community's formats."""
+"""Actions on the inbox's files and on the remembered formats."""
 
 from __future__ import annotations
 
-import asyncio
 import time
-from contextlib import asynccontextmanager, suppress
-from typing import TYPE_CHECKING
-from urllib.parse import quote
+from typing import TYPE_CHECKING, NamedTuple
 
-import structlog
 from litestar import post
-from litestar.concurrency import sync_to_thread
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 from litestar.response import Redirect
 
-from gridpact.apps.web.office.components import bullets, button, reasons
-from gridpact.community import clock
-from gridpact.community.periods.market_days import list_unbilled_days, plan_day_billing
-from gridpact.community.readings.formats import (
-    describe_columns,
-    forget_format,
-    list_format_files,
-)
-from gridpact.community.readings.inbox import (
-    INBOX,
-    is_complete,
-    list_held,
-    process_inbox,
-    reject_file,
-    scan_inbox,
-)
-from gridpact.core.errors import GridpactError, InputError
-from gridpact.core.text.markup import Html, tag
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.office.readings.tasks import PATH
+from gridpact.apps.web.rendering import redirect
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.readings.formats import forget_format, list_format_files
+from gridpact.community.readings.inbox import INBOX, list_held, process_inbox, reject_file
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import load_profile
+from gridpact.energy.metering.profile import ColumnRule, Role
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
 
-    from litestar import Litestar
-    from litestar.handlers import HTTPRouteHandler
-
-    from gridpact.apps.web.data.community import Community
-    from gridpact.apps.web.words import Words
-    from gridpact.community.readings.inbox import HeldFile
-
-READINGS = "/office/readings"
-POLL_S = 20
-
-_log = structlog.get_logger()
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
 
 
-class InboxWatcher:
-    """Processes the inbox whenever its files, the formats or the community have changed."""
+class StoredFormat(NamedTuple):
+    """A remembered format with the columns that it uses, or with the reasons why it is invalid."""
 
-    def __init__(self, community: Community) -> None:
-        self._source, self._jobs = community.source, community.jobs
-        self._processed: object = None
-
-    @asynccontextmanager
-    async def running(self, _: Litestar) -> AsyncIterator[None]:
-        """Watch while the server runs. Shutdown waits for an import that has begun."""
-        stop = asyncio.Event()
-        task = asyncio.create_task(self._watch(stop))
-        try:
-            yield
-        finally:
-            stop.set()
-            await task
-
-    async def _watch(self, stop: asyncio.Event) -> None:
-        while self._jobs.can_write and not stop.is_set():
-            try:
-                await self.poll(time.time())
-                await self.bill_final_days()
-            except GridpactError as error:  # such as another command's lock; the next poll retries
-                _log.warning("inbox not processed", reason=str(error))
-            except Exception:  # noqa: BLE001 - a bug is logged, and must not end the watching
-                _log.exception("inbox not processed")
-            with suppress(TimeoutError):
-                await asyncio.wait_for(stop.wait(), POLL_S)
-
-    async def bill_final_days(self) -> None:
-        """Bill a market's newly final days, so that members see them without an import."""
-        if self._jobs.running is None and list_unbilled_days(
-            (await sync_to_thread(self._source.read)).office
-        ):
-            await sync_to_thread(
-                self._jobs.run_now,
-                lambda office, key: office.write(plan_day_billing(office), key),
-            )
-
-    async def poll(self, now_s: float) -> None:
-        """Process the inbox, unless nothing has changed since the last pass."""
-        folder = self._source.folder
-        files = {
-            path: state for path, state in scan_inbox(folder).items() if is_complete(state, now_s)
-        }
-        if not files or self._jobs.running is not None:
-            return
-        snapshot = await sync_to_thread(self._source.read)
-        formats = {path: path.stat().st_mtime_ns for path in list_format_files(folder).values()}
-        today = clock.today(snapshot.office, now_s)
-        inputs = files, formats, snapshot.marks, today, list_held(folder)
-        if inputs != self._processed:
-            await sync_to_thread(
-                self._jobs.run_now, lambda office, key: process_inbox(office, lambda: key, now_s)
-            )
-            self._processed = inputs
+    name: str
+    files: Sequence[str]
+    columns: Sequence[ColumnRule]
+    problems: Sequence[Problem]
 
 
-def inbox_routes(community: Community) -> list[HTTPRouteHandler]:
-    """Create the routes of the buttons beside held files and formats."""
-    folder = community.source.folder
-
-    def find_held(digest: str) -> HeldFile:
-        for held_file in list_held(folder):
-            if held_file.sha256 == digest:
-                return held_file
-        raise NotFoundException
-
-    @post("/inbox/{digest:str}")
-    async def check_held_file(digest: FromPath[str]) -> Redirect:
-        """Redirect to the preview of a held file."""
-        key = await sync_to_thread(community.uploads.copy, folder / INBOX / find_held(digest).name)
-        return Redirect(f"{READINGS}/{key}", status_code=303)
-
-    @post("/inbox/{digest:str}/reject")
-    async def reject_held_file(digest: FromPath[str]) -> Redirect:
-        """Move a held file out of the inbox."""
-        name = find_held(digest).name
-        await sync_to_thread(community.jobs.run_now, lambda *_: reject_file(folder, name))
-        return Redirect(READINGS, status_code=303)
-
-    @post("/formats/{name:str}/forget")
-    async def forget_file_format(name: FromPath[str]) -> Redirect:
-        """Delete one of the community's formats."""
-        await sync_to_thread(community.jobs.run_now, lambda *_: forget_format(folder, name))
-        return Redirect(READINGS, status_code=303)
-
-    return [check_held_file, reject_held_file, forget_file_format]
-
-
-def render_held_files(words: Words, folder: Path) -> Html:
-    """Render the files that wait for a person, with their reasons; empty if there are none."""
-    translator = words.translator
-    rows = []
-    for held_file in list_held(folder):
-        address = f"/office/inbox/{held_file.sha256}"
-        text = tag(
-            "div",
-            tag("h3", held_file.name),
-            tag("p", translator.render(held_file.reason.describe())),
-        )
-        buttons = (
-            button(words("office.check"), address),
-            button(translator.gettext("Do not import"), f"{address}/reject", quiet=True),
-        )
-        # A file that could not be opened has no digest, and no button could do anything with it.
-        rows.append(tag("li", text, tag("div", *buttons) if held_file.sha256 else Html()))
-    if not rows:
-        return Html()
-    title = tag("h2", translator.gettext("Files waiting in the inbox"))
-    return tag("section", title, tag("ul", *rows, class_="people"))
-
-
-def render_formats(words: Words, folder: Path) -> Html:
-    """Render the community's formats, each with a button that deletes it."""
-    translator = words.translator
-    rows = []
+def list_formats(folder: Path) -> Iterator[StoredFormat]:
+    """Describe the community's formats."""
     for name, path in list_format_files(folder).items():
         try:
             profile = load_profile(path)
-            details = bullets([profile.sender, *describe_columns(profile)], lang="en")
         except InputError as error:
-            details = reasons(words, error.problems, class_="problem")
-        address = f"/office/formats/{quote(name)}/forget"
-        forget = button(translator.gettext("Forget"), address, quiet=True)
-        rows.append(tag("li", tag("div", tag("h3", name), details), forget))
-    if not rows:
-        return Html()
-    title = tag("summary", translator.gettext("Confirmed file formats"))
-    return tag("details", title, tag("ul", *rows, class_="people"))
+            yield StoredFormat(name, (), (), error.problems)
+        else:
+            used = [rule for rule in profile.columns if rule.role is not Role.UNUSED]
+            yield StoredFormat(name, profile.recognise.files[:1], used, ())
+
+
+@post("/inbox", sync_to_thread=True)
+def check_inbox(request: WebRequest) -> Redirect:
+    """Process the inbox now."""
+
+    def work(office: Office, key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
+        report = process_inbox(office, lambda: key, time.time())
+        summary = Message(
+            "Inbox checked. Imported: {imported}. Waiting for you: {held}. Still arriving: {new}.",
+            imported=len(report.imported),
+            held=len(report.held),
+            new=len(report.arriving),
+        )
+        return JobResult(summary)
+
+    get_context(request).community.jobs.begin(Message("Checking the inbox"), PATH, work)
+    return to_job()
+
+
+@post("/inbox/{digest:str}", sync_to_thread=True)
+def preview_held_file(request: WebRequest, digest: FromPath[str]) -> Redirect:
+    """Redirect to the preview of a held file."""
+    community = get_context(request).community
+    folder = community.source.folder
+    key = community.uploads.copy(folder / INBOX / _find_held_name(folder, digest))
+    return redirect(request, f"{PATH}/{key}")
+
+
+@post("/inbox/{digest:str}/reject", sync_to_thread=True)
+def reject_held_file(request: WebRequest, digest: FromPath[str]) -> Redirect:
+    """Move a held file out of the inbox."""
+    community = get_context(request).community
+    name = _find_held_name(community.source.folder, digest)
+    community.jobs.run_now(lambda office, _: reject_file(office.folder, name))
+    return redirect(request, PATH, Message("{name} was moved to inbox/rejected.", name=name))
+
+
+@post("/formats/{name:str}/forget", sync_to_thread=True)
+def forget_file_format(request: WebRequest, name: FromPath[str]) -> Redirect:
+    """Delete one of the community's formats."""
+    jobs = get_context(request).community.jobs
+    jobs.run_now(lambda office, _: forget_format(office.folder, name))
+    return redirect(request, PATH, Message("The format is forgotten. Imported readings stay."))
+
+
+def _find_held_name(folder: Path, digest: str) -> str:
+    for held in list_held(folder):
+        if held.sha256 == digest:
+            return held.name
+    raise NotFoundException

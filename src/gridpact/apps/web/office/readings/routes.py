@@ -3,13 +3,26 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.readings.inbox import InboxWatcher, inbox_routes
-from gridpact.apps.web.office.readings.upload import reading_pages
+from gridpact.apps.web.office.readings import estimates, inbox, mapping, overview, upload
+from gridpact.apps.web.office.readings.watcher import InboxWatcher
 from gridpact.apps.web.site import Part
 
 
 def build_part(community: Community) -> Part:
     """Return the section's routes, relative to `/office`."""
-    return Part(
-        [*inbox_routes(community), *reading_pages(community)], InboxWatcher(community).running
-    )
+    handlers = [
+        overview.show_readings,
+        overview.download_differences,
+        upload.upload_readings,
+        upload.preview_import,
+        upload.import_readings,
+        mapping.show_mapping,
+        mapping.save_mapping,
+        estimates.preview_estimates,
+        estimates.store_estimates,
+        inbox.check_inbox,
+        inbox.preview_held_file,
+        inbox.reject_held_file,
+        inbox.forget_file_format,
+    ]
+    return Part(handlers, InboxWatcher(community).running)

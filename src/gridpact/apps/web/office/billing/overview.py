@@ -1,0 +1,71 @@
+"""The list of billing periods, each with its totals and its next step."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from litestar import Response, get
+
+from gridpact.apps.web.office.billing.amounts import Totals, sum_documents
+from gridpact.apps.web.office.billing.periods import Period, State, list_open_days, periods_of
+from gridpact.apps.web.office.billing.tasks import list_tasks
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.periods.market_days import explain_open_days
+from gridpact.community.readings.quality import find_period_marks
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from gridpact.apps.web.data.snapshot import Snapshot
+
+
+class _Row(NamedTuple):
+    period: Period
+    totals: Totals
+    obstacles: list[Message]
+    """The reasons why the period cannot be billed yet."""
+
+
+@get("/closing", sync_to_thread=True)
+def list_periods(request: WebRequest) -> Response[str]:
+    """List the billing periods, the latest first."""
+    context = get_context(request)
+    snapshot = context.community.read()
+    rows = [
+        _Row(period, sum_documents(period.documents), _list_obstacles(snapshot, period))
+        for period in _merge_waiting(periods_of(snapshot, context.today))
+    ]
+    issued = [row for row in rows if row.period.documents]
+    return render(
+        request,
+        "office/billing/overview.html",
+        rows=rows,
+        latest=issued[0] if issued else None,
+        totals=Totals(*map(sum, zip(*(row.totals for row in issued), strict=True)))
+        if issued
+        else None,
+        tasks=list_tasks(snapshot, context.now),
+    )
+
+
+def _merge_waiting(periods: Iterable[Period]) -> list[Period]:
+    """Merge consecutive periods that wait for readings, since they may span years."""
+    merged: list[Period] = []
+    for period in periods:
+        if merged and merged[-1].state is period.state is State.WAITING:
+            merged[-1] = merged[-1]._replace(first_day=period.first_day)
+        else:
+            merged.append(period)
+    return merged
+
+
+def _list_obstacles(snapshot: Snapshot, period: Period) -> list[Message]:
+    office = snapshot.office
+    if period.state is State.PROVISIONAL:
+        return list(find_period_marks(office, snapshot.members, period.name).describe_provisional())
+    if period.state is State.NOT_FINAL:
+        days = [day for day in list_open_days(snapshot, period.name) if not office.is_shared(day)]
+        return list(explain_open_days(office, days))
+    return []

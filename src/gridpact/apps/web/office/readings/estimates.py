@@ -1,0 +1,90 @@
+"""Filling of missing days with estimates, after a preview."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from typing import TYPE_CHECKING
+
+from litestar import Response, get, post
+from litestar.response import Redirect
+
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.forms import Form, build_form, get_form
+from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.office.readings.tasks import PATH
+from gridpact.apps.web.office.readings.upload import list_ranges, summarize_totals
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.readings.completeness import assess_days
+from gridpact.community.readings.gap_filling import GapFilling, plan_gap_filling
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+
+@get("/readings/estimates", sync_to_thread=True)
+def preview_estimates(request: WebRequest) -> Response[str]:
+    """Show the estimates for a range of days, by default for a month's gaps."""
+    context = get_context(request)
+    snapshot, yesterday = context.community.read(), context.today - timedelta(1)
+    form = build_form(request.query_params.multi_items())
+    if "first" not in form.values:
+        days = assess_days(snapshot.office, snapshot.members, date.min, yesterday, context.today)
+        month = form.values.get("month", "")
+        gaps = [item.day for item in days if item.missing and str(item.day).startswith(month)]
+        form.values |= {
+            "first": str(min(gaps or [yesterday])),
+            "last": str(max(gaps or [yesterday])),
+        }
+    days_range = _read_range(form, yesterday)
+    plan = GapFilling({}, [], {}, [], [])
+    if days_range:
+        plan = plan_gap_filling(snapshot.office, *days_range)
+    return render(
+        request,
+        "office/readings/estimates.html",
+        status=200 if form.is_valid else 422,
+        form=form,
+        plan=plan,
+        waiting=list_ranges(plan.waiting),
+        **summarize_totals(request, snapshot, plan.totals, plan.settled),
+    )
+
+
+@post("/readings/estimates", sync_to_thread=True)
+def store_estimates(request: WebRequest) -> Redirect:
+    """Store the estimates, and settle the days that they complete."""
+    context = get_context(request)
+    days_range = _read_range(get_form(request), context.today - timedelta(1))
+    if days_range is None:
+        raise InputError([Problem("", Message("Choose days that are over."))])
+
+    def work(office: Office, key: SigningKey, report: Callable[[int, int], None]) -> JobResult:
+        plan = plan_gap_filling(office, *days_range)
+        office.write(plan.tasks, key, report)
+        summary = Message(
+            "Gaps filled. {count} day is complete.",
+            "Gaps filled. {count} days are complete.",
+            count=len(plan.settled),
+        )
+        return JobResult(summary)
+
+    back = f"{PATH}?month={days_range[1]:%Y-%m}"
+    context.community.jobs.begin(Message("Filling gaps"), back, work)
+    return to_job()
+
+
+def _read_range(form: Form, yesterday: date) -> tuple[date, date] | None:
+    first, last = form.read_date("first", required=True), form.read_date("last", required=True)
+    if first is None or last is None:
+        return None
+    if last > yesterday:
+        form.reject("last", Message("Choose days that are over."))
+    elif last < first:
+        form.reject("last", Message("The last day must not be before the first."))
+    return (first, last) if form.is_valid else None

@@ -1,0 +1,87 @@
+"""Background work that imports the inbox's files and bills a market's final days."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import asynccontextmanager, suppress
+from typing import TYPE_CHECKING
+
+import structlog
+from litestar.concurrency import sync_to_thread
+
+from gridpact.community import clock
+from gridpact.community.periods.market_days import list_unbilled_days, plan_day_billing
+from gridpact.community.readings.formats import list_format_files
+from gridpact.community.readings.inbox import is_complete, list_held, process_inbox, scan_inbox
+from gridpact.core.errors import GridpactError
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
+    from litestar import Litestar
+
+    from gridpact.apps.web.data.community import Community
+
+POLL_S = 20
+
+_log = structlog.get_logger()
+
+
+class InboxWatcher:
+    """Processes the inbox whenever its files, the formats or the community have changed."""
+
+    def __init__(self, community: Community) -> None:
+        self._source, self._jobs = community.source, community.jobs
+        self._processed: object = None
+
+    @asynccontextmanager
+    async def running(self, _: Litestar) -> AsyncIterator[None]:
+        """Watch while the server runs. Shutdown waits for an import that has begun."""
+        stop = asyncio.Event()
+        task = asyncio.create_task(self._watch(stop))
+        try:
+            yield
+        finally:
+            stop.set()
+            await task
+
+    async def _watch(self, stop: asyncio.Event) -> None:
+        while self._jobs.can_write and not stop.is_set():
+            try:
+                await self.poll(time.time())
+                await self.bill_final_days()
+            except GridpactError as error:  # such as another command's lock; the next poll retries
+                _log.warning("inbox not processed", reason=str(error))
+            except Exception:  # noqa: BLE001 - a bug is logged, and must not end the watching
+                _log.exception("inbox not processed")
+            with suppress(TimeoutError):
+                await asyncio.wait_for(stop.wait(), POLL_S)
+
+    async def bill_final_days(self) -> None:
+        """Bill a market's newly final days, so that members see them without an import."""
+        if self._jobs.running is None and list_unbilled_days(
+            (await sync_to_thread(self._source.read)).office
+        ):
+            await sync_to_thread(
+                self._jobs.run_now,
+                lambda office, key: office.write(plan_day_billing(office), key),
+            )
+
+    async def poll(self, now_s: float) -> None:
+        """Process the inbox, unless nothing has changed since the last pass."""
+        folder = self._source.folder
+        files = {
+            path: state for path, state in scan_inbox(folder).items() if is_complete(state, now_s)
+        }
+        if not files or self._jobs.running is not None:
+            return
+        snapshot = await sync_to_thread(self._source.read)
+        formats = {path: path.stat().st_mtime_ns for path in list_format_files(folder).values()}
+        today = clock.today(snapshot.office, now_s)
+        inputs = files, formats, snapshot.marks, today, list_held(folder)
+        if inputs != self._processed:
+            await sync_to_thread(
+                self._jobs.run_now, lambda office, key: process_inbox(office, lambda: key, now_s)
+            )
+            self._processed = inputs
