@@ -9,6 +9,8 @@ import re
 import struct
 from base64 import b64decode
 from contextlib import suppress
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import NoReturn, cast
 from xml.parsers import expat
 
@@ -49,12 +51,15 @@ def convert_logo(data: bytes) -> bytes:
         _check_pixels(data)
     else:
         _check_svg(data)
-    files = {"main.typ": _PAGE, "logo": data}
-    try:
-        compiler = typst.Compiler(cast("bytes", files), font_paths=load_fonts())
-        png = cast("bytes", compiler.compile(format="png", ppi=PIXELS_PER_INCH))
-    except typst.TypstError:
-        _reject(_UNREADABLE)
+    # The folder is the compiler's root, so it can read no other file.
+    with TemporaryDirectory() as folder:
+        Path(folder, "logo").write_bytes(data)
+        Path(folder, "main.typ").write_bytes(_PAGE)
+        try:
+            compiler = typst.Compiler(Path(folder, "main.typ"), font_paths=load_fonts())
+            png = cast("bytes", compiler.compile(format="png", ppi=PIXELS_PER_INCH))
+        except typst.TypstError:
+            _reject(_UNREADABLE)
     if min(_read_size(png)) < PIXELS_PER_INCH // 25:
         _reject(Message("The logo would be less than 1 mm wide or high. Crop it."))
     return png
@@ -84,7 +89,7 @@ def _read_size(data: bytes) -> tuple[int, int]:
             if marker in _JPEG_FRAMES:
                 return width, height
             position += 1 if marker == 0xFF else 2 + length
-    _reject(_UNREADABLE)
+    raise InputError([Problem("logo", _UNREADABLE)])
 
 
 def _check_svg(data: bytes) -> None:

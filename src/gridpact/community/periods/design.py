@@ -103,8 +103,9 @@ def build_sample(office: Office, design: Design, today: date) -> Document:
         due=today + timedelta(settings.due_days),
         first_day=first_day,
         last_day=last_day,
-        seller=replace(community, iban="", bic="", creditor_id=""),
-        buyer=Party(id="", name=translator.gettext("Sample member"), country=settings.country),
+        # A mistake in these settings is reported when billing, and must not hide the sample.
+        seller=replace(community, iban="", bic="", creditor_id="", vat_id=""),
+        buyer=Party(id="0", name=translator.gettext("Sample member"), country=settings.country),
         lines=(line,),
         notes=tuple(settings.notes),
         reference="",

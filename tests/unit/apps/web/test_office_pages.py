@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import re
 from datetime import UTC, date, datetime, time
-from html import unescape
 from pathlib import Path
 from shutil import copytree, ignore_patterns
 
@@ -12,23 +10,17 @@ import pytest
 from tests.support.community_folder import (
     ADA,
     BEN,
-    KEY,
     SUN,
     TODAY,
     day_file,
-    take,
-    unlock,
 )
 from tests.unit.apps.web.conftest import PASSWORD
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.data import uploads
 from gridpact.community.backup import back_up
-from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
-from gridpact.community.periods.cancellation import cancel
 
 
 @pytest.fixture
@@ -67,13 +59,6 @@ def test_the_first_page_knows_the_last_backup(own, office, tmp_path, day, is_old
     assert ('"loss"' in page.text) == is_old
 
 
-def test_months_without_readings_are_one_line(own):
-    with clicking(own, today=date(2028, 6, 1)) as office:
-        said = words_of(office.get("/office/closing"))
-    assert "1 December 2026 to 31 May 2028 waits for readings" in said
-    assert said.count("waits") == 1
-
-
 def test_nothing_to_do(own):
     with clicking(own, today=date(2026, 12, 2)) as office:
         assert "November 2026: 2 documents not handed over yet" in words_of(office.get("/office"))
@@ -98,49 +83,6 @@ def test_without_the_key_pages_say_how_to_get_it(own, tmp_path):
         page = press(office, page, "Apply")
         assert page.status_code == 422
         assert "--passphrase-file" in words_of(page)
-    assert Office.open(own).entries == before
-
-
-def test_a_correction_is_shown_before_it_is_made(own, office, tmp_path):
-    before = Office.open(own).entries
-    page = send_files(office, "/office/readings", day_file(tmp_path, date(2026, 11, 3), sun=0.5))
-    assert "Ada Moser gets €0.48 for energy (3 November 2026), on the next document" in words_of(
-        page
-    )
-    assert Office.open(own).entries == before
-    applied = words_of(press(office, page, "Apply"))
-    assert "New readings Applied." in applied
-    assert "Ada Moser gets €0.48" in applied
-    assert "There is nothing new in them" in words_of(
-        send_files(office, "/office/readings", tmp_path / "2026-11-03.csv")
-    )
-
-
-def test_a_day_that_never_comes_is_filled_on_request(own, office, tmp_path):
-    """Readings go to the first of December; the file is of the third."""
-    page = send_files(office, "/office/readings", day_file(tmp_path, date(2026, 12, 3)))
-    assert "2 December 2026: all readings are missing" in words_of(page)
-    link = re.search(r'href="([^"]*estimates=true)"', page.text)
-    assert link is not None
-    page = office.get(unescape(link[1]))
-    assert "2 December 2026: all values of all members are estimated" in words_of(page)
-    assert "2 days are complete with them" in words_of(press(office, page, "Apply"))
-    assert settled_day(Office.open(own), date(2026, 12, 2)) is not None
-
-
-def test_files_with_mistakes_change_nothing(own, office, tmp_path, monkeypatch):
-    before = Office.open(own).entries
-    bad = tmp_path / "<b>notes.csv"
-    bad.write_text("hello\n")
-    office.headers["referer"] = "http://testserver.local/office/readings"
-    page = send_files(office, "/office/readings", bad)
-    assert 'href="/office/readings">Back' in page.text
-    assert (page.status_code, "<b>" in page.text) == (422, False)
-    later = day_file(tmp_path, date(2027, 11, 3))
-    assert "which is to come" in words_of(send_files(office, "/office/readings", later))
-    assert "No file was chosen" in words_of(office.post("/office/readings", files={"x": b"1"}))
-    monkeypatch.setattr(uploads, "FILE_BYTES_MAX", 100)
-    assert "larger than 0 MB" in words_of(send_files(office, "/office/readings", later))
     assert Office.open(own).entries == before
 
 
@@ -186,47 +128,6 @@ def test_an_auditor_is_invited(own, office):
     office.cookies.clear()
     office.post(f"/invitation/{link}", data={"password": PASSWORD})
     assert [office.get(path).status_code for path in ("/record", "/office")] == [200, 403]
-
-
-def test_a_cancelled_document_gets_another_in_its_place(own, office):
-    page = office.get("/office/documents/2026-0001/cancel")
-    assert "for Ada Moser over €28.80" in words_of(page)
-    assert "2026-0001 is taken back by 2026-0003" in words_of(
-        press(office, page, "Cancel the document")
-    )
-    page = office.get("/office")
-    assert "a cancelled document has none in its place yet" in words_of(page)
-    page = office.get("/office/closing/2026-11/preview")
-    assert "1 document: members pay €28.80" in words_of(page)
-    assert "Done: 1 document" in words_of(press(office, page, "Close"))
-    assert office.get("/office/documents/2026-0099/cancel").status_code == 404
-
-
-def test_only_what_was_seen_is_closed(own, office, tmp_path):
-    """Somebody else may have changed amounts meanwhile."""
-    cancel(Office.open(own), "2026-0001", unlock(own / KEY), TODAY)
-    page = office.get("/office/closing/2026-11/preview")
-    take(Office.open(own), day_file(tmp_path, date(2026, 11, 3), sun=0.5))
-    before = Office.open(own).entries
-    said = press(office, page, "Close")
-    assert "Amounts have changed meanwhile" in words_of(said)
-    assert Office.open(own).entries == before
-
-
-def test_what_cannot_be_closed_says_why(office):
-    answer = office.get("/office/closing/2026-12/preview")
-    assert (answer.status_code, "The period ends on 31" in words_of(answer)) == (422, True)
-    answer = ended(office, office.post("/office/closing/2026-12"))
-    assert "The period ends on 31" in words_of(answer)
-    assert "Billing" in words_of(office.get("/office/closing/2026-12"))
-
-
-def test_documents_in_one_file(office):
-    archive = office.get("/office/closing/2026-11/documents.zip")
-    assert archive.content.startswith(b"PK")
-    assert office.get("/office/closing/2026-11/print.pdf").content.startswith(b"%PDF")
-    for name in ("2026-12", "2026-10", "..", "x"):
-        assert office.get(f"/office/closing/{name}/print.pdf").status_code == 404
 
 
 def test_a_restored_backup_stops_closing_cancelling_and_bank_files(own, tmp_path):

@@ -173,5 +173,5 @@ def test_the_web_office_waits_for_final_values(office):
         take(office, report)
         assert "November 2026 waits for final readings" in words_of(client.get("/office"))
         periods = client.get("/office/closing")
-        assert "set wait_for_final_values = false" in words_of(periods)
+        assert "turn off waiting for final values" in words_of(periods)
         assert "/2026-11/preview" not in periods.text

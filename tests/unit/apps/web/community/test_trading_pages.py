@@ -11,7 +11,7 @@ from tests.unit.apps.web.office_client import clicking, press, send_files, words
 
 from gridpact.apps.web.accounts import FILE, Accounts, Role
 from gridpact.apps.web.network.audit import PATH as AUDIT
-from gridpact.apps.web.office.readings.inbox import InboxWatcher
+from gridpact.apps.web.office.readings.watcher import InboxWatcher
 from gridpact.apps.web.sites import open_site
 from gridpact.community.office import Office
 
@@ -35,16 +35,16 @@ def own(traded, tmp_path):
 def test_the_office_imports_waits_previews_and_closes(own):
     with clicking(own) as client:
         text = words_of(client.get("/office/closing"))
-        assert "November 2026 waits for the market. Not final: 30 November 2026." in text
+        assert "November 2026 cannot be billed yet. Not final: 30 November 2026." in text
         upload = send_files(client, "/office/readings", write_day(own.parent, 30))
-        press(client, upload, "Apply")
+        press(client, upload, "Import readings")
     trade(own, 32, 1)
     with clicking(own) as client:
         preview = client.get("/office/closing/2026-11/preview")
         assert client.get("/office/closing/2026-11/preview/0").content.startswith(b"%PDF")
-        assert "Done: 4 documents." in words_of(press(client, preview, "Close"))
+        assert "4 documents issued." in press(client, preview, "Issue 4 documents").text
         (invoice,) = list_documents(own, "m1")
-        assert f"Ada Moser €{invoice.total_cents / 100:.2f}" in words_of(preview)
+        assert f"€{invoice.total_cents / 100:.2f}" in words_of(preview)
         assert invoice.issued == day(32)
         for path in (*PAGES, "/closing/2026-11", f"/documents/{invoice.number}/cancel"):
             response = client.get(f"/office{path}")

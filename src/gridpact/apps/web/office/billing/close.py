@@ -132,7 +132,7 @@ def _draft(office: Office, period: str, today: date, issue_date: date | None) ->
 
 
 def _hash_drafts(documents: Sequence[Document]) -> str:
-    """Return a digest of everything on the documents but the check code, which any block changes."""
+    """Return a digest of the documents without the check code, which every block changes."""
     return sha256(msgspec.json.encode([replace(item, check_code="") for item in documents])).hex()
 
 

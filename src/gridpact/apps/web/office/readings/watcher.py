@@ -47,10 +47,11 @@ class InboxWatcher:
             await task
 
     async def _watch(self, stop: asyncio.Event) -> None:
-        while self._jobs.can_write and not stop.is_set():
+        while not stop.is_set():
             try:
-                await self.poll(time.time())
-                await self.bill_final_days()
+                if self._jobs.can_write:  # The office may unlock the server at any time.
+                    await self.poll(time.time())
+                    await self.bill_final_days()
             except GridpactError as error:  # such as another command's lock; the next poll retries
                 _log.warning("inbox not processed", reason=str(error))
             except Exception:  # noqa: BLE001 - a bug is logged, and must not end the watching
@@ -79,7 +80,7 @@ class InboxWatcher:
         snapshot = await sync_to_thread(self._source.read)
         formats = {path: path.stat().st_mtime_ns for path in list_format_files(folder).values()}
         today = clock.today(snapshot.office, now_s)
-        inputs = files, formats, snapshot.marks, today, list_held(folder)
+        inputs = files, formats, snapshot.office_marks, today, list_held(folder)
         if inputs != self._processed:
             await sync_to_thread(
                 self._jobs.run_now, lambda office, key: process_inbox(office, lambda: key, now_s)

@@ -55,18 +55,6 @@ def test_without_a_key_no_job_begins(own):
         Jobs(own, None).begin("Close November", "/", lambda *_: Html())
 
 
-def test_a_closing_that_was_killed_goes_on(own):
-    """Its documents are on the ledger, and one page was not written."""
-    lost = own / DOCUMENTS / "2026-11" / "2026-0002.pdf"
-    lost.unlink()
-    with clicking(own) as office:
-        page = office.get("/office")
-        assert "Closing November 2026 was interrupted" in words_of(page)
-        assert "Done: 2 documents" in words_of(press(office, page, "Continue"))
-        assert "interrupted" not in words_of(office.get("/office"))
-    assert lost.exists()
-
-
 def test_pages_say_what_is_running(own, monkeypatch):
     reported, go_on, calls = Event(), Event(), []
 

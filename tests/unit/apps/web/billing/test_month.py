@@ -33,20 +33,21 @@ def test_a_month_by_clicks_is_the_same_as_by_commands(tmp_path):
     close(typed, "2026-11", unlock(typed.folder / KEY), TODAY)
     files = [day_file(tmp_path, FIRST + timedelta(days=n)) for n in range(DAYS)]
     with clicking(clicked.folder) as office:
-        assert "There are no readings yet" in words_of(office.get("/office"))
+        assert "There are no readings yet" in words_of(office.get("/office/closing"))
+        assert "No readings in this month" in words_of(office.get("/office/readings"))
         page = send_files(office, "/office/readings", *files)
-        assert "New readings for 30 days: November 2026" in words_of(page)
+        assert "Days that become complete 30 November 2026" in words_of(page)
         assert "Fill gaps" not in words_of(page)
         assert not clicked.open_days()
-        press(office, page, "Apply")
-        page = office.get("/office")
-        assert "November 2026 is complete and can be closed" in words_of(page)
+        press(office, page, "Import readings")
+        assert "November 2026 is ready to bill" in words_of(office.get("/office/closing"))
         page = office.get("/office/closing/2026-11/preview")
-        assert "2 documents: members pay €28.80 and get €24.00" in words_of(page)
+        assert "Members pay €28.80 1 invoice · 240 kWh Members receive €24.00" in words_of(page)
+        assert "Total of 2 documents \N{EN DASH} €4.80" in words_of(page)
         assert office.get("/office/closing/2026-11/preview/1").content.startswith(b"%PDF")
         assert office.get("/office/closing/2026-11/preview/2").status_code == 404
         assert not (clicked.folder / DOCUMENTS).exists()
-        assert "Done: 2 documents" in words_of(press(office, page, "Close"))
+        assert "2 documents issued." in press(office, page, "Issue 2 documents").text
         assert office.get("/documents/2026-0002.pdf").content.startswith(b"%PDF")
     clicked.read()
     for member in ("m1", "m2"):
@@ -56,5 +57,5 @@ def test_a_month_by_clicks_is_the_same_as_by_commands(tmp_path):
 
 def documents(office: Office) -> list[Document]:
     """Return November's, without the code, which depends on the time of blocks."""
-    papers = read_bills(office, "2026-11")
-    return [replace(paper, check_code="") for one in papers for paper in one.documents]
+    bills = read_bills(office, "2026-11")
+    return [replace(document, check_code="") for item in bills for document in item.documents]
