@@ -240,6 +240,15 @@ class Accounts:
         """Return the account of a valid read-only token, or None."""
         return self._holder(token, "household", 0)
 
+    def list_activated(self) -> set[int]:
+        """Return the ids of the accounts whose invitation has been accepted."""
+        return {row[0] for row in self._all("SELECT id FROM accounts WHERE password != x''", ())}
+
+    def remove(self, account: Account) -> None:
+        """Delete an account with its sessions and passkeys."""
+        with self._lock, self._db:
+            self._db.execute("DELETE FROM accounts WHERE id = ?", (account.id,))
+
     def remove_member(self, member: str) -> None:
         """Delete a member's accounts with their sessions."""
         with self._lock, self._db:

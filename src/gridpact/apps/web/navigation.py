@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.request_context import RequestContext
+from gridpact.community.membership.applications import is_accepting
 from gridpact.core.text.translation import Message
 
 
@@ -46,7 +47,8 @@ def list_links(context: RequestContext) -> list[Link]:
         return [*_OFFICE, home, _NETWORK, _SETTINGS]
     if context.role is not None:
         return [home, _NETWORK, _AUDIT]
-    return [home, _NETWORK, _JOIN] if has_office else [home, _NETWORK]
+    is_open = has_office and is_accepting(folder.path)
+    return [home, _NETWORK, _JOIN] if is_open else [home, _NETWORK]
 
 
 def find_current(links: list[Link], path: str) -> str:

@@ -57,6 +57,7 @@ class Site:
     tries: Tries = field(default_factory=Tries)
     reset_tries: Tries = field(default_factory=Tries)
     """Requests for a password reset, which must not use up the attempts to sign in."""
+    application_tries: Tries = field(default_factory=Tries)
     challenges: Challenges = field(default_factory=Challenges)
     toasts: ToastStore = field(default_factory=ToastStore)
     setup: SetupProgress = field(default_factory=SetupProgress)

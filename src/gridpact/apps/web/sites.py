@@ -7,6 +7,7 @@ from pathlib import Path
 
 from gridpact.apps.web.accounts import FILE, Accounts
 from gridpact.apps.web.api.routes import build_api_parts
+from gridpact.apps.web.applications import APPLYING
 from gridpact.apps.web.auth import SIGNING_IN
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.data.device_store import FILE as DEVICES
@@ -87,6 +88,7 @@ def build_site(
             *build_api_parts(folder),
             *build_demo_parts(folder),
             *([] if folder.community is None else [LAST_STEPS]),
+            APPLYING,
             SIGNING_IN,
             PASSKEYS,
             PASSWORD_RESET,

@@ -96,7 +96,7 @@ def approve_application(office: Office, number: int, fields: Fields, key: Signin
         raise InputError([Problem("", Message("This application no longer exists."))])
     if application.is_approved:
         return application.member_id
-    person, _, update = plan_approval(office, application, fields)
+    person, update = plan_approval(office, application, fields)
     # The link comes first, so that a second attempt continues this member instead of adding one.
     link_member(office.folder, number, person, is_approved=False)
     apply_update(office, update, key)

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from datetime import date
 from typing import NamedTuple
+
+import msgspec
 
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.field_reader import read_fields
 from gridpact.community.membership.fields import Fields, read_sites
 from gridpact.community.membership.registration import Update, identify_entries, plan_update
-from gridpact.community.membership.sites import Site
 from gridpact.community.membership.table import TableEntry
 from gridpact.community.membership.types import Member, Person, key_of, normalize_number
 from gridpact.community.office import Office
@@ -21,7 +24,6 @@ class Edit(NamedTuple):
 
     person: Person
     """The member after the change."""
-    site: Site
     update: Update
 
 
@@ -44,10 +46,7 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
         _require_new(entry.member, others)
     _require_free_number(entry.member, others)
     _require_bus(office, entry)
-    sites = read_sites(office, members)
-    entries = [
-        TableEntry(person.member, 0, person.member.name, sites[person.id]) for person in members
-    ]
+    entries = _list_entries(office, members)
     position = ids.index(member_id) if member_id else len(ids)
     entries[position : position + 1] = [entry._replace(place="id")]
     people = identify_entries(office, known, entries)
@@ -65,7 +64,39 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
             if not isinstance(remark, str) or person.member.name in remark
         ],
     )
-    return Edit(person, entry.site, update)
+    return Edit(person, update)
+
+
+def plan_refresh(office: Office) -> Update:
+    """Plan the update that applies the stored members again, as changed settings require."""
+    known = read_people(office.folder)
+    entries = _list_entries(office, [person for person in known if not person.is_forgotten])
+    return plan_update(office, known, identify_entries(office, known, entries), entries)
+
+
+def end_membership(person: Person, last_day: date) -> Person:
+    """Return a member whose metering points end by a day. Those that never started are refused."""
+    member = person.member
+    started = tuple(
+        replace(holding, last_day=min(holding.last_day, last_day))
+        for holding in member.holdings
+        if holding.first_day <= last_day
+    )
+    refused = tuple(
+        replace(holding, state="refused")
+        for holding in member.points
+        if holding.first_day > last_day or not holding.takes_part
+    )
+    return msgspec.structs.replace(
+        person, member=replace(member, holdings=started, outside=refused)
+    )
+
+
+def _list_entries(office: Office, members: list[Person]) -> list[TableEntry]:
+    sites = read_sites(office, members)
+    return [
+        TableEntry(person.member, 0, person.member.name, sites[person.id]) for person in members
+    ]
 
 
 def _require_new(member: Member, others: list[Member]) -> None:

@@ -98,8 +98,8 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
         if slot.phase < Phase.FINAL and active_meters(view, person.id, slot)
     ]:
         yield Message(
-            "The member takes part on {day}, which is not final yet. Enter its last day in the "
-            "member table, and wait until that day has been invoiced.",
+            "The member takes part on {day}, which is not final yet. End the membership, "
+            "and wait until that day has been invoiced.",
             day=date.fromisoformat(max(open_days)),
         )
     prefixes = tuple(
@@ -108,8 +108,8 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
     if days := [key.split("/")[3] for key in office.entries if key.startswith(prefixes)]:
         last_day = date.fromisoformat(max(days))
         yield Message(
-            "The energy of {day} can still be corrected. On or after {end}, run "
-            "`gridpact community close` for any period, and then this command again.",
+            "The energy of {day} can still be corrected. On or after {end}, close any billing "
+            "period, and then erase the member.",
             day=last_day,
             end=last_day + timedelta(days=office.settings.correction_days + 1),
         )
@@ -126,6 +126,6 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
     elif account is not None and account.available_nano:
         yield Message(
             "The member's account has a balance of {amount}. Book the payment first, or write off "
-            "a small rest with `gridpact community pay --write-off`.",
+            "a small remainder.",
             amount=Money(account.available_nano, office.settings.currency),
         )

@@ -6,7 +6,10 @@ the ledger names is lost. Whatever the ledger lacks after an interruption is wri
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, cast
+
+from nacl.bindings import crypto_core_ed25519_is_valid_point
 
 from gridpact.community.membership.directory import (
     person_named,
@@ -45,6 +48,14 @@ if TYPE_CHECKING:
     from gridpact.community.membership.types import Person
     from gridpact.community.office import Office
     from gridpact.node.signer.keyfile import SigningKey
+
+
+def parse_public_key(text: str) -> bytes | None:
+    """Read an Ed25519 public key from its 64 hexadecimal digits."""
+    if not re.fullmatch(r"[0-9a-fA-F]{64}", text):
+        return None
+    key = bytes.fromhex(text)
+    return key if crypto_core_ed25519_is_valid_point(key) else None
 
 
 def holds_own_key(office: Office, person: Person) -> bool:

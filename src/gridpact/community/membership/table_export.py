@@ -112,6 +112,7 @@ def write_csv(rows: Rows, translator: Translator) -> bytes:
 def write_workbook(rows: Rows, settings: Settings, translator: Translator) -> bytes:
     """Return the table as an XLSX file, with a second sheet that explains its columns."""
     from xlsxwriter import Workbook
+    from xlsxwriter.utility import xl_col_to_name
 
     content, choices = io.BytesIO(), _list_choices(settings, translator)
     with Workbook(content, {"in_memory": True}) as book:
@@ -132,7 +133,8 @@ def write_workbook(rows: Rows, settings: Settings, translator: Translator) -> by
             hint = translator.render(HINTS.get(key, ""))
             if key in choices:
                 hint = translator.gettext("One of: {values}", values=", ".join(choices[key]))
-            guide.write_string(column + 1, 0, cells[0])
+            # With the bare name "Name", the reader could take this sheet for the table.
+            guide.write_string(column + 1, 0, f"{xl_col_to_name(column)}: {cells[0]}")
             guide.write_string(column + 1, 1, hint)
     return content.getvalue()
 

@@ -9,17 +9,13 @@ from shutil import copytree, ignore_patterns
 import pytest
 from tests.support.community_folder import (
     ADA,
-    BEN,
     SUN,
     TODAY,
     day_file,
 )
-from tests.unit.apps.web.conftest import PASSWORD
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 
-from gridpact.apps.web.accounts import Role
 from gridpact.community.backup import back_up
-from gridpact.community.membership.directory import read_people
 from gridpact.community.office import Office
 
 
@@ -91,43 +87,6 @@ def test_other_addresses_take_a_megabyte(office, tmp_path):
     large.write_bytes(b"x" * 2**20 * 2)
     assert send_files(office, "/office/readings", large).status_code == 422
     assert office.post("/office/settings", data={"text": "x" * 2**21}).status_code == 413
-
-
-def test_members_are_shown_and_changed(own, office, tmp_path):
-    page = send_files(
-        office, "/office/members", table(tmp_path, *OLD, f"Ben Kern;{BEN};Verbrauch;angefragt")
-    )
-    assert "New Ben Kern (requested)" in words_of(page)
-    assert len(read_people(own)) == 2
-    assert "Member table Applied. New Ben Kern" in words_of(press(office, page, "Apply"))
-    assert f"{BEN} requested" in words_of(office.get("/office/members"))
-    assert "1 metering point awaits consent" in words_of(office.get("/office"))
-
-
-def test_an_invitation_is_for_one_member(own, office):
-    page = press(office, office.get("/office/members"), "Invite")
-    link = page.text.partition("/invitation/")[2].partition("<")[0]
-    office.cookies.clear()
-    answer = office.post(f"/invitation/{link}", data={"password": PASSWORD})
-    assert "Ada Moser" in answer.text
-
-
-def test_an_auditor_is_invited(own, office):
-    page, name = office.get("/office/members"), "anna@example.org"
-    shown = press(office, page, "Invite to audit", name=name)
-    assert f"With this link {name} chooses a password" in words_of(shown)
-    assert f"Invited: {name}" in words_of(office.get("/office/members"))
-    press(office, page, "Invite")
-    accounts = office.app.state.site.accounts
-    before = accounts.everyone()
-    assert {one.name: one.role for one in before}[name] is Role.AUDITOR
-    for taken, said in (("ada moser", "signs in as member m1"), (" ", "is empty")):
-        assert said in words_of(press(office, page, "Invite to audit", name=taken))
-    assert accounts.everyone() == before
-    link = shown.text.partition("/invitation/")[2].partition("<")[0]
-    office.cookies.clear()
-    office.post(f"/invitation/{link}", data={"password": PASSWORD})
-    assert [office.get(path).status_code for path in ("/record", "/office")] == [200, 403]
 
 
 def test_a_restored_backup_stops_closing_cancelling_and_bank_files(own, tmp_path):

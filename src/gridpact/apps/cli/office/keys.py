@@ -18,8 +18,6 @@ from gridpact.apps.cli.office.commands import (
 )
 from gridpact.core.errors import InputError, Problem
 
-KEY_BYTES = 32
-
 
 def key(
     command: typer.Context,
@@ -111,8 +109,7 @@ def approve(
 
 def _read_key(text: str, where: str) -> bytes:
     """Read a public key from its hexadecimal digits, or from the file that has the key."""
-    from nacl.bindings import crypto_core_ed25519_is_valid_point
-
+    from gridpact.community.membership.keys import parse_public_key
     from gridpact.node.signer.keyfile import public_key
 
     hint = Problem(where, "give 64 hexadecimal digits, or the file that has the key")
@@ -123,6 +120,6 @@ def _read_key(text: str, where: str) -> bytes:
             key_bytes = public_key(Path(text))
         except InputError as error:
             raise InputError([*error.problems, hint]) from error
-    if len(key_bytes) != KEY_BYTES or not crypto_core_ed25519_is_valid_point(key_bytes):
+    if parse_public_key(key_bytes.hex()) is None:
         raise InputError([Problem(text, "is not an Ed25519 public key"), hint])
     return key_bytes

@@ -10,6 +10,8 @@ from litestar.handlers import HTTPRouteHandler
 from litestar.params import FromQuery
 
 from gridpact.apps.web.data.history.types import Totals, sum_by_month
+from gridpact.apps.web.office.members.listing import list_tabs
+from gridpact.apps.web.office.members.rows import list_rows
 from gridpact.apps.web.office.payments.finances import get_finances
 from gridpact.apps.web.office.readings.calendar import build_month
 from gridpact.apps.web.office.reports.money import list_months, plot_money, summarize_bank_account
@@ -18,6 +20,7 @@ from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.books.cash_flow import shift_month
 
+_MEMBER_ROWS = 7
 _URGENCY = {"bad": 0, "ok": 1, "wait": 2}
 
 
@@ -38,6 +41,7 @@ def build_overview_route(board: TaskBoard) -> HTTPRouteHandler:
         finances = get_finances(request)
         sections = board.list_tasks(context.site.now_s()).values()
         shown_months = (first, last + timedelta(1)) if last < today else (previous, first)
+        member_rows = list_rows(context, first, last)
         return render(
             request,
             "office/overview.html",
@@ -47,6 +51,8 @@ def build_overview_route(board: TaskBoard) -> HTTPRouteHandler:
             totals=totals.get(first, Totals()),
             previous=totals.get(previous, Totals()),
             member_count=len(snapshot.members),
+            member_rows=member_rows[:_MEMBER_ROWS],
+            member_tabs=list_tabs(member_rows, {"month": f"{first:%Y-%m}"}),
             debts=[amount.due.cents for amount in finances.open_amounts if amount.due.cents > 0],
             tasks=sorted(
                 (task for tasks in sections for task in tasks), key=lambda task: _URGENCY[task.tone]

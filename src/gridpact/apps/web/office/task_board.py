@@ -11,6 +11,7 @@ from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.office.billing import tasks as billing
+from gridpact.apps.web.office.members import tasks as members
 from gridpact.apps.web.office.payments import tasks as payments
 from gridpact.apps.web.office.readings import tasks as readings
 from gridpact.apps.web.office.settings import tasks as settings
@@ -28,6 +29,7 @@ _SLOW_SOURCES: dict[str, _Source] = {
 }
 """Sections whose tasks require a pass over all open days."""
 _QUICK_SOURCES: dict[str, _Source] = {
+    "/office/members": members.list_tasks,
     "/office/payments": payments.list_tasks,
     "/office/settings": settings.list_tasks,
 }

@@ -3,11 +3,23 @@
 from __future__ import annotations
 
 from gridpact.apps.web.data.community import Community
-from gridpact.apps.web.office.members.invitations import invitation_pages
-from gridpact.apps.web.office.members.table_upload import member_table_pages
+from gridpact.apps.web.office.members import (
+    access,
+    applications,
+    editing,
+    instructions,
+    keys,
+    personal_data,
+    table_upload,
+)
+from gridpact.apps.web.office.members.details import show_member
+from gridpact.apps.web.office.members.listing import list_members
 from gridpact.apps.web.site import Part
 
+_MODULES = (access, applications, editing, instructions, keys, personal_data, table_upload)
 
-def build_part(community: Community) -> Part:
+
+def build_part(_: Community) -> Part:
     """Return the section's routes, relative to `/office`."""
-    return Part([*invitation_pages(community), *member_table_pages(community)])
+    handlers = (handler for module in _MODULES for handler in module.HANDLERS)
+    return Part([list_members, show_member, *handlers])

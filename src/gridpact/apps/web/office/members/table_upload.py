@@ -1,175 +1,123 @@
-"""Pages for listing members with their metering points and importing the member table."""
+"""Pages that export the member table, and import it after a preview."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Sequence
+from typing import Any
 
-from litestar import Request, Response, get, post
-from litestar.concurrency import sync_to_thread
+from litestar import Response, get, post
 from litestar.params import FromPath
 from litestar.response import Redirect
 
+from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.data.uploads import REQUEST_BYTES_MAX
-from gridpact.apps.web.layout import page
-from gridpact.apps.web.office.components import (
-    bullets,
-    button,
-    file_form,
-    reasons,
-    render_messages,
-    way_back,
-)
-from gridpact.apps.web.office.context import today_of
-from gridpact.apps.web.office.members.invitations import PATH, auditors
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.members.lookup import PATH
+from gridpact.apps.web.office.members.preview import build_preview, compute_version
 from gridpact.apps.web.office.progress import to_job
-from gridpact.apps.web.office.readings.changes import render_corrections
-from gridpact.apps.web.request_context import get_context
+from gridpact.apps.web.rendering import download, render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.registration import apply_update, update_of
-from gridpact.core.errors import Problem
-from gridpact.core.text.markup import Html, joined, tag
+from gridpact.community.membership.table_export import tabulate_members, write_csv, write_workbook
+from gridpact.community.membership.types import Person
+from gridpact.community.office import Office
+from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
-from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
+from gridpact.node.signer.keyfile import SigningKey
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from datetime import date
-
-    from litestar.handlers import HTTPRouteHandler
-
-    from gridpact.apps.web.accounts import Account
-    from gridpact.apps.web.data.community import Community
-    from gridpact.apps.web.words import Words
-    from gridpact.community.membership.registration import Update
-    from gridpact.community.membership.types import Holding, Person
-    from gridpact.community.office import Office
-    from gridpact.node.signer.keyfile import SigningKey
+_XLSX = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 
 
-def member_table_pages(community: Community) -> list[HTTPRouteHandler]:
-    """Create the routes for the member list and the member table import."""
-    source, uploads = community.source, community.uploads
+@get("/members/table", sync_to_thread=True)
+def show_upload(request: WebRequest) -> Response[Any]:
+    """Offer the upload, the export and the template."""
+    return render(request, "office/members/table.html", form=Form())
 
-    @get("/members")
-    async def show_members(request: Request[Any, Any, Any]) -> Response[Any]:
-        """Show the members and the upload form for the member table."""
-        context, snapshot = get_context(request), await sync_to_thread(source.read)
-        words = context.words
-        accounts = {entry.member: entry for entry in context.site.accounts.everyone()}
-        today = today_of(context, snapshot)
-        rows = (
-            _render_row(words, entry, accounts.get(entry.id), today) for entry in snapshot.members
-        )
-        return page(
-            context,
-            words("office.members.title"),
-            tag("ul", *rows, class_="people")
-            if snapshot.members
-            else tag("p", words("office.members.none")),
-            tag("h2", words("office.members.change")),
-            file_form(words("office.members.file"), PATH, words("office.check"), several=False),
-            tag("p", words("office.members.note"), class_="note"),
-            auditors(context),
-        )
 
-    @post("/members", request_max_body_size=REQUEST_BYTES_MAX)
-    async def send_table(request: Request[Any, Any, Any]) -> Redirect:
-        """Store an uploaded member table and redirect to its preview."""
-        return Redirect(f"{PATH}/table/{await uploads.receive(request)}", status_code=303)
+@post("/members", request_max_body_size=REQUEST_BYTES_MAX)
+async def receive_table(request: WebRequest) -> Redirect:
+    """Store an uploaded member table and redirect to its preview."""
+    key = await get_context(request).community.uploads.receive(request)
+    return Redirect(f"{PATH}/table/{key}", status_code=303)
 
-    @get("/members/table/{key:str}")
-    async def preview_table(request: Request[Any, Any, Any], key: FromPath[str]) -> Response[Any]:
-        """Preview the changes that a member table would make."""
-        context, snapshot = get_context(request), await sync_to_thread(source.read)
-        words, (path, *_) = context.words, uploads.paths(key)
-        update = await sync_to_thread(update_of, snapshot.office, path)
-        changes = update.joined or update.changed or update.tasks
-        return page(
-            context,
-            words("office.preview"),
-            _render_update(words, update),
-            button(words("office.apply"), f"{PATH}/table/{key}") if changes else Html(),
-            render_messages(words, "office.remarks", update.remarks),
-            way_back(words("office.others"), PATH),
-        )
 
-    @post("/members/table/{key:str}")
-    async def apply_table(request: Request[Any, Any, Any], key: FromPath[str]) -> Redirect:
-        """Read a member table into the ledger."""
-        words, (path, *_) = get_context(request).words, uploads.paths(key)
+@get("/members/table/{key:str}", sync_to_thread=True)
+def preview_table(request: WebRequest, key: FromPath[str]) -> Response[Any]:
+    """Show every change that a member table would make."""
+    community = get_context(request).community
+    snapshot, (path, *_) = community.read(), community.uploads.paths(key)
+    version = compute_version(snapshot.office, snapshot.people.values())
+    try:
+        preview = build_preview(snapshot.office, update_of(snapshot.office, path))
+    except InputError as error:
+        form = Form(problems=list(error.problems))
+        return render(request, "office/members/table.html", status=422, form=form)
+    template = "office/members/table_preview.html"
+    return render(request, template, preview=preview, file=path.name, key=key, version=version)
 
-        def work(office: Office, own: SigningKey, _: Callable[[int, int], None]) -> Html:
-            update = update_of(office, path)
-            apply_update(office, update, own)
-            uploads.remove(key)
-            done = (
-                tag("p", words("office.applied"))
-                if update.joined or update.changed or update.tasks
-                else Html()
+
+@post("/members/table/{key:str}", sync_to_thread=True)
+def apply_table(request: WebRequest, key: FromPath[str]) -> Redirect:
+    """Read a member table into the office's records and the ledger."""
+    community, version = get_context(request).community, get_form(request).values.get("version")
+    path, *_ = community.uploads.paths(key)
+
+    def work(office: Office, office_key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
+        if version and version != compute_version(office, read_people(office.folder)):
+            text = Message(
+                "Members were changed after the preview, and the table could undo that. "
+                "Check the preview again."
             )
-            return joined(done, _render_update(words, update))
-
-        community.jobs.begin(words("office.members.applying"), PATH, work)
-        return to_job()
-
-    return [show_members, send_table, preview_table, apply_table]
-
-
-def _render_row(words: Words, person: Person, account: Account | None, today: date) -> Html:
-    points = [holding for holding in person.member.points if holding.last_day >= today]
-    former = [holding for holding in person.member.points if holding.last_day < today]
-    number = words.translator.gettext("Member number {number}", number=person.member.party.id)
-    key = "again" if account else "invite"
-    return tag(
-        "li",
-        tag("h2", person.member.name),
-        button(words(f"office.invitation.{key}"), f"{PATH}/{person.id}/invitation", quiet=True),
-        bullets([number, *(_render_point(words, holding) for holding in points)]),
-        tag(
-            "details",
-            tag("summary", words("office.members.former")),
-            bullets(_render_point(words, holding) for holding in former),
+            raise InputError([Problem("", text)])
+        update = update_of(office, path)
+        apply_update(office, update, office_key)
+        community.uploads.remove(key)
+        summary = Message(
+            "The member table was imported: {joined} new, {changed} changed.",
+            joined=len(update.joined),
+            changed=len(update.changed),
         )
-        if former
-        else Html(),
+        return JobResult(summary, path=PATH)
+
+    title = Message("Import {file}", file=path.name)
+    community.jobs.begin(title, f"{PATH}/table/{key}", work)
+    return to_job()
+
+
+@get("/members/export.csv", sync_to_thread=True)
+def export_csv(request: WebRequest) -> Response[bytes]:
+    """Send the member table as CSV."""
+    context = get_context(request)
+    snapshot, translator = context.community.read(), context.translator
+    data = write_csv(tabulate_members(snapshot.office, snapshot.members, translator), translator)
+    return download(data, f"{translator.gettext('Members')} {context.today}.csv", "text/csv")
+
+
+@get("/members/export.xlsx", sync_to_thread=True)
+def export_workbook(request: WebRequest) -> Response[bytes]:
+    """Send the member table as a workbook."""
+    context = get_context(request)
+    name = f"{context.translator.gettext('Members')} {context.today}"
+    return _send_workbook(request, context.community.read().members, name)
+
+
+@get("/members/template.xlsx", sync_to_thread=True)
+def export_template(request: WebRequest) -> Response[bytes]:
+    """Send an empty member table with explanations."""
+    return _send_workbook(request, [], get_context(request).translator.gettext("Member table"))
+
+
+def _send_workbook(request: WebRequest, people: Sequence[Person], name: str) -> Response[bytes]:
+    context = get_context(request)
+    office = context.community.read().office
+    rows = tabulate_members(office, people, context.translator)
+    return download(
+        write_workbook(rows, office.settings, context.translator), f"{name}.xlsx", _XLSX
     )
 
 
-def _render_point(words: Words, holding: Holding) -> Html:
-    """Render a metering point with its state and its start and end dates."""
-    writing, parts = words.writing, [words(f"office.state.{holding.state.replace(' ', '_')}")]
-    if holding.first_day > FIRST_DATE:
-        parts.append(words("office.members.from", writing.day(holding.first_day)))
-    if holding.last_day < LAST_DATE:
-        parts.append(words("office.members.to", writing.day(holding.last_day)))
-    return joined(tag("code", holding.point), " ", tag("span", ", ".join(parts)))
-
-
-def _render_update(words: Words, update: Update) -> Html:
-    """Render the changes that a member table makes."""
-    if not (update.joined or update.changed):
-        if not update.tasks:
-            return tag("p", words("office.members.nothing"))
-        text = Message(
-            "Settles {count} day again.", "Settles {count} days again.", count=update.settled_days
-        )
-        return joined(
-            tag("p", words.translator.render(text)), render_corrections(words, update.changes)
-        )
-    return joined(
-        *(
-            tag(
-                "section",
-                tag("h2", words(f"office.members.{key}")),
-                reasons(words, map(_split_change, lines)),
-            )
-            for key, lines in (("joined", update.joined), ("changed", update.changed))
-            if lines
-        ),
-        render_corrections(words, update.changes),
-    )
-
-
-def _split_change(text: str) -> Problem:
-    """Split a change description into the member's name and the change."""
-    name, _, what = text.partition("; ")
-    return Problem(name, what)
+HANDLERS = [
+    *(show_upload, receive_table, preview_table, apply_table),
+    *(export_csv, export_workbook, export_template),
+]

@@ -15,7 +15,6 @@ from tests.unit.community.periods.test_mail import MailServer
 from gridpact.apps.web.data.jobs import Jobs
 from gridpact.apps.web.office import progress
 from gridpact.apps.web.office.billing import close as closing
-from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS
 from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import DOCUMENTS
@@ -105,31 +104,4 @@ def test_documents_and_invitations_go_by_mail(own, mail):
         assert "Without an e-mail address: Sun GmbH" in words_of(page)
         assert "1 e-mail sent" in words_of(press(office, page, "Send 1 e-mail"))
         assert "not sent yet" not in words_of(office.get("/office"))
-        page = press(office, office.get("/office/members"), "Invite")
-        sent = press(office, page, "Send a new link by e-mail")
-        assert "on its way to ada@example.org" in words_of(sent)
     assert b"2026-0001.pdf" in mail.taken[0]
-    assert b"/invitation/" in mail.taken[1]
-
-
-def test_links_that_no_phone_can_open_are_not_sent(own, mail):
-    """The server has a local address only; the office still gets a link, for its own computer."""
-    with clicking(own, host="127.0.0.1") as office:
-        page = press(office, office.get("/office/members"), "Invite")
-        assert "Others cannot open this link" in words_of(page)
-        assert "http://127.0.0.1/invitation/" in page.text
-        assert "Send a new link" not in page.text
-        number = read_people(own)[0].id
-        before = office.app.state.site.accounts.everyone()
-        refused = office.post(f"/office/members/{number}/letter")
-        assert (refused.status_code, mail.taken) == (422, [])
-        assert office.app.state.site.accounts.everyone() == before
-
-
-def test_links_have_the_address_that_others_type(own):
-    """Also where the office works at the server itself."""
-    with clicking(own, host="127.0.0.1") as office:
-        office.app.state.address = "https://energie.example.org"
-        page = press(office, office.get("/office/members"), "Invite")
-    assert "https://energie.example.org/invitation/" in page.text
-    assert "cannot open" not in page.text

@@ -1,0 +1,133 @@
+"""The public form with which a household applies for membership."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from litestar import Response, Router, get, post
+
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.rate_limit import TooManyTriesError
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.site import Part
+from gridpact.community.membership.admission import compose_mandate
+from gridpact.community.membership.applications import is_accepting, store_application
+from gridpact.community.membership.field_reader import read_fields
+from gridpact.community.membership.types import key_of
+from gridpact.community.settings import Settings
+from gridpact.core.codec import sha256
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message
+
+_REQUIRED_KEYS = ("name", "street", "postcode", "town", "email")
+
+
+@get("/apply", sync_to_thread=True)
+def show_application_form(request: WebRequest) -> Response[Any]:
+    """Show the form, or say that the community takes no applications."""
+    return _render_form(request, Form({"payment": "debit"}))
+
+
+@post("/apply", sync_to_thread=True)
+def submit_application(request: WebRequest) -> Response[Any]:
+    """Store an application. It is not compared with the members, so it reveals none of them."""
+    context, form = get_context(request), get_form(request)
+    settings, folder = context.community.read().office.settings, context.folder.path
+    if not is_accepting(folder):
+        return _render_form(request, form)
+    consent = _read_consent(form, compose_mandate(settings, context.translator))
+    fields = _read_applicant(form, settings, context)
+    if not form.is_valid:
+        return _render_form(request, form, 422)
+    try:
+        address = request.client.host if request.client else ""
+        context.site.application_tries.begin(
+            fields["email"].casefold(), address, context.site.now_s()
+        )
+        store_application(folder, fields, consent, context.now)
+    except TooManyTriesError as error:
+        form.problems.append(
+            Message(
+                "Too many applications were sent from here. Try again in {count} minute.",
+                "Too many applications were sent from here. Try again in {count} minutes.",
+                count=-(-error.wait_s // 60),
+            )
+        )
+    except InputError as error:
+        form.add_problems(error)
+    return (
+        redirect(request, "/apply/received") if form.is_valid else _render_form(request, form, 429)
+    )
+
+
+@get("/apply/received", sync_to_thread=True)
+def confirm_application(request: WebRequest) -> Response[Any]:
+    """Tell an applicant what happens next."""
+    sender = get_context(request).community.read().office.settings.sender
+    return render(request, "applications/received.html", contact=sender.email)
+
+
+def _read_consent(form: Form, mandate: str) -> str:
+    """Return the mandate's text if the applicant pays by direct debit."""
+    if form.read_choice("payment", ("debit", "transfer")) != "debit":
+        return ""
+    if not mandate or form.values.get("wording") != _digest(mandate):
+        form.values["consent"] = ""
+        form.problems.append(Message("The terms of payment have changed. Please read them again."))
+    elif not form.read_flag("consent"):
+        form.reject("consent", Message("Agree to the mandate, or choose payment by transfer."))
+    return mandate
+
+
+def _read_applicant(form: Form, settings: Settings, context: RequestContext) -> dict[str, str]:
+    """Return the applicant as a member's fields, and record their errors in the form."""
+    fields = {key: form.read_text(key, required=True) for key in _REQUIRED_KEYS}
+    fields |= {key: form.read_text(key) for key in ("iban", "holder", "plant")}
+    directions: dict[str, tuple[str, str]] = {}
+    for direction in ("consumption", "generation"):
+        if point := form.read_text(direction, max_length=60):
+            directions[key_of(point)] = point, "both" if key_of(point) in directions else direction
+    if not directions:
+        form.reject("consumption", Message("Enter at least one metering point."))
+    if fields["plant"] and not form.values.get("generation", "").strip():
+        form.reject("generation", Message("Enter the metering point at which the plant feeds in."))
+    names = {key: key for key in fields} | {"point-0": "consumption"}
+    for index, (point, direction) in enumerate(directions.values()):
+        fields |= {f"point-{index}": point, f"direction-{index}": direction}
+        names[f"point-{index}"] = "generation" if direction == "generation" else "consumption"
+    signed = str(context.today) if form.values.get("payment") == "debit" else ""
+    try:
+        fields["iban"] = read_fields(settings, fields | {"signed": signed}).member.party.iban
+    except InputError as error:
+        form.add_problems(error, names)
+    return fields
+
+
+def _render_form(request: WebRequest, form: Form, status: int = 200) -> Response[str]:
+    context = get_context(request)
+    settings = context.community.read().office.settings
+    if not is_accepting(context.folder.path):
+        return render(
+            request, "applications/closed.html", status=404, contact=settings.sender.email
+        )
+    mandate = compose_mandate(settings, context.translator)
+    return render(
+        request,
+        "applications/form.html",
+        status=status,
+        form=form,
+        mandate=mandate,
+        wording=_digest(mandate),
+    )
+
+
+def _digest(mandate: str) -> str:
+    """Identify a wording, so that the recorded consent is to the text that was shown."""
+    return sha256(mandate.encode()).hex()
+
+
+# An application copies a router, but would wrap a bare handler in a thread again each time.
+APPLYING = Part(
+    [Router("/", route_handlers=[show_application_form, submit_application, confirm_application])]
+)

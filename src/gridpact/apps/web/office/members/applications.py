@@ -1,0 +1,133 @@
+"""Pages on which the office reviews, approves and rejects applications."""
+
+from __future__ import annotations
+
+from datetime import date, timedelta
+from typing import Any
+
+from litestar import Response, get, post
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.members.access import can_mail
+from gridpact.apps.web.office.members.lookup import PATH, find_member
+from gridpact.apps.web.office.members.member_form import MemberForm, render_form, submit_form
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.membership.admission import (
+    approve_application,
+    compose_mandate,
+    plan_approval,
+    propose_fields,
+    reject_application,
+)
+from gridpact.community.membership.applications import (
+    Application,
+    find_application,
+    is_accepting,
+    list_pending,
+    set_accepting,
+)
+from gridpact.community.membership.fields import Fields, count_points
+from gridpact.community.office import Office
+from gridpact.core.text.translation import Message
+from gridpact.node.signer.keyfile import SigningKey
+
+APPLICATIONS = f"{PATH}/applications"
+
+
+@get("/members/applications", sync_to_thread=True)
+def list_applications(request: WebRequest) -> Response[Any]:
+    """List the pending applications, with the switch of the form."""
+    context = get_context(request)
+    return render(
+        request,
+        "office/members/applications.html",
+        applications=list_pending(context.folder.path),
+        is_on=is_accepting(context.folder.path),
+        has_mandate=bool(
+            compose_mandate(context.community.read().office.settings, context.translator)
+        ),
+    )
+
+
+@post("/members/applications", sync_to_thread=True)
+def switch_form(request: WebRequest) -> Response[Any]:
+    """Switch the public application form on or off."""
+    context, is_on = get_context(request), get_form(request).read_flag("is_on")
+    context.community.jobs.require_key()
+    set_accepting(context.folder.path, is_on=is_on)
+    text = (
+        Message("The application form is on.") if is_on else Message("The application form is off.")
+    )
+    return redirect(request, APPLICATIONS, text)
+
+
+@get("/members/applications/{number:int}", sync_to_thread=True)
+def show_application(request: WebRequest, number: FromPath[int]) -> Response[Any]:
+    """Show an application for review; once it is approved, offer the invitation."""
+    context, application = get_context(request), _find_application(request, number)
+    if application.is_approved:
+        _, person = find_member(request, application.member_id)
+        return render(
+            request,
+            "office/members/approved.html",
+            application=application,
+            person=person,
+            can_mail=can_mail(context, person.member.party),
+        )
+    fields = {"country": context.site.country} | propose_fields(application)
+    for index in range(count_points(fields)):
+        fields[f"from-{index}"] = str(_find_next_month(context.today))
+    return render_form(request, _describe_review(application), Form(fields))
+
+
+@post("/members/applications/{number:int}", sync_to_thread=True)
+def approve(request: WebRequest, number: FromPath[int]) -> Response[Any]:
+    """Preview and register an applicant."""
+    application = _find_application(request, number)
+    if application.is_approved:
+        return redirect(request, f"{APPLICATIONS}/{number}")
+    return submit_form(request, _describe_review(application), get_form(request))
+
+
+@post("/members/applications/{number:int}/reject", sync_to_thread=True)
+def reject(request: WebRequest, number: FromPath[int]) -> Response[Any]:
+    """Delete an application."""
+    get_context(request).community.jobs.run_now(
+        lambda office, _: reject_application(office, number)
+    )
+    return redirect(request, APPLICATIONS, Message("The application was rejected and deleted."))
+
+
+def _find_application(request: WebRequest, number: int) -> Application:
+    if (application := find_application(get_context(request).folder.path, number)) is None:
+        raise NotFoundException
+    return application
+
+
+def _describe_review(application: Application) -> MemberForm:
+    path = f"{APPLICATIONS}/{application.number}"
+
+    def save(office: Office, fields: Fields, key: SigningKey) -> JobResult:
+        approve_application(office, application.number, fields, key)
+        return JobResult(Message("The application was approved."), path=path)
+
+    return MemberForm(
+        title=Message("Application of {name}", name=application.fields["name"]),
+        path=path,
+        back=APPLICATIONS,
+        button=Message("Approve"),
+        plan=lambda office, fields: plan_approval(office, application, fields),
+        save=save,
+        application=application,
+    )
+
+
+def _find_next_month(today: date) -> date:
+    return (today.replace(day=1) + timedelta(days=31)).replace(day=1)
+
+
+HANDLERS = [list_applications, switch_form, show_application, approve, reject]

@@ -1,0 +1,105 @@
+"""A member's page: data, metering points, mandate, energy, account and access."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import date
+from functools import partial
+from typing import Any
+
+from litestar import Response, get
+from litestar.params import FromPath
+
+from gridpact.apps.web.charts.plot import Plot, choose_ticks
+from gridpact.apps.web.data.history.types import Totals, add_totals, sum_by_month
+from gridpact.apps.web.office.members.access import can_mail
+from gridpact.apps.web.office.members.instructions import fill_instructions, has_agents
+from gridpact.apps.web.office.members.labels import describe_value
+from gridpact.apps.web.office.members.lookup import find_member
+from gridpact.apps.web.office.members.rows import read_standings
+from gridpact.apps.web.office.payments.finances import read_finances
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.books.labels import KINDS, STATES
+from gridpact.community.books.statements import compute_account_statements
+from gridpact.community.membership.applications import find_approved
+from gridpact.community.membership.fields import LABELS, format_details, format_point
+from gridpact.core.text.translation import Energy, Message, Translator
+from gridpact.core.units import WH_PER_KWH
+from gridpact.energy.tables.calendar import LAST_DATE
+
+_KINDS = KINDS | {"payment": Message("Payment received"), "payout": Message("Payout")}
+_TONES = {"paid": "ok", "overdue": "bad", "open": "wait", "under_way": "wait", "overpaid": "wait"}
+
+
+@get("/members/{member_id:str}", sync_to_thread=True)
+def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
+    """Show a member, with the energy and the account of one year."""
+    context, (snapshot, person) = get_context(request), find_member(request, member_id)
+    office, member, accounts = snapshot.office, person.member, context.site.accounts
+    standing = read_standings(snapshot, context.now)[member_id]
+    finances = read_finances(snapshot, context.today)
+    months = sum_by_month(context.folder.history.list_days(member_id, date.min, date.max))
+    invoices = [row for row in finances.invoices if row.member == member_id]
+    used_years = {day.year for day in (*months, *(row.day for row in invoices))}
+    years = sorted(used_years | {context.today.year})
+    chosen = {str(year): year for year in years}.get(request.query_params.get("year", ""))
+    year = chosen or max(used_years, default=context.today.year)
+    months = {month: totals for month, totals in sorted(months.items()) if month.year == year}
+    describe = partial(_describe_fields, currency=office.settings.currency)
+    return render(
+        request,
+        "office/members/details.html",
+        person=person,
+        standing=standing,
+        labels=LABELS,
+        details=describe(format_details(member, standing.site)),
+        points=[(holding, describe(format_point(member, holding))) for holding in member.points],
+        can_end=any(h.last_day == LAST_DATE and h.state != "refused" for h in member.points),
+        year=year,
+        years=years,
+        months=months,
+        total=add_totals(months.values()),
+        chart=_draw_months(context.translator, year, months) if months else None,
+        statement=compute_account_statements(finances.records, year).get(member_id),
+        kinds=_KINDS,
+        invoices=[
+            (row, STATES[row.state], _TONES.get(row.state, ""))
+            for row in reversed(invoices)
+            if row.day.year == year or row.open_cents
+        ],
+        application=find_approved(office.folder, member_id),
+        accounts=[account for account in accounts.everyone() if account.member == member_id],
+        activated=accounts.list_activated(),
+        can_mail=can_mail(context, member.party),
+        limits=describe(fill_instructions(office, person).values) if has_agents(office) else None,
+    )
+
+
+def _describe_fields(fields: Mapping[str, str], currency: str) -> dict[str, object]:
+    return {key: describe_value(key, text, currency) for key, text in fields.items()}
+
+
+def _draw_months(translator: Translator, year: int, months: Mapping[date, Totals]) -> Plot:
+    """Draw consumption upwards and feed-in downwards, each split into community and grid."""
+    total = add_totals(months.values())
+    low = -max(totals.export_wh for totals in months.values()) / WH_PER_KWH
+    high = max(totals.import_wh for totals in months.values()) / WH_PER_KWH
+    description = translator.gettext(
+        "Energy by month in {year}: {bought} bought from members and {sold} sold to them.",
+        year=str(year),
+        bought=Energy(total.bought_wh),
+        sold=Energy(total.sold_wh),
+    )
+    names = [(n, translator.format_month(date(year, n, 1), short=True)) for n in range(1, 13)]
+    plot = Plot(description, "kWh", (0.5, 12.5), choose_ticks(low, high), names, is_mirrored=True)
+    for month, totals in months.items():
+        parts = (
+            (totals.bought_wh, "f-community"),
+            (totals.grid_import_wh, "f-grid"),
+            (-totals.sold_wh, "f-solar"),
+            (-totals.grid_export_wh, "f-grid"),
+        )
+        stack = ((wh / WH_PER_KWH, style) for wh, style in parts)
+        plot.add_stack(month.month, stack, translator.format_month(month), width=0.6)
+    return plot

@@ -1,0 +1,129 @@
+"""Pages that add a member, edit one, and end a membership."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from litestar import Response, get, post
+from litestar.params import FromPath
+
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.members.lookup import PATH, find_member
+from gridpact.apps.web.office.members.member_form import MemberForm, render_form, submit_form
+from gridpact.apps.web.office.members.preview import build_preview, compute_version
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.editing import Edit, end_membership, plan_edit
+from gridpact.community.membership.fields import Fields, format_member, read_sites
+from gridpact.community.membership.registration import apply_update
+from gridpact.community.membership.types import Person
+from gridpact.community.office import Office
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.text.translation import Message
+from gridpact.node.signer.keyfile import SigningKey
+
+
+def _plan(office: Office, fields: Fields, member_id: str = "", version: str = "") -> Edit:
+    """Plan an edit, unless it would overwrite a change made since the form was opened."""
+    edit = plan_edit(office, fields, member_id)
+    if member_id:
+        stored = (person for person in read_people(office.folder) if person.id == member_id)
+        if (
+            compute_version(office, stored) != version
+            and build_preview(office, edit.update).changed
+        ):
+            text = Message(
+                "This member was changed after you opened the form. Open it again, and repeat "
+                "your change."
+            )
+            raise InputError([Problem("", text)])
+    return edit
+
+
+def _save(
+    office: Office, fields: Fields, key: SigningKey, member_id: str = "", version: str = ""
+) -> JobResult:
+    person, update = _plan(office, fields, member_id, version)
+    apply_update(office, update, key)
+    return JobResult(
+        Message("{name} was saved.", name=person.member.name), path=f"{PATH}/{person.id}"
+    )
+
+
+_ADDING = MemberForm(
+    Message("Add member"), f"{PATH}/new", PATH, Message("Add member"), _plan, _save
+)
+
+
+def _describe_editing(person: Person, form: Form) -> MemberForm:
+    member_id, version = person.id, form.values.get("version", "")
+    return MemberForm(
+        title=Message("Edit {name}", name=person.member.name),
+        path=f"{PATH}/{member_id}/edit",
+        back=f"{PATH}/{member_id}",
+        button=Message("Save changes"),
+        plan=partial(_plan, member_id=member_id, version=version),
+        save=partial(_save, member_id=member_id, version=version),
+        stored_points=len(person.member.points),
+    )
+
+
+def _fill_form(office: Office, person: Person, changed: Person) -> Form:
+    fields = format_member(changed.member, read_sites(office, [person])[person.id])
+    return Form(fields | {"version": compute_version(office, [person])})
+
+
+@get("/members/new", sync_to_thread=True)
+def show_new_member(request: WebRequest) -> Response[Any]:
+    """Show the empty form."""
+    return render_form(request, _ADDING, Form({"country": get_context(request).site.country}))
+
+
+@post("/members/new", sync_to_thread=True)
+def add_member(request: WebRequest) -> Response[Any]:
+    """Preview and register a new member."""
+    form = get_form(request)
+    # A job is skipped while one with the same title runs, so the title names the member.
+    title = Message("Add {name}", name=form.values.get("name", ""))
+    is_saving = form.values.get("step") == "confirm"
+    return submit_form(request, replace(_ADDING, title=title) if is_saving else _ADDING, form)
+
+
+@get("/members/{member_id:str}/edit", sync_to_thread=True)
+def show_editing(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
+    """Show the form with a member's data."""
+    snapshot, person = find_member(request, member_id)
+    form = _fill_form(snapshot.office, person, person)
+    return render_form(request, _describe_editing(person, form), form)
+
+
+@post("/members/{member_id:str}/edit", sync_to_thread=True)
+def edit_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
+    """Save a member, after a preview if the change affects the ledger or money."""
+    form, (_, person) = get_form(request), find_member(request, member_id)
+    return submit_form(request, _describe_editing(person, form), form)
+
+
+@get("/members/{member_id:str}/end", sync_to_thread=True)
+def show_ending(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
+    """Ask for a member's last day."""
+    _, person = find_member(request, member_id)
+    return render(request, "office/members/end.html", person=person, form=Form())
+
+
+@post("/members/{member_id:str}/end", sync_to_thread=True)
+def preview_ending(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
+    """Preview the edit that ends all of a member's metering points on one day."""
+    form, (snapshot, person) = get_form(request), find_member(request, member_id)
+    last_day = form.read_date("last_day", required=True)
+    if last_day is None:
+        return render(request, "office/members/end.html", status=422, person=person, form=form)
+    form = _fill_form(snapshot.office, person, end_membership(person, last_day))
+    return submit_form(request, _describe_editing(person, form), form)
+
+
+HANDLERS = [show_new_member, add_member, show_editing, edit_member, show_ending, preview_ending]

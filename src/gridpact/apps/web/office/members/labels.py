@@ -1,0 +1,62 @@
+"""Names of the values of a member's fields, as the pages show them."""
+
+from __future__ import annotations
+
+from datetime import date
+from decimal import Decimal
+
+from gridpact.apps.web.templating import get_price_unit
+from gridpact.core.text.translation import Message
+
+DIRECTIONS = {
+    "consumption": Message("Consumption"),
+    "generation": Message("Feed-in"),
+    "both": Message("Consumption and feed-in"),
+}
+STATES = {
+    "active": Message("Active"),
+    "requested": Message("Requested from the grid operator"),
+    "awaiting consent": Message("Awaiting consent"),
+    "refused": Message("Refused, or never took part"),
+    "left": Message("Left", context="membership"),
+}
+VAT_STATUSES = {
+    "private": Message("Private person"),
+    "small_business": Message("Small business, exempt from VAT"),
+    "standard": Message("Business, standard rate"),
+    "reverse_charge": Message("Business, reverse charge"),
+    "flat_rate_farmer": Message("Farmer, flat rate"),
+}
+TECHNOLOGIES = {
+    "pv-rooftop": Message("Solar, on a roof"),
+    "pv-utility": Message("Solar, on the ground"),
+    "wind-onshore": Message("Wind, onshore"),
+    "wind-offshore": Message("Wind, offshore"),
+    "hydro": Message("Hydropower"),
+    "biomass": Message("Biomass"),
+    "geothermal": Message("Geothermal"),
+}
+_CHOICES = {
+    "direction": DIRECTIONS,
+    "state": STATES,
+    "vat": VAT_STATUSES,
+    "technology": TECHNOLOGIES,
+}
+Value = str | date | Message
+
+
+def describe_value(key: str, text: str, currency: str) -> Value:
+    """Return a valid field's text for readers: a translated choice, a date, or with its unit."""
+    if not text:
+        return ""
+    if key in _CHOICES:
+        return _CHOICES[key].get(text, text)
+    if key in {"from", "to", "signed", "last_used"}:
+        return date.fromisoformat(text)
+    if key == "iban":
+        return " ".join(text[start : start + 4] for start in range(0, len(text), 4))
+    units = dict.fromkeys(("price", "buy_below", "sell_above"), get_price_unit(currency))
+    units |= {"percent": "%", "share": "%", "plant": "kW"}
+    if key in units:
+        return Message("{number} {unit}", number=Decimal(text), unit=units[key])
+    return text

@@ -1,0 +1,20 @@
+"""The section's address, and the lookup of the member that a path names."""
+
+from __future__ import annotations
+
+from litestar.exceptions import NotFoundException
+
+from gridpact.apps.web.data.snapshot import Snapshot
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.membership.types import Person
+
+PATH = "/office/members"
+
+
+def find_member(request: WebRequest, member_id: str) -> tuple[Snapshot, Person]:
+    """Return the current records and a member. An erased member has no pages."""
+    snapshot = get_context(request).community.read()
+    person = snapshot.people.get(member_id)
+    if person is None or person.is_forgotten:
+        raise NotFoundException
+    return snapshot, person

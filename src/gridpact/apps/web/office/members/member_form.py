@@ -1,0 +1,144 @@
+"""The form with a member's fields, which adding, editing and admitting an applicant share."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from litestar import Response
+
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.forms import Form
+from gridpact.apps.web.office.members import labels
+from gridpact.apps.web.office.members.preview import build_preview
+from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.membership.applications import Application
+from gridpact.community.membership.editing import Edit, list_buses
+from gridpact.community.membership.fields import (
+    LABELS,
+    MEMBER_LABELS,
+    POINT_LABELS,
+    SITE_LABELS,
+    Fields,
+    count_points,
+)
+from gridpact.community.membership.table_export import HINTS
+from gridpact.community.office import Office
+from gridpact.core.errors import InputError
+from gridpact.core.text.translation import Message
+from gridpact.node.signer.keyfile import SigningKey
+
+NEW_POINT = {"point": "", "direction": "consumption", "state": "active"}
+_RARE_KEYS = ("percent", "share", "tariff", "price")
+
+
+@dataclass(frozen=True, slots=True)
+class MemberForm:
+    """One use of the form, with the steps that plan and save its fields."""
+
+    title: Message
+    path: str
+    """The address to which the form posts."""
+    back: str
+    button: Message
+    """Label of the button that confirms the preview."""
+    plan: Callable[[Office, Fields], Edit]
+    save: Callable[[Office, Fields, SigningKey], JobResult]
+    """Plans again under the lock, since the records may have changed after the preview."""
+    stored_points: int = 0
+    application: Application | None = None
+
+
+def render_form(request: WebRequest, use: MemberForm, form: Form) -> Response[str]:
+    """Render the form with its values and errors."""
+    office = get_context(request).community.read().office
+    if not count_points(form.values):
+        _add_point(form)
+    points = range(count_points(form.values))
+    filled = {name for name, text in form.values.items() if text not in {"", "100"}}
+    return render(
+        request,
+        "office/members/form.html",
+        status=200 if form.is_valid else 422,
+        use=use,
+        form=form,
+        labels=LABELS,
+        hints=HINTS,
+        names=labels,
+        points=[
+            (index, any(f"{key}-{index}" in {*filled, *form.errors} for key in _RARE_KEYS))
+            for index in points
+        ],
+        vat_statuses=[
+            (status, labels.VAT_STATUSES.get(status, status))
+            for status in dict.fromkeys(("private", *office.settings.general_profile.vat))
+        ],
+        is_trading=office.is_trading,
+        buses=[(bus, bus) for bus in ("", *list_buses(office))],
+    )
+
+
+def submit_form(request: WebRequest, use: MemberForm, form: Form) -> Response[Any]:
+    """Take the form's next step: show it again, preview its effects, or save it."""
+    community, step = get_context(request).community, form.values.get("step", "")
+    if step == "add-point":
+        _add_point(form)
+    if step in {"add-point", "back"}:
+        return render_form(request, use, form)
+    snapshot = community.read()
+    # Some communities have no metering point ids, and match meter files by the members' names.
+    uses_names = any(
+        holding.point == person.member.name
+        for person in snapshot.members
+        for holding in person.member.points
+    )
+    fields = _read_fields(form, use.stored_points, needs_points=not uses_names)
+    try:
+        edit = use.plan(snapshot.office, fields)
+    except InputError as error:
+        form.add_problems(error, {name: name for name in fields})
+        return render_form(request, use, form)
+    if not form.is_valid:
+        return render_form(request, use, form)
+    preview = build_preview(snapshot.office, edit.update)
+    if preview.needs_confirmation and step != "confirm":
+        hidden = fields | {"version": form.values.get("version", "")}
+        return render(
+            request, "office/members/confirm.html", use=use, preview=preview, fields=hidden
+        )
+    if preview.needs_confirmation:
+        community.jobs.begin(
+            use.title, use.back, lambda office, key, _: use.save(office, fields, key)
+        )
+        return to_job()
+    if preview.is_empty:
+        return redirect(request, use.back, Message("Nothing has changed."))
+    result = community.jobs.run_now(lambda office, key: use.save(office, fields, key))
+    return redirect(request, result.path, result.summary)
+
+
+def _add_point(form: Form) -> None:
+    index = count_points(form.values)
+    form.values |= {f"{key}-{index}": text for key, text in NEW_POINT.items()}
+
+
+def _read_fields(form: Form, stored_points: int, *, needs_points: bool) -> dict[str, str]:
+    """Return the form's fields, without added metering points that were left empty."""
+    rows = [
+        {key: form.values.pop(f"{key}-{index}", "") for key in POINT_LABELS}
+        for index in range(count_points(form.values))
+    ]
+    kept = [
+        row
+        for index, row in enumerate(rows)
+        if row["point"].strip() or index < max(1, stored_points)
+    ]
+    points = {f"{key}-{index}": text for index, row in enumerate(kept) for key, text in row.items()}
+    form.values |= points
+    return {
+        name: form.read_text(name, required=needs_points and name.startswith("point-"))
+        for name in (*MEMBER_LABELS, *SITE_LABELS, *points)
+    }

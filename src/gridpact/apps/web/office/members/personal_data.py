@@ -1,0 +1,87 @@
+"""Pages that export and erase a member's personal data."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from typing import Any
+
+from litestar import Response, get, post
+from litestar.params import FromPath
+
+from gridpact.apps.web.data.jobs import JobResult
+from gridpact.apps.web.erasure import remove_forgotten
+from gridpact.apps.web.forms import Form, get_form
+from gridpact.apps.web.office.members.lookup import PATH, find_member
+from gridpact.apps.web.office.progress import to_job
+from gridpact.apps.web.rendering import download, render
+from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.membership.erasure import forget, list_obstacles
+from gridpact.community.membership.export import export_member
+from gridpact.community.office import Office
+from gridpact.core.text.translation import Message
+from gridpact.node.signer.keyfile import SigningKey
+
+
+@get("/members/{member_id:str}/export", sync_to_thread=True)
+def export_data(request: WebRequest, member_id: FromPath[str]) -> Response[bytes]:
+    """Send everything that the community stores about a member."""
+    snapshot, person = find_member(request, member_id)
+    data = json.dumps(export_member(snapshot.office, person), indent=1, ensure_ascii=False)
+    return download(data.encode(), f"{person.id}.json", "application/json")
+
+
+@get("/members/{member_id:str}/erase", sync_to_thread=True)
+def show_erasure(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
+    """State the consequences of an erasure, or why it is not possible yet."""
+    return _render_erasure(request, member_id, Form())
+
+
+@post("/members/{member_id:str}/erase", sync_to_thread=True)
+def erase_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
+    """Erase a member once the office has typed its number."""
+    form, (_, person) = get_form(request), find_member(request, member_id)
+    number = person.member.party.id
+    if form.read_text("number") != number:
+        form.reject("number", Message("Enter {number} to confirm.", number=number))
+        return _render_erasure(request, member_id, form)
+
+    def work(office: Office, key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
+        erasure = forget(office, member_id, key)
+        remove_forgotten(office.folder)
+        notes = [Message("Earlier backups and exported tables still contain the data.")]
+        if erasure.until is not None:
+            notes.append(
+                Message(
+                    "By law, the member's invoices must be kept until {day}.", day=erasure.until
+                )
+            )
+        if erasure.removed is None:
+            notes.append(
+                Message(
+                    "Each validator, this one too, still has the data. One at a time, stop it and "
+                    "run: {command}",
+                    command=f"gridpact forget {member_id} FOLDER/ledger --seed 0",
+                )
+            )
+        return JobResult(Message("Member {number} was erased.", number=number), notes, PATH)
+
+    title = Message("Erase member {number}", number=number)
+    get_context(request).community.jobs.begin(title, f"{PATH}/{member_id}", work)
+    return to_job()
+
+
+def _render_erasure(request: WebRequest, member_id: str, form: Form) -> Response[str]:
+    snapshot, person = find_member(request, member_id)
+    return render(
+        request,
+        "office/members/erase.html",
+        status=200 if form.is_valid else 422,
+        person=person,
+        form=form,
+        obstacles=list(list_obstacles(snapshot.office, person)),
+        years=snapshot.office.settings.general_profile.retention_years,
+    )
+
+
+HANDLERS = [export_data, show_erasure, erase_member]

@@ -1,0 +1,146 @@
+"""The preview of an update: every field that changes, with its old and its new value."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from itertools import zip_longest
+from typing import NamedTuple
+
+from gridpact.apps.web.office.members.labels import Value, describe_value
+from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.fields import (
+    LABELS,
+    Fields,
+    format_details,
+    format_member,
+    format_point,
+    read_sites,
+)
+from gridpact.community.membership.registration import Update
+from gridpact.community.membership.sites import Site
+from gridpact.community.membership.types import Member, Person, key_of
+from gridpact.community.office import Office
+from gridpact.core.codec import sha256
+from gridpact.core.text.translation import Message
+from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
+from gridpact.operations.agents.standard_profile import W_PER_KW
+
+_BANK_KEYS = {"iban", "bic", "holder", "signed", "mandate", "last_used", "vat"}
+
+
+class Difference(NamedTuple):
+    """A field that changes. An empty value means that the field is not set."""
+
+    key: str
+    point: str
+    """The metering point to which the field belongs, if any."""
+    old: Value
+    new: Value
+
+    @property
+    def label(self) -> Message:
+        """The field's name."""
+        return LABELS[self.key]
+
+
+class Change(NamedTuple):
+    """The differences of one member."""
+
+    member: Member
+    differences: list[Difference]
+
+    @property
+    def is_renamed(self) -> bool:
+        """Whether the name changes."""
+        return any(item.key == "name" for item in self.differences)
+
+    @property
+    def has_other_iban(self) -> bool:
+        """Whether a bank account is added, replaced or removed."""
+        return any(item.key == "iban" for item in self.differences)
+
+
+@dataclass(frozen=True, slots=True)
+class Preview:
+    """An update as the office sees it before confirming."""
+
+    update: Update
+    joined: list[Change]
+    changed: list[Change]
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether the update would write nothing new."""
+        return not (self.joined or self.changed or self.update.tasks or self.update.instructions)
+
+    @property
+    def needs_confirmation(self) -> bool:
+        """Whether the update affects the ledger or money, or may be a mistaken handover."""
+        keys = {item.key for change in self.changed for item in change.differences}
+        has_effects = self.joined or self.update.tasks or self.update.remarks
+        return bool(has_effects or keys & {*_BANK_KEYS, "name", "id", "direction"})
+
+
+def build_preview(office: Office, update: Update) -> Preview:
+    """Compare an update with the stored members."""
+    people, currency = read_people(office.folder), office.settings.currency
+    known, old_sites = {person.id: person.member for person in people}, read_sites(office, people)
+    new_sites = _plan_sites(old_sites, update)
+    joined, changed = [], []
+    for person in update.people:
+        old, new = known.get(person.id), person.member
+        old_site, new_site = old_sites.get(person.id, Site()), new_sites[person.id]
+        if (old, old_site) == (new, new_site):
+            continue
+        pairs = [
+            ("", format_details(old, old_site) if old else {}, format_details(new, new_site)),
+            *_pair_points(old, new),
+        ]
+        differences = [
+            Difference(key, point, *(describe_value(key, text, currency) for text in texts))
+            for point, before, after in pairs
+            for key in {**before, **after}
+            for texts in [(before.get(key, ""), after.get(key, ""))]
+            if texts[0] != texts[1]
+        ]
+        if differences:
+            (changed if old else joined).append(Change(new, differences))
+    return Preview(update, joined, changed)
+
+
+def _plan_sites(sites: dict[str, Site], update: Update) -> dict[str, Site]:
+    """Return the sites as the update leaves them; an empty cell does not remove a plant."""
+    planned = defaultdict(Site, sites)
+    for member_id, bus in update.buses.items():
+        planned[member_id] = planned[member_id]._replace(bus=bus)
+    for person, instructions in update.instructions:
+        if kilowatts := instructions.get("plant_kw"):
+            planned[person.id] = planned[person.id]._replace(plant_w=round(kilowatts * W_PER_KW))
+    for _, body, payload, _ in update.tasks:
+        if isinstance(body, RegisterDevice) and isinstance(payload, DevicePayload):
+            terms = payload.terms
+            planned[body.owner] = Site(terms.capacity_w, terms.technology, planned[body.owner].bus)
+    return planned
+
+
+def _pair_points(old: Member | None, new: Member) -> Iterator[tuple[str, Fields, Fields]]:
+    """Yield each metering point with its fields before and after, in the order of first days."""
+    sides: dict[str, tuple[list[Fields], list[Fields]]] = defaultdict(lambda: ([], []))
+    for side, member in enumerate((old, new)):
+        if member is not None:
+            for holding in sorted(member.points, key=lambda holding: holding.first_day):
+                fields = format_point(member, holding)
+                sides[key_of(fields["point"])][side].append(fields)
+    for olds, news in sides.values():
+        for before, after in zip_longest(olds, news):
+            yield (after or before)["point"], before or {}, after or {}
+
+
+def compute_version(office: Office, people: Iterable[Person]) -> str:
+    """Return a digest of members' data, by which a form notices that they changed meanwhile."""
+    members = list(people)
+    sites = read_sites(office, members)
+    fields = [format_member(person.member, sites[person.id]) for person in members]
+    return sha256(repr(fields).encode()).hex()
