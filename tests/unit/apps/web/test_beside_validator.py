@@ -148,14 +148,14 @@ def test_another_transaction_with_a_used_nonce_is_refused(client, validator, mem
 
 def test_visitors_see_the_last_day(client, validator, members):
     client.blocking_portal.call(send, validator.engine, members.orders(8))
-    assert "traded" not in client.get("/").text
+    assert "Nothing is traded yet" in client.get("/").text
     for phase in (Phase.CLOSED, Phase.CLEARED):
         client.blocking_portal.call(send, validator.engine, [members.move(phase, 0)])
     page = client.get("/").text
     (slot,) = client.blocking_portal.call(validator.engine.values, ["slot/m/1735689600"])
     assert slot.traded_wh > 0
-    assert f"traded {slot.traded_wh / 1000}\N{NO-BREAK SPACE}kWh" in page
-    assert "Not all of it is settled yet." in page
+    assert f"traded <em>{slot.traded_wh / 1000:.1f}\N{NO-BREAK SPACE}kWh" in page
+    assert "Contracts, not readings" in page
 
 
 def test_auditors_are_invited_and_replay_the_ledger(client, tmp_path):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Iterator
-from types import SimpleNamespace
 
 import pytest
 from litestar.testing import TestClient
@@ -12,13 +11,9 @@ from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import scenario_in
 
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.data.simulation import SimulationSource
 from gridpact.apps.web.demo.scenario_site import live_site
-from gridpact.apps.web.market.old_live import clock
-from gridpact.apps.web.words import Words
 from gridpact.core.codec import decode
 from gridpact.core.model import Clock, Party
-from gridpact.core.text.markup import text_of
 from gridpact.simulation.live import LiveMarket
 
 HOUR_S = 3600
@@ -50,23 +45,6 @@ def guest(tmp_path, clocks) -> Iterator[TestClient]:
 def pass_hours(client: TestClient, clocks: list[SteppedClock], hours: int) -> None:
     clock = clocks[0]
     client.blocking_portal.call(clock.go_to, clock.now_s + hours * HOUR_S)
-
-
-def test_the_market_is_seen_as_it_trades(guest, clocks):
-    pass_hours(guest, clocks, 4)
-    page = guest.get("/").text
-    assert "4 households" in page
-    assert "12:00" in page
-    assert "From 12:00 to 13:00: 2 sell" in page
-
-
-def test_the_clock_waits_for_the_morning(tmp_path):
-    source = SimulationSource(tmp_path, scenario_in(tmp_path), SteppedClock, 8)
-    words = Words("en", "AT")
-    now = SimpleNamespace(time_s=source.begins_s - HOUR_S, problem="")
-    assert text_of(clock(source, words, now)) == "The morning until 08:00 is being traded."
-    now.time_s += HOUR_S
-    assert text_of(clock(source, words, now)) == "08:00"
 
 
 def test_the_legend_names_what_is_drawn(guest, clocks):

@@ -99,11 +99,15 @@ class Plot:
         x, y = self.scale_x(point[0]), self.scale_y(point[1])
         self.marks.append(Mark("point", {"class": "point", "cx": f"{x}%", "cy": y, "r": 5}))
         if text:
-            width = 7 * len(text) + 14
-            # The label moves inwards as the dot nears an edge, so that it stays inside the chart.
-            shift = 0.5 if 25 <= x <= 75 else x / 100
-            place = {"x": f"{x}%", "y": y - 32, "left": -round(width * shift), "width": width}
-            self.marks.append(Mark("pill", place, text))
+            self.add_pill(point, text)
+
+    def add_pill(self, point: Point, text: str) -> None:
+        """Add a dark label above a point."""
+        x, y, width = self.scale_x(point[0]), self.scale_y(point[1]), 7 * len(text) + 14
+        # The label moves inwards as the point nears an edge, so that it stays inside the chart.
+        shift = 0.5 if 25 <= x <= 75 else x / 100
+        place = {"x": f"{x}%", "y": y - 32, "left": -round(width * shift), "width": width}
+        self.marks.append(Mark("pill", place, text))
 
     def add_label(
         self,

@@ -43,6 +43,8 @@ class ForecastHour(NamedTuple):
     """Mean price of imported energy at that share, with the network fee and any VAT."""
     retail_micro_per_kwh: int
     """Price without the community, on the same basis."""
+    local_micro_per_kwh: int | None = None
+    """Usual price between members, without fee and VAT; None if they share nothing at this hour."""
 
 
 class Forecast(NamedTuple):
@@ -111,6 +113,7 @@ def forecast(folder: MarketFolder, now: datetime, member: str = "") -> Forecast 
                     round(1000 * share),
                     round(share * local + (1 - share) * retail),
                     retail,
+                    None if usual_price is None else round(usual_price),
                 )
             )
     return Forecast(hours, find_best_hours(hours), count)

@@ -1,16 +1,46 @@
-"""Routes of the public market page."""
+"""The public market page and its list of trades."""
 
 from __future__ import annotations
 
+from typing import Any
+
+from litestar import Response, get
+from litestar.exceptions import NotFoundException
+from litestar.params import FromQuery
+from litestar.response import Redirect
+
 from gridpact.apps.web.folder import MarketFolder
-from gridpact.apps.web.market import old_community, old_live, old_validator
+from gridpact.apps.web.market.band import describe_band
+from gridpact.apps.web.market.page import compose_page
+from gridpact.apps.web.market.reader import MarketReader
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
 
 
 def build_market_parts(folder: MarketFolder) -> list[Part]:
-    """Return the routes of the market page."""
-    if folder.community is not None:
-        return [old_community.visitor_pages(folder.community.source)]
-    if folder.simulation is not None:
-        return [old_live.market_pages(folder.simulation)]
-    return [] if folder.node is None else [old_validator.visitor_pages(folder.node)]
+    """Return the routes of the market page, which share one reader."""
+    reader = MarketReader(folder)
+
+    @get("/", sync_to_thread=True)
+    def show_market(request: WebRequest, block: FromQuery[int] = 0) -> Response[Any]:
+        """Show the market now, or its last day."""
+        if block:
+            return Redirect(f"/network/blocks/{block}", status_code=301)
+        context = get_context(request)
+        state = reader.read(context.now)
+        page, band = compose_page(state, context), describe_band(state, context)
+        return render(request, "market/index.html", state=state, page=page, band=band)
+
+    @get("/market/trades", sync_to_thread=True)
+    def list_trades(request: WebRequest, slot: FromQuery[int] = 0) -> Response[Any]:
+        """List the day's traded slots, and in a demo the single trades of one of them."""
+        state = reader.read(get_context(request).now)
+        slots = {s.start_s: s for s in state.day.contracted if s.energy_wh} if state.day else {}
+        if slot and slot not in slots:
+            raise NotFoundException
+        trades = reader.read_trades(slots[slot]) if slot else state.trades
+        rows = list(reversed(slots.values()))
+        return render(request, "market/trades.html", day=state.day, slots=rows, trades=trades)
+
+    return [Part([show_market, list_trades])]

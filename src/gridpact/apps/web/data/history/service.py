@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import sqlite3
+from collections import defaultdict
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from datetime import date
@@ -103,6 +104,23 @@ class History:
             return cache.select_slots(builder.db, member, day)
 
         return self._run(lambda builder: {day: read(builder, day) for day in days})
+
+    def read_members_slots(self, day: date) -> dict[int, dict[str, Slot]]:
+        """Return all members' settled slots of a day, by start and member. They are not public."""
+
+        def read(builder: Builder) -> dict[int, dict[str, Slot]]:
+            for stale in builder.list_stale_days(day, day):
+                builder.build_totals(stale)
+            builder.build_slots(day.isoformat())
+            by_start: dict[int, dict[str, Slot]] = defaultdict(dict)
+            query = "SELECT member FROM slots WHERE day = ?"
+            for (member,) in builder.db.execute(query, (day.isoformat(),)).fetchall():
+                if member not in {cache.COMMUNITY, cache.PUBLIC}:
+                    for slot in cache.select_slots(builder.db, member, day):
+                        by_start[slot.start_s][member] = slot
+            return by_start
+
+        return self._run(read)
 
     def read_community_slots(self, day: date) -> list[Slot]:
         """Return the exact sums of all members, which are for the office and auditors only."""

@@ -1,13 +1,14 @@
 """Visitors see only sums over at least five members, and cannot subtract their way to fewer."""
 
+import numpy as np
 import pytest
 from litestar.testing import TestClient
 from tests.support.community_folder import join as register
 from tests.support.community_folder import take, with_sender
 
 from gridpact.apps.web.app import make_app
-from gridpact.apps.web.data.public_sums import sum_curves
-from gridpact.apps.web.day_chart import DayCurve
+from gridpact.apps.web.data.history.day_table import BOUGHT, EXPORT, IMPORT, DayTable
+from gridpact.apps.web.data.public_sums import sum_public_rows
 from gridpact.apps.web.sites import open_site
 from gridpact.community.office import Office, create
 from gridpact.community.settings import example
@@ -17,11 +18,11 @@ POINTS = [f"AT{number:031}" for number in range(10)]
 
 
 def consumer(taken_wh=10, shared_wh=4):
-    return DayCurve([taken_wh, 10], [shared_wh, 4], [0, 0], [0, 0])
+    return np.array([[taken_wh, 10], [0, 0], [shared_wh, 4], *[[0, 0]] * 5])
 
 
 def producer(given_wh=4, shared_wh=4):
-    return DayCurve([0, 0], [0, 0], [given_wh, 4], [shared_wh, 4])
+    return np.array([[0, 0], [given_wh, 4], [0, 0], [shared_wh, 4], *[[0, 0]] * 4])
 
 
 @pytest.mark.parametrize(
@@ -39,8 +40,8 @@ def producer(given_wh=4, shared_wh=4):
     ],
 )
 def test_an_interval_hides_each_sum_over_few_members(consumers, producers, taken_shared_given_wh):
-    sums = sum_curves([*consumers, *producers])
-    first, second = zip(sums.taken, sums.from_community, sums.given, strict=True)
+    sums = sum_public_rows(DayTable([(0, 1), (1, 2)], dict(enumerate([*consumers, *producers]))))
+    first, second = map(tuple, sums[[IMPORT, BOUGHT, EXPORT]].T.tolist())
     assert (first, second) == (taken_shared_given_wh, (50, 20, 20))
 
 
@@ -80,7 +81,7 @@ def test_totals_omit_hidden_intervals_and_corrected_days(tmp_path):
     import_day(office, "2026-06-02")
     text = read_home(office)
     assert "10 members shared 10 kWh, which is 2%" in text  # in truth 56 kWh
-    assert "<svg" in text
+    assert 'class="chart"' in text
     import_day(office, "2026-06-02", first_kwh=3)
     text = read_home(office)
     assert "10 members shared 5 kWh" in text
@@ -94,7 +95,7 @@ def test_idle_members_and_second_meters_do_not_count(tmp_path, owners, first_kwh
     text = read_home(office)
     assert "at least five members" in text
     assert "kWh" not in text
-    assert 'class="day"' not in text
+    assert 'class="chart"' not in text
 
 
 def test_the_api_returns_no_ledger_sums(visitor):

@@ -1,0 +1,120 @@
+"""The day that the market page shows, reduced to the sums that visitors may see."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date, datetime, timedelta, timezone, tzinfo
+from typing import NamedTuple
+
+from gridpact.apps.web.data.history.types import Slot
+from gridpact.apps.web.market.auction import Auction
+from gridpact.apps.web.market.privacy import is_anonymous
+from gridpact.core.model import Clock, Phase, Side, SlotState, SlotTariff
+from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.ledger.days.types import midnight_s
+from gridpact.ledger.rules.keys import CLOCK
+from gridpact.ledger.rules.terms import is_date
+from gridpact.operations.view import StoreView
+
+LONGEST_DAY_S = 26 * SECONDS_PER_HOUR
+_PREFIX_S = 100_000
+"""Time span of the slots whose keys differ only in their last five digits."""
+
+
+class Exchange(NamedTuple):
+    """The energy that members supplied to each other in a slot; 0 or None where it is hidden."""
+
+    start_s: int
+    end_s: int
+    energy_wh: int
+    price_micro_per_kwh: int | None
+
+
+@dataclass(frozen=True, slots=True)
+class MarketDay:
+    """The public figures of one day."""
+
+    day: date
+    zone: tzinfo
+    is_complete: bool
+    """Whether nothing is hidden, because the members are invented."""
+    measured: Sequence[Slot] = ()
+    """Empty while the day has no readings."""
+    contracted: Sequence[Exchange] = ()
+    """One for each cleared slot."""
+    exchanges: Sequence[Exchange] = ()
+    """Measured if the day has readings, and otherwise contracted."""
+    tariffs: Mapping[int, SlotTariff] = field(default_factory=dict)
+    """By start of the slot; empty on a day that is shared by a key."""
+
+    @property
+    def span_s(self) -> tuple[int, int]:
+        """The start and end of the day."""
+        start = datetime.combine(self.day, datetime.min.time(), self.zone)
+        return int(start.timestamp()), int((start + timedelta(days=1)).timestamp())
+
+    @property
+    def shared_wh(self) -> int:
+        """The sum of the shown exchanges. A true total would give away the hidden ones."""
+        return sum(exchange.energy_wh for exchange in self.exchanges)
+
+    @property
+    def saved_nano(self) -> int:
+        """The gain of buyers and sellers together, which does not depend on their price."""
+        return sum(
+            exchange.energy_wh
+            * (t.retail_micro_per_kwh - t.network_fee_micro_per_kwh - t.feed_in_micro_per_kwh)
+            for exchange in self.exchanges
+            if (t := self.tariffs.get(exchange.start_s))
+        )
+
+    def localize(self, time_s: int) -> datetime:
+        """Return a time in the members' zone."""
+        return datetime.fromtimestamp(time_s, self.zone)
+
+
+def read_slot_states(view: StoreView, now_s: int) -> dict[int, SlotState]:
+    """Return the slots of the current trading day, or of the last; empty before the first gate."""
+    clock, market = view.get(CLOCK, Clock), view.genesis.markets[0].market
+    closed_s = clock.closed_s[0] if clock else 0
+    # A day-ahead market has closed tomorrow already, and a test network may trade in the future.
+    for time_s in (min(closed_s, now_s), closed_s):
+        first, last = (max(0, time_s + sign * LONGEST_DAY_S) // _PREFIX_S for sign in (-1, 1))
+        slots = {
+            int(key.rpartition("/")[2]): slot
+            for prefix in range(first, last + 1)
+            for key, slot in view.scan(f"slot/{market}/{prefix}", SlotState).items()
+        }
+        begun = [s for s, slot in slots.items() if s <= time_s and slot.phase > Phase.OPEN]
+        if begun:
+            day = slots[max(begun)].tariff.billing_day
+            return {s: slot for s, slot in slots.items() if slot.tariff.billing_day == day}
+    return {}
+
+
+def locate_day(
+    slots: Mapping[int, SlotState], zone: tzinfo, *, knows_zone: bool
+) -> tuple[date, tzinfo]:
+    """Return the date and time zone of a day's slots.
+
+    A scenario's ledger does not store its zone, but its days start at local midnight.
+    """
+    start_s = min(slots)
+    name = slots[start_s].tariff.billing_day
+    if not is_date(name):
+        return datetime.fromtimestamp(start_s, zone).date(), zone
+    offset_s = midnight_s(name) - start_s
+    if not knows_zone and abs(offset_s) <= 14 * SECONDS_PER_HOUR:
+        zone = timezone(timedelta(seconds=offset_s))
+    return date.fromisoformat(name), zone
+
+
+def hide_deviations(slot: Slot, auction: Auction, members: Mapping[str, Slot]) -> Slot:
+    """Hide a slot's shared energy if it differs from its contracts by one to four members."""
+    bought_wh, sold_wh = auction.traded_wh[Side.BID], auction.traded_wh[Side.OFFER]
+    buyers = [name for name, own in members.items() if own.bought_wh != bought_wh[name]]
+    sellers = [name for name, own in members.items() if own.sold_wh != sold_wh[name]]
+    if is_anonymous(buyers) and is_anonymous(sellers):
+        return slot
+    return slot._replace(bought_wh=0, sold_wh=0, paid_nano=0, earned_nano=0)

@@ -1,0 +1,251 @@
+"""The market page's texts, figures and cards in the reader's language."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import NamedTuple, cast
+
+from gridpact.apps.web.charts.plot import Plot
+from gridpact.apps.web.data.history.types import Slot
+from gridpact.apps.web.market import charts
+from gridpact.apps.web.market.day import MarketDay
+from gridpact.apps.web.market.grid import GridSlot, compute_power_w
+from gridpact.apps.web.market.map.drawing import Drawing, draw_slot, format_loading, format_power
+from gridpact.apps.web.market.reader import MarketState
+from gridpact.apps.web.request_context import RequestContext
+from gridpact.apps.web.templating import get_price_unit
+from gridpact.core.text.formatting import MICRO_PER_CENT
+from gridpact.core.text.translation import Translator
+
+
+class Figure(NamedTuple):
+    """A key figure."""
+
+    label: str
+    value: str
+    unit: str
+    note: str
+
+
+class MapCard(NamedTuple):
+    """The map in each frame, with its caption."""
+
+    drawings: dict[str, Drawing]
+    summary: str
+    busiest_cable: str
+
+
+@dataclass(frozen=True, slots=True)
+class Page:
+    """The parts of the page that change only with the market's state."""
+
+    cards: list[str]
+    """Names of the cards for which there is data, most important first."""
+    figures: list[Figure]
+    plots: dict[str, Plot]
+    map: MapCard | None
+    mean_intensity: int | None
+
+
+def compose_page(state: MarketState, context: RequestContext) -> Page:
+    """Return the page of a state, which is composed once for each language."""
+    if context.translator not in state.pages:
+        state.pages[context.translator] = _compose(state, context)
+    return cast("Page", state.pages[context.translator])
+
+
+def find_current_slot(day: MarketDay, now: datetime) -> Slot | None:
+    """Return the last measured slot, unless it is too old to stand for the present."""
+    if not day.measured:
+        return None
+    slot = day.measured[-1]
+    return slot if 0 <= now.timestamp() - slot.end_s <= 2 * (slot.end_s - slot.start_s) else None
+
+
+def _compose(state: MarketState, context: RequestContext) -> Page:
+    day, translator = state.day, context.translator
+    unit, plots, mean = get_price_unit(context.site.currency), {}, None
+    has_prices = day is not None and bool(day.tariffs)
+    has_energy = day is not None and bool(day.measured)
+    has_carbon = has_energy and state.carbon is not None
+    available = {
+        "map": state.grid is not None,
+        "energy": has_energy and state.grid is None,
+        "curves": state.curves is not None,
+        "prices": has_prices,
+        "trades": day is not None and any(slot.energy_wh for slot in day.contracted),
+        "carbon": has_carbon,
+    }
+    cards = [name for name, has_data in available.items() if has_data]
+    if has_energy and "energy" not in cards and len(cards) < 5:
+        cards.insert(1 + (state.curves is not None), "energy")
+    if cards[:2] == ["curves", "prices"]:
+        cards[:2] = "prices", "curves"
+    if cards[2:] == ["trades"]:  # A table of three columns looks lost in a row of its own.
+        cards[1:] = "trades", cards[1]
+    heights = dict.fromkeys(cards, charts.SMALL) | dict.fromkeys(cards[:1], charts.LARGE)
+    if len(cards) == 1:
+        heights[cards[0]] = charts.MEDIUM
+    if day is not None:
+        if has_energy and "energy" in cards:
+            plots["energy"] = charts.plot_energy(day, translator, heights["energy"])
+        if has_prices:
+            plots["prices"] = charts.plot_prices(
+                day, state.expected, translator, unit, heights["prices"]
+            )
+        if has_energy and state.carbon is not None:
+            plots["carbon"] = charts.plot_carbon(day, state.expected, state.carbon, translator)
+            intensity = charts.compute_intensity(
+                day.measured, state.carbon, is_complete=day.is_complete
+            )
+            mean = None if intensity is None else round(intensity)
+    if state.curves is not None:
+        plots["curves"] = charts.plot_curves(state.curves, translator, unit)
+    figures = [] if day is None else _list_figures(state, day, context)
+    card = state.grid and _draw_map(state.grid, context.now, translator)
+    return Page(cards, figures, plots, card, mean)
+
+
+def _list_figures(state: MarketState, day: MarketDay, context: RequestContext) -> list[Figure]:
+    translator = context.translator
+    current, is_today = find_current_slot(day, context.now), day.day == context.today
+    figures = [_describe_price(day, context)] if day.tariffs else []
+
+    energy = translator.format_fraction(day.shared_wh, 1000, 0 if day.shared_wh >= 100_000 else 1)
+    if import_wh := sum(slot.import_wh for slot in day.measured):
+        note = translator.gettext(
+            "{percent} of demand",
+            percent=translator.format_percent(day.shared_wh, import_wh),
+        )
+        figures.append(
+            Figure(
+                translator.gettext("Shared today") if is_today else translator.gettext("Shared"),
+                energy,
+                "kWh",
+                note,
+            )
+        )
+    else:
+        label = translator.gettext("Traded today") if is_today else translator.gettext("Traded")
+        figures.append(Figure(label, energy, "kWh", translator.gettext("Contracts, not readings")))
+    if not day.shared_wh and not day.is_complete:
+        figures[-1] = figures[-1]._replace(
+            value="\N{EN DASH}", unit="", note=translator.gettext("No public sum")
+        )
+
+    if day.tariffs and (day.shared_wh or day.is_complete):
+        label = (
+            translator.gettext("Saved today")
+            if is_today
+            else translator.gettext("Saved", context="money")
+        )
+        saved = translator.format_money(day.saved_nano, context.site.currency)
+        figures.append(
+            Figure(
+                label if day.measured else translator.gettext("Expected saving"),
+                saved,
+                "",
+                translator.gettext("Buyers and sellers"),
+            )
+        )
+
+    slots: Sequence[Slot] = [current] if current and current.import_wh else day.measured
+    if (
+        state.carbon
+        and (
+            intensity := charts.compute_intensity(slots, state.carbon, is_complete=day.is_complete)
+        )
+        is not None
+    ):
+        label = (
+            translator.gettext("Mean carbon")
+            if slots is day.measured
+            else translator.gettext("Carbon now")
+        )
+        note = translator.gettext(
+            "Public grid: {grams} g", grams=round(state.carbon.supplier_mg_per_kwh / 1000)
+        )
+        figures.append(Figure(label, translator.format_number(round(intensity)), "g CO₂/kWh", note))
+    if export_wh := sum(slot.export_wh for slot in day.measured):
+        note = translator.gettext(
+            "{percent} went to neighbours",
+            percent=translator.format_percent(day.shared_wh, export_wh),
+        )
+        figures.append(
+            Figure(
+                translator.gettext("Fed in"),
+                translator.format_fraction(export_wh, 1000, 1),
+                "kWh",
+                note,
+            )
+        )
+    figures.append(
+        Figure(translator.gettext("Members"), translator.format_number(state.members), "", "")
+    )
+    return figures[:4]
+
+
+def _describe_price(day: MarketDay, context: RequestContext) -> Figure:
+    """Return the price of the latest slot, or the day's mean price if that slot has none."""
+    translator = context.translator
+    unit, now_s = get_price_unit(context.site.currency), context.now.timestamp()
+    begun = [slot for slot in day.exchanges if slot.start_s <= now_s]
+    priced = [slot for slot in day.exchanges if slot.price_micro_per_kwh is not None]
+    if not priced:
+        return Figure(
+            translator.gettext("Price"),
+            "\N{EN DASH}",
+            "",
+            translator.gettext("No trade yet")
+            if day.is_complete
+            else translator.gettext("No public price"),
+        )
+    label = translator.gettext("Mean price")
+    if begun and begun[-1] in priced and day.day == context.today:
+        label, priced = translator.gettext("Price now"), begun[-1:]
+    # The prices are rounded first, so that the mean says no more than the chart.
+    turnover = sum(round(slot.price_micro_per_kwh or 0, -3) * slot.energy_wh for slot in priced)
+    price = translator.format_fraction(
+        turnover, sum(s.energy_wh for s in priced) * MICRO_PER_CENT, 1
+    )
+    fee = day.tariffs[priced[-1].start_s].network_fee_micro_per_kwh
+    note = translator.gettext(
+        "Grid fee: {price} {unit}",
+        price=translator.format_fraction(fee, MICRO_PER_CENT, 1),
+        unit=unit,
+    )
+    return Figure(label, price, unit, note)
+
+
+def _draw_map(state: GridSlot, now: datetime, translator: Translator) -> MapCard:
+    slot, flow = state.slot, state.flow
+    drawings = {
+        frame: draw_slot(plan, state.places, flow, translator, by_home=state.grid.by_home)
+        for frame, plan in state.grid.plans.items()
+    }
+    parts = [translator.gettext("No readings yet")]
+    if slot is not None:
+        start, end = (datetime.fromtimestamp(s, now.tzinfo) for s in (slot.start_s, slot.end_s))
+        parts = [f"{translator.format_time(start)}\N{EN DASH}{translator.format_time(end)}"]
+        if start.date() != now.date():
+            parts.insert(0, translator.gettext("Measured on {day}", day=start.date()))
+        spare, taken = (
+            format_power(translator, compute_power_w(wh, slot))
+            for wh in (slot.export_wh, slot.import_wh)
+        )
+        if slot.export_wh and slot.import_wh:
+            parts.append(
+                translator.gettext(
+                    "Sellers have {spare} to spare, neighbours take {taken}",
+                    spare=spare,
+                    taken=taken,
+                )
+            )
+        elif slot.import_wh:
+            parts.append(translator.gettext("Members take {taken}", taken=taken))
+    percent = flow.busiest_cable_percent if flow and state.grid.by_home else None
+    return MapCard(
+        drawings, " · ".join(parts), "" if percent is None else format_loading(translator, percent)
+    )

@@ -1,0 +1,302 @@
+"""Collects the market page's data from a folder, once for each phase of the market."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, date, datetime, timedelta, tzinfo
+from pathlib import Path
+from threading import Lock
+from typing import NamedTuple
+
+import structlog
+
+from gridpact.apps.web.data.forecast import ForecastHour, forecast
+from gridpact.apps.web.data.history.types import Slot
+from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.market.auction import Auction, Trade, find_clearing_block, read_auction
+from gridpact.apps.web.market.day import (
+    Exchange,
+    MarketDay,
+    hide_deviations,
+    locate_day,
+    read_slot_states,
+)
+from gridpact.apps.web.market.grid import Grid, GridSlot, Home
+from gridpact.apps.web.market.privacy import Step, find_street, merge_quotes
+from gridpact.core.errors import InputError
+from gridpact.core.model import CarbonRules, Clock, Phase, Side, SlotState
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.energy.grid import load_network
+from gridpact.ledger.rules.calendar import end_of_slot_s
+from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.keys import CLOCK
+from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, get_terms
+from gridpact.operations.carbon import read_buses
+
+RECENT_DAYS = 7
+MARGINAL_PRICING = ("uniform", "muda")
+"""Markets in which a single order can set the price, so that the price would reveal it."""
+
+_log = structlog.get_logger(__name__)
+
+
+class Curves(NamedTuple):
+    """Supply and demand of a cleared slot."""
+
+    result: Exchange
+    steps: dict[Side, list[Step]]
+    is_merged: bool
+    """Whether each step stands for several orders."""
+
+
+class Trades(NamedTuple):
+    """The single trades of a slot, with addresses in place of member ids."""
+
+    slot: Exchange
+    rows: list[Trade]
+    block: int | None
+
+
+@dataclass(frozen=True, eq=False)
+class MarketState:
+    """Everything that the market page may show, in no particular language."""
+
+    market: Market
+    terms: MarketTerms | None
+    members: int
+    is_complete: bool
+    """Whether nothing is hidden, because the members are invented."""
+    day: MarketDay | None
+    """None while there is nothing to show."""
+    recent: Mapping[date, list[Slot]]
+    """The latest days with public sums, where no market trades."""
+    carbon: CarbonRules | None
+    grid: GridSlot | None = None
+    curves: Curves | None = None
+    trades: Trades | None = None
+    latest: Sequence[Exchange] = ()
+    """The slots with public contracts, latest first."""
+    expected: Sequence[ForecastHour] = ()
+    pages: dict[object, object] = field(default_factory=dict)
+    """Charts and maps by language, which expire with this state."""
+
+
+class MarketReader:
+    """Keeps a folder's `MarketState` current."""
+
+    def __init__(self, folder: MarketFolder) -> None:
+        self._folder, self._lock = folder, Lock()
+        self._version: object = None
+        self._state: MarketState | None = None
+        self._auctions: dict[int, Auction] = {}
+        self._grid: tuple[Mapping[str, Home], Grid | None] = {}, None
+        self._grid_slot: GridSlot | None = None
+
+    def read(self, now: datetime) -> MarketState:
+        """Return the current state. While one visitor waits for it, the others get the last one."""
+        with self._folder.read_ledger() as view:
+            clock, market = view.get(CLOCK, Clock), view.genesis.markets[0]
+            # Most blocks of a market bring orders or readings, which count from the next phase on.
+            is_trading = clock is not None and any(clock.closed_s)
+            progress = (clock, None if is_trading else view.store.height())
+        version = progress, int(now.timestamp()) // market.slot_length_s
+        if self._lock.acquire(blocking=self._state is None):
+            try:
+                if self._state is None or version != self._version:
+                    self._state, self._version = self._collect(now), version
+            finally:
+                self._lock.release()
+        assert self._state is not None  # noqa: S101
+        return self._state
+
+    def read_trades(self, slot: Exchange) -> Trades | None:
+        """Return the single trades of a cleared slot; None unless this is a demo that has them."""
+        if not self._folder.is_demo:
+            return None
+        names = {member: home.name for member, home in self._list_homes().items()}
+        with self._folder.read_ledger() as view:
+            market = view.genesis.markets[0].market
+            rows = [
+                trade._replace(
+                    seller=names.get(trade.seller, trade.seller), buyer=names[trade.buyer]
+                )
+                for trade in read_auction(view, market, slot.start_s, list(names)).trades
+            ]
+            return (
+                Trades(slot, rows, find_clearing_block(view, market, slot.start_s))
+                if rows
+                else None
+            )
+
+    def _collect(self, now: datetime) -> MarketState:
+        folder, now_s, homes = self._folder, int(now.timestamp()), self._list_homes()
+        with folder.read_ledger() as view:
+            market = view.genesis.markets[0]
+            terms, slots = get_terms(view, market.market, now_s), read_slot_states(view, now_s)
+        carbon, zone = market.carbon, now.tzinfo or UTC
+        if carbon is None and folder.community is not None:
+            factor = folder.community.read().office.settings.grid_co2_mg_per_kwh
+            carbon = None if factor is None else CarbonRules(0, factor)
+        is_complete = folder.history.shows_everything
+        if not slots:
+            recent = self._read_recent_days()
+            day = self._describe_shared_day(recent, zone) if recent else None
+            grid = self._read_grid(homes, recent, now_s)
+            return MarketState(market, terms, len(homes), is_complete, day, recent, carbon, grid)
+
+        knows_zone = terms is not None or folder.simulation is not None
+        day = self._read_traded_day(slots, *locate_day(slots, zone, knows_zone=knows_zone), homes)
+        measured = {day.day: list(day.measured)} if day.measured else self._read_recent_days()
+        # All slots of a day-ahead market are cleared at once, and the current one matters most.
+        is_day_ahead = terms is not None and terms.timetable and terms.timetable.day_ahead
+        cleared = [slot for slot in day.contracted if slot.start_s <= now_s or not is_day_ahead]
+        traded = [slot for slot in cleared if slot.energy_wh]
+        expected = forecast(folder, now) if day.measured and day.day == now.date() else None
+        return MarketState(
+            *(market, terms, len(homes), is_complete, day, {}, carbon),
+            self._read_grid(homes, measured, now_s),
+            self._read_curves(cleared[-1], homes) if cleared else None,
+            self.read_trades(traded[-1]) if traded else None,
+            traded[::-1],
+            expected.hours if expected else (),
+        )
+
+    def _read_recent_days(self) -> dict[date, list[Slot]]:
+        history = self._folder.history
+        if (span := history.find_span()) is None:
+            return {}
+        days = (span[1] - timedelta(days=back) for back in reversed(range(RECENT_DAYS)))
+        slots = {day: history.read_public_slots(day) for day in days}
+        return {day: own for day, own in slots.items() if any(slot.bought_wh for slot in own)}
+
+    def _describe_shared_day(self, recent: Mapping[date, list[Slot]], zone: tzinfo) -> MarketDay:
+        slots = recent[max(recent)]
+        # A member can have a price of its own, so a mean price would reveal that member's energy.
+        exchanges = [Exchange(slot.start_s, slot.end_s, slot.bought_wh, None) for slot in slots]
+        return MarketDay(
+            max(recent), zone, self._folder.history.shows_everything, slots, (), exchanges
+        )
+
+    def _read_traded_day(
+        self, slots: Mapping[int, SlotState], day: date, zone: tzinfo, homes: Mapping[str, Home]
+    ) -> MarketDay:
+        history = self._folder.history
+        is_complete, contracted = history.shows_everything, []
+        with self._folder.read_ledger() as view:
+            market = view.genesis.markets[0]
+            terms = get_terms(view, market.market, min(slots))
+            cleared = {s: slot for s, slot in slots.items() if slot.phase >= Phase.CLEARED}
+            self._auctions = {
+                s: self._auctions.get(s) or read_auction(view, market.market, s, list(homes))
+                for s, slot in cleared.items()
+                if slot.traded_wh and not is_complete
+            }
+            hidden = {s for s, auction in self._auctions.items() if not auction.is_public}
+            unpriced = hidden
+            if market.mechanism in MARGINAL_PRICING and not is_complete:
+                unpriced = set(self._auctions)
+            for start_s, slot in cleared.items():
+                energy_wh = 0 if start_s in hidden else slot.traded_wh
+                price = (
+                    slot.turnover_nano // energy_wh
+                    if energy_wh and start_s not in unpriced
+                    else None
+                )
+                contracted.append(
+                    Exchange(start_s, end_of_slot_s(view, market, start_s), energy_wh, price)
+                )
+
+        # Files arrive when the contracts are about to leave the ledger, so that their differences
+        # from the readings could no longer be checked. The same holds for a final day.
+        is_from_files = terms is not None and terms.readings is not ReadingSource.DEVICES
+        is_final = any(slot.phase is Phase.FINAL for slot in slots.values())
+        measured = (
+            history.read_public_slots(day) if is_complete or not (is_from_files or is_final) else []
+        )
+        if measured and self._auctions:
+            members = history.read_members_slots(day)
+            measured = [
+                hide_deviations(slot, self._auctions[slot.start_s], members[slot.start_s])
+                if slot.start_s in self._auctions.keys() - hidden
+                else slot
+                for slot in measured
+            ]
+        exchanges = [
+            Exchange(
+                s.start_s,
+                s.end_s,
+                s.bought_wh,
+                None if s.start_s in unpriced else s.price_micro_per_kwh,
+            )
+            for s in measured
+        ]
+        tariffs = {start_s: slot.tariff for start_s, slot in slots.items()}
+        return MarketDay(
+            day, zone, is_complete, measured, contracted, exchanges or contracted, tariffs
+        )
+
+    def _read_curves(self, result: Exchange, homes: Mapping[str, Home]) -> Curves | None:
+        with self._folder.read_ledger() as view:
+            auction = read_auction(
+                view, view.genesis.markets[0].market, result.start_s, list(homes)
+            )
+        if self._folder.is_demo:
+            steps = {
+                side: [Step(quote.price_micro_per_kwh, quote.energy_wh) for quote in quotes]
+                for side, quotes in auction.quotes.items()
+            }
+        elif auction.is_public or not auction.trades:
+            steps = {side: merge_quotes(quotes) for side, quotes in auction.quotes.items()}
+        else:
+            return None  # The other side's steps would add up to the few members' total.
+        return Curves(result, steps, not self._folder.is_demo) if any(steps.values()) else None
+
+    def _read_grid(
+        self, homes: Mapping[str, Home], measured: Mapping[date, list[Slot]], now_s: int
+    ) -> GridSlot | None:
+        if homes != self._grid[0]:
+            self._grid = homes, self._load_grid(homes)
+        if (grid := self._grid[1]) is None or not measured:
+            return grid and grid.solve(None, {})
+        day = max(measured)
+        slot = measured[day][-1]
+        if now_s - slot.end_s > 3 * (slot.end_s - slot.start_s):
+            # Of an earlier day, the same time of day says more than its last minutes.
+            slot = min(measured[day], key=lambda slot: (now_s - slot.start_s) % SECONDS_PER_DAY)
+        # A slot is summed only once, or a changed address would move one home between two sums.
+        shown = self._grid_slot
+        if shown is None or shown.slot is None or shown.slot.start_s != slot.start_s:
+            members = self._folder.history.read_members_slots(day)[slot.start_s]
+            self._grid_slot = grid.solve(slot, members)
+        return self._grid_slot
+
+    def _load_grid(self, homes: Mapping[str, Home]) -> Grid | None:
+        folder = self._folder
+        with folder.read_ledger() as view:
+            reference = view.genesis.network
+        if not reference or not any(home.bus for home in homes.values()):
+            return None
+        policy = folder.simulation and folder.simulation.scenario.network
+        try:
+            network = load_network(reference, Path(policy.folder if policy else folder.path))
+        except InputError as error:
+            _log.warning("the market page has no map", reason=str(error))
+            return None
+        return Grid(network, homes, by_home=folder.is_demo)
+
+    def _list_homes(self) -> dict[str, Home]:
+        folder = self._folder
+        if folder.simulation is not None:
+            members = folder.simulation.scenario.members
+            return {m.participant_id: Home(m.participant_id, "", m.bus) for m in members}
+        buses = read_buses(folder.path)
+        if folder.community is not None:
+            addresses = {p.id: p.member.party.street for p in folder.community.read().members}
+        else:
+            with folder.read_ledger() as view:
+                addresses = {key.partition("/")[2]: "" for key in view.keys("metering/")}
+        return {
+            member: Home(address or member, find_street(address), buses.get(member, ""))
+            for member, address in addresses.items()
+        }
