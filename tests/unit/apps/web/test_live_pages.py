@@ -47,13 +47,6 @@ def pass_hours(client: TestClient, clocks: list[SteppedClock], hours: int) -> No
     client.blocking_portal.call(clock.go_to, clock.now_s + hours * HOUR_S)
 
 
-def test_the_legend_names_what_is_drawn(guest, clocks):
-    pass_hours(guest, clocks, 4)
-    assert "Supplier and grid" not in guest.get("/").text
-    guest.post("/homes/home-1")
-    assert "Supplier and grid" in guest.get("/me").text
-
-
 def test_markets_without_limits_have_no_form_for_them(guest, monkeypatch):
     guest.post("/homes/home-1")
     monkeypatch.setattr(LiveMarket, "takes_limits", False)

@@ -101,8 +101,9 @@ class Grid:
         return Powers(places, dict(loads_w))
 
     def _solve_flow(self, loads_w: Mapping[str, tuple[float, float]]) -> Flow | None:
-        if not loads_w.keys() <= self._buses.keys():
-            return None
+        if any(any(loads_w[member]) for member in loads_w.keys() - self._buses.keys()):
+            return None  # A flow without this member's power would be wrong.
+        loads_w = {member: loads_w.get(member, (0, 0)) for member in self._buses}
         network, buses = self._model.network, [self._buses[member] for member in loads_w]
         import_w, export_w = np.array(list(loads_w.values()), dtype=np.float64).T[:, :, np.newaxis]
         q_var = lagging_q_var(import_w, POWER_FACTOR_PERMILLE / 1000)

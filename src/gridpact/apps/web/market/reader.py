@@ -35,6 +35,8 @@ from gridpact.ledger.rules.terms import MarketTerms, ReadingSource, get_terms
 from gridpact.operations.carbon import read_buses
 
 RECENT_DAYS = 7
+AGE_MAX_S = 900
+"""Market time after which changed settings and addresses appear without a new block."""
 MARGINAL_PRICING = ("uniform", "muda")
 """Markets in which a single order can set the price, so that the price would reveal it."""
 
@@ -100,7 +102,7 @@ class MarketReader:
             # Most blocks of a market bring orders or readings, which count from the next phase on.
             is_trading = clock is not None and any(clock.closed_s)
             progress = (clock, None if is_trading else view.store.height())
-        version = progress, int(now.timestamp()) // market.slot_length_s
+        version = progress, int(now.timestamp()) // min(market.slot_length_s, AGE_MAX_S)
         if self._lock.acquire(blocking=self._state is None):
             try:
                 if self._state is None or version != self._version:
