@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import csv
-from datetime import date, timedelta
+from datetime import date, datetime, time, timedelta
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING
@@ -16,6 +16,8 @@ from gridpact.community.office import KEY, Office, alone
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.bookings import book
 from gridpact.community.periods.close import close
+from gridpact.community.periods.mail import hand_over, letters_of
+from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.settlement import settling
 from gridpact.community.readings.updates import plan_reports
 from gridpact.energy.tables.calendar import days_between
@@ -27,6 +29,8 @@ if TYPE_CHECKING:
 INVOICED = ("2026-03", "2026-04")
 """May is left for a guest in the office to bill."""
 LATE_PAYERS = 3
+OUTAGE = {("m49", date(2026, 5, 20)), ("m49", date(2026, 5, 21))}
+"""The days on which a member's meter was silent, and which the office estimates."""
 
 
 def write_history(folder: Path) -> None:
@@ -40,13 +44,18 @@ def write_history(folder: Path) -> None:
         for period in INVOICED:
             issue_date = office.settings.days_of(period)[1] + timedelta(days=4)
             close(office, period, key, issue_date)
+            delivered = datetime.combine(issue_date, time(18))
+            hand_over(office, period, letters_of(office, period), delivered)
             _collect(office, issue_date, key, is_last=period == INVOICED[-1])
 
 
 def _share_days(office: Office, first: date, last: date, key: SigningKey) -> None:
     days = days_between(first, last)
-    energies = measure_days(office, days)
-    settlement = settling(office, read_people(office.folder), days, energies)
+    people, measured = read_people(office.folder), measure_days(office, days)
+    energies = {place: energy for place, energy in measured.items() if place not in OUTAGE}
+    if energies.keys() != measured.keys():
+        energies = with_estimates(office, people, energies, days)
+    settlement = settling(office, people, days, energies)
     office.write([*plan_reports(energies), *settlement.tasks], key)
 
 

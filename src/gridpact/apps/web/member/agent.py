@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import suppress
 from decimal import Decimal
+from threading import Lock
 from typing import Any, NamedTuple
 
 import structlog
@@ -33,6 +34,7 @@ _OWN_KEY = Message(
 )
 _READ_ONLY = Message("These settings cannot be changed here at the moment. Please ask the office.")
 _log = structlog.get_logger(__name__)
+_changing = Lock()
 
 
 class Agent(NamedTuple):
@@ -79,7 +81,9 @@ def change_instructions(context: RequestContext, changes: Mapping[str, Any], for
         replace_instructions(office, person, table, key)
 
     try:
-        context.community.jobs.run_now(replace)
+        # Only the member's key signs, so this need not wait while the office closes a period.
+        with _changing:
+            replace(Office.open(context.folder.path), context.community.jobs.require_key())
     except GridpactError as error:
         # The reason can name the server's files or other members, so only the log gets it.
         _log.error("cannot store a member's instructions", member=person.id, reason=str(error))
