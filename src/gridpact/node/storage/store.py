@@ -12,6 +12,7 @@ import os
 import shutil
 import sqlite3
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from pathlib import Path
 
 import msgspec
@@ -47,6 +48,8 @@ CHECKPOINT_PAGES = 8_000
 """WAL pages between checkpoints; large, because many blocks change the same index pages."""
 WIPE_WAITS_MS = 2_000
 """How long `wipe` waits for readers before it asks the operator to close them."""
+_parse_genesis = lru_cache(maxsize=4)(genesis_from_json)
+"""A server opens its ledger several times for each page, and parsing would be most of the cost."""
 
 
 class Forgetting(msgspec.Struct, frozen=True):
@@ -151,7 +154,7 @@ class LedgerStore(LedgerTables):
         with store_errors(folder), contextlib.ExitStack() as stack:
             connection = _connect(folder / DATABASE, "rw" if writable else "ro")
             stack.callback(connection.close)
-            genesis = genesis_from_json(path.read_bytes(), str(path), last_writer(connection))
+            genesis = _parse_genesis(path.read_bytes(), str(path), last_writer(connection))
             store = cls(folder, genesis, connection)
             stack.callback(store.close)
             store._begin(writable)

@@ -6,7 +6,6 @@ slots, so it reveals nothing that the member cannot see already.
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, timedelta, tzinfo
 from typing import TYPE_CHECKING, NamedTuple
@@ -57,17 +56,8 @@ class Forecast(NamedTuple):
     """Number of days on which the forecast is based."""
 
 
-class _Hour(NamedTuple):
-    """Sums of the slots that start in one past hour."""
-
-    import_wh: int
-    export_wh: int
-    bought_wh: int
-    paid_nano: int
-
-
-_Days = Mapping[date, Mapping[int, _Hour]]
-"""Sums by day and local hour of the day."""
+_Days = Mapping[date, Mapping[int, Slot]]
+"""Sums by day, the latest first, and by local hour of the day."""
 
 
 def forecast(folder: MarketFolder, now: datetime, member: str = "") -> Forecast | None:
@@ -82,10 +72,10 @@ def forecast(folder: MarketFolder, now: datetime, member: str = "") -> Forecast 
     known = history.sum_days(today - timedelta(days=AGE_DAYS_MAX), today)
     days = list(known)[-DAYS_MAX - 1 :]  # the last one may be today, and incomplete
     now_s = int(now.timestamp())
-    public = _sum_hours(history.read_public_days(days), zone, now_s)
+    public = _index_hours(history.read_public_days(days, hourly=True), zone, now_s)
     if not any(hour.bought_wh for day in public.values() for hour in day.values()):
         public = {}  # withheld sums are zero, and must not pass for a community without sharing
-    own = _sum_hours(history.read_days(member, days), zone, now_s) if member else {}
+    own = _index_hours(history.read_days(member, days, hourly=True), zone, now_s) if member else {}
     if (count := len({*public, *own} - {today})) < DAYS_MIN:
         return None
     first_s = now_s - 60 * now.minute - now.second
@@ -131,30 +121,27 @@ def find_best_hours(hours: Sequence[ForecastHour]) -> list[ForecastHour]:
     return list(hours[first:end])
 
 
-def _sum_hours(days: Mapping[date, Sequence[Slot]], zone: tzinfo | None, now_s: int) -> _Days:
-    """Sum the slots of each hour that is over. A repeated hour counts only once."""
-    sums: dict[date, dict[int, _Hour]] = {}
-    for day, slots in days.items():
-        by_hour = defaultdict(list)
-        for slot in slots:
-            if slot.end_s <= now_s:
-                by_hour[(slot.start_s - slots[0].start_s) // SECONDS_PER_HOUR].append(slot)
-        for part in by_hour.values():
-            if part[-1].end_s - part[0].start_s == SECONDS_PER_HOUR:
-                values = ((s.import_wh, s.export_wh, s.bought_wh, s.paid_nano) for s in part)
-                hour = datetime.fromtimestamp(part[0].start_s, zone).hour
-                sums.setdefault(day, {})[hour] = _Hour(*map(sum, zip(*values, strict=True)))
-    return sums
+def _index_hours(days: Mapping[date, Sequence[Slot]], zone: tzinfo | None, now_s: int) -> _Days:
+    """Index the hours that are complete and over. A repeated hour counts only once."""
+    indexed = {
+        day: {
+            datetime.fromtimestamp(hour.start_s, zone).hour: hour
+            for hour in hours
+            if hour.start_s + SECONDS_PER_HOUR == hour.end_s <= now_s
+        }
+        for day, hours in sorted(days.items(), reverse=True)
+    }
+    return {day: hours for day, hours in indexed.items() if hours}
 
 
 def _predict_first(
-    sources: Sequence[_Days], time: datetime, get_value: Callable[[_Hour], float | None]
+    sources: Sequence[_Days], time: datetime, get_value: Callable[[Slot], float | None]
 ) -> float | None:
     """Predict an hour from the first source that has values at that time of day."""
     for days in sources:
         profiles = {
             (time.date() - day).days: [get_value(hours[time.hour])]
-            for day, hours in sorted(days.items(), reverse=True)
+            for day, hours in days.items()
             if time.hour in hours
         }
         if profiles and (value := predict_from_recent_days(profiles)[0]) is not None:
@@ -162,14 +149,14 @@ def _predict_first(
     return None
 
 
-def _get_share(hour: _Hour) -> float | None:
+def _get_share(hour: Slot) -> float | None:
     return hour.bought_wh / hour.import_wh if hour.import_wh else None
 
 
-def _get_surplus_wh(hour: _Hour) -> float | None:
+def _get_surplus_wh(hour: Slot) -> float | None:
     # A public sum is zero if it is withheld. For export, that mostly means night.
     return hour.export_wh - hour.import_wh if hour.import_wh else None
 
 
-def _get_price(hour: _Hour) -> float | None:
+def _get_price(hour: Slot) -> float | None:
     return hour.paid_nano / hour.bought_wh if hour.bought_wh else None

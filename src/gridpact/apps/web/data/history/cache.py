@@ -11,7 +11,7 @@ from pathlib import Path
 import msgspec
 import numpy as np
 
-from gridpact.apps.web.data.history.day_table import ROWS, Rows, list_slots
+from gridpact.apps.web.data.history.day_table import ROWS, Rows, list_slots, merge_hours
 from gridpact.apps.web.data.history.types import Slot, Totals
 from gridpact.core.files import OWNER_ONLY
 
@@ -96,12 +96,12 @@ def write_slots(
     )
 
 
-def select_slots(db: sqlite3.Connection, name: str, day: date) -> list[Slot]:
+def select_slots(db: sqlite3.Connection, name: str, day: date, *, hourly: bool) -> list[Slot]:
     """Return the stored slots of a member or of a sum."""
     query = "SELECT times, data FROM days JOIN slots USING (day) WHERE day = ? AND member = ?"
     for times, data in db.execute(query, (day.isoformat(), name)).fetchall():
         rows = np.frombuffer(zlib.decompress(data), dtype="<i8").reshape(ROWS, -1)
-        return list_slots(msgspec.msgpack.decode(times), rows)
+        return (merge_hours if hourly else list_slots)(msgspec.msgpack.decode(times), rows)
     return []
 
 

@@ -11,11 +11,12 @@ from numpy.typing import NDArray
 
 from gridpact.apps.web.data.history.types import Slot, SlotQuality
 from gridpact.core.model import BillLine
-from gridpact.core.units import split_by_largest_remainder
+from gridpact.core.units import SECONDS_PER_HOUR, split_by_largest_remainder
 
 Rows = NDArray[np.int64]
 """One row for each of the quantities below, and one column for each slot."""
 IMPORT, EXPORT, BOUGHT, SOLD, OWN_SOLAR, PAID, EARNED, QUALITY = range(ROWS := 8)
+_QUALITIES = tuple(SlotQuality)
 
 
 class MemberResult(NamedTuple):
@@ -55,9 +56,23 @@ def create_rows(slots: int) -> Rows:
 def list_slots(times: Sequence[Sequence[int]], rows: Rows) -> list[Slot]:
     """Convert rows into slots."""
     return [
-        Slot._make((*span, *values[:QUALITY], SlotQuality(values[QUALITY])))
+        Slot._make((*span, *values[:QUALITY], _QUALITIES[values[QUALITY]]))
         for span, values in zip(times, rows.T.tolist(), strict=True)
     ]
+
+
+def merge_hours(times: Sequence[Sequence[int]], rows: Rows) -> list[Slot]:
+    """Convert rows into one slot for each hour since the first start; the last may be shorter."""
+    if not times:
+        return []
+    starts_s, ends_s = np.array(times).T
+    _, firsts = np.unique((starts_s - starts_s[0]) // SECONDS_PER_HOUR, return_index=True)
+    sums = np.add.reduceat(rows, firsts, axis=1)
+    sums[QUALITY] = np.maximum.reduceat(rows[QUALITY], firsts)
+    spans = zip(
+        starts_s[firsts].tolist(), np.maximum.reduceat(ends_s, firsts).tolist(), strict=True
+    )
+    return list_slots(list(spans), sums)
 
 
 def spread(total: int, weights: Rows) -> Rows:

@@ -94,14 +94,16 @@ class History:
         """Return a member's settled slots of a day, in chronological order."""
         return self.read_days(member, [day])[day]
 
-    def read_days(self, member: str, days: list[date]) -> dict[date, list[Slot]]:
-        """Return a member's settled slots of several days, from one snapshot of the ledger."""
+    def read_days(
+        self, member: str, days: list[date], *, hourly: bool = False
+    ) -> dict[date, list[Slot]]:
+        """Return a member's settled slots of several days, or their sums by hour."""
 
         def read(builder: Builder, day: date) -> list[Slot]:
             for stale in builder.list_stale_days(day, day):
                 builder.build_totals(stale)
             builder.build_slots(day.isoformat())
-            return cache.select_slots(builder.db, member, day)
+            return cache.select_slots(builder.db, member, day, hourly=hourly)
 
         return self._run(lambda builder: {day: read(builder, day) for day in days})
 
@@ -134,12 +136,12 @@ class History:
         """
         return self.read_public_days([day])[day]
 
-    def read_public_days(self, days: list[date]) -> dict[date, list[Slot]]:
-        """Return `read_public_slots` for several days, from one snapshot of the ledger."""
+    def read_public_days(self, days: list[date], *, hourly: bool = False) -> dict[date, list[Slot]]:
+        """Return `read_public_slots` for several days, or their sums by hour."""
         name = cache.COMMUNITY if self.shows_everything else cache.PUBLIC
         return {
             day: slots if any(slot.import_wh or slot.export_wh for slot in slots) else []
-            for day, slots in self.read_days(name, days).items()
+            for day, slots in self.read_days(name, days, hourly=hourly).items()
         }
 
     @property
