@@ -260,8 +260,8 @@ class Office:
         office = copy(self)
         office.settings = settings
         check_currency(settings, self.genesis.currency)
-        Office._apply_market(office)
-        Office._check_calendar(office)
+        office._apply_market()  # noqa: SLF001 - a copy of this class
+        office._check_calendar()  # noqa: SLF001
         return office
 
     def _check_calendar(self) -> None:

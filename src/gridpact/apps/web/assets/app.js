@@ -18,5 +18,7 @@ async function refresh() {
 }
 
 if (document.querySelector("[data-live]")) setTimeout(refresh, REFRESH_MS);
-document.querySelector("[aria-invalid]")?.focus();
+document.querySelector(".settings .tabs [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
 document.querySelector(".side [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
+// This comes last, so that the page ends up scrolled to the error.
+document.querySelector("[aria-invalid]")?.focus();

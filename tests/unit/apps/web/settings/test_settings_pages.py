@@ -77,9 +77,18 @@ def test_a_price_changes_from_its_day_and_can_be_withdrawn(own, office):
     dated = "shared = {1971-01-01 = 12, 2026-12-01 = 12.5}"
     assert text_of(own) == before.replace("shared = 12", dated)
     assert settled_day(Office.open(own), DECEMBER).price_micro_per_kwh == 125_000
-    submit(office, page, "Withdraw")
-    assert text_of(own) == before
+    page = submit(office, page, "Withdraw")
+    assert "Withdraw" not in page.text
     assert settled_day(Office.open(own), DECEMBER).price_micro_per_kwh == 120_000
+    before = text_of(own)
+    page = submit(office, page, "Save", retail="29", fee_per_month="2,5")
+    prices, start = Office.open(own).settings.prices, date(1971, 1, 1)
+    assert (prices.retail, prices.fee_per_month) == (
+        {start: 32, JANUARY: 29},
+        {start: 0, JANUARY: 2.5},
+    )
+    submit(office, submit(office, page, "Withdraw"), "Withdraw")
+    assert text_of(own) == before
 
 
 def test_an_invoiced_change_cannot_be_withdrawn(own, office):
@@ -121,7 +130,8 @@ def test_a_wrong_value_is_kept_and_marked_at_its_field(own, office):
 def test_flags_lists_and_billing_periods_are_saved(own, office):
     changes = {"netting": "on", "wait_for_final_values": [], "billing": "quarter"}
     save(office, "/payments", notes='Danke "sehr" # 1\r\n\r\nGrüße', **changes)
-    save(office, "", grid_co2_g_per_kwh="210,5")
+    page = save(office, "", grid_co2_g_per_kwh="210,5", name="Sonnberg")
+    assert "Sonnfeld" not in page.text
     settings = Office.open(own).settings
     assert (settings.netting, settings.wait_for_final_values) == (True, False)
     assert (settings.notes, settings.grid_co2_g_per_kwh) == (['Danke "sehr" # 1', "Grüße"], 210.5)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from datetime import date, timedelta
 from typing import Any
 
@@ -20,6 +21,7 @@ from gridpact.apps.web.office.settings.fields import (
 )
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
+from gridpact.apps.web.words import language_for
 from gridpact.community.office import Office
 from gridpact.community.readings.gaps import days_with_readings
 from gridpact.community.readings.settlement import first_unbilled_day
@@ -123,6 +125,13 @@ def begin_saving(request: WebRequest, new: SettingsText, back: str) -> Response[
 
     def work(office: Office, key: SigningKey, progress: Callable[[int, int], None]) -> JobResult:
         days = save_settings(office, new, key, progress)
+        settings, state = office.settings, request.app.state
+        state.site = replace(
+            state.site,
+            name=settings.name,
+            country=settings.country,
+            language=language_for(settings.language, "en"),
+        )
         repriced = Message(
             "The settings are saved. {count} day was settled again.",
             "The settings are saved. {count} days were settled again.",

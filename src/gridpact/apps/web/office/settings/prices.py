@@ -66,10 +66,10 @@ def withdraw_change(request: WebRequest) -> Response[Any]:
     fields = [BILLING, *list_fields(build_groups(office))]
     for table in list_tables(office).values():
         fields += table.build_fields(settings.general_profile, context.translator)
-    wanted = form.values.get("key"), form.read_date("day")
+    key, day = form.values.get("key"), form.read_date("day")
     for row in list_step_rows(fields, settings, read_timeline(office), context.translator, entry):
-        if row.is_removable and (row.field.key, row.first_day) == wanted:
-            changes = {row.field.locate(entry): remove_step(row, settings, entry)}
+        if day and row.is_removable and (row.field.key, row.first_day) == (key, day):
+            changes = {row.field.locate(entry): remove_step(row.field, day, office, entry)}
             if new := check_changes(request, form, changes):
                 back = f"{PATH}/payments" if row.field is BILLING else PRICES
                 return begin_saving(request, new, back)

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import date
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 from gridpact.apps.web.office.settings.controls import Choice, Number
 from gridpact.apps.web.office.settings.fields import Field, Timeline, list_steps
+from gridpact.community.office import Office
 from gridpact.community.settings import Settings
 from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import FIRST_DATE
@@ -40,7 +42,8 @@ def list_step_rows(
         )
         for field in fields
         if isinstance(stored := field.get_value(settings, entry), dict)
-        for day, value in list_steps(stored).items()
+        for (_, previous), (day, value) in pairwise([(None, None), *list_steps(stored).items()])
+        if value != previous
     ]
 
 
@@ -53,8 +56,11 @@ def format_value(field: Field, value: Any, translator: Translator) -> Message | 
     return f"{control.show(value, translator)}\N{NO-BREAK SPACE}{unit}".strip()
 
 
-def remove_step(row: StepRow, settings: Settings, entry: str = "") -> Any:
-    """Return a dated setting without one of its values."""
-    steps = list_steps(row.field.get_value(settings, entry))
-    rest = {day: value for day, value in steps.items() if day != row.first_day}
+def remove_step(field: Field, day: date, office: Office, entry: str = "") -> Any:
+    """Return a dated setting in which the previous value continues on a day."""
+    steps = list_steps(field.get_value(office.settings, entry))
+    rest = {start: value for start, value in steps.items() if start != day}
+    # Settled days are priced again only from the first date in the settings, so that date stays.
+    if any(settled >= day for settled in office.open_days()):
+        return rest | {day: rest[max(start for start in rest if start < day)]}
     return rest[FIRST_DATE] if rest.keys() == {FIRST_DATE} else rest
