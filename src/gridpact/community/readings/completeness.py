@@ -66,8 +66,9 @@ def find_first_day(office: Office) -> date | None:
     """Return the first day for which readings are expected; None before the first import."""
     if office.is_trading:
         return get_first_day(office)
-    closed = [office.settings.days_of(name)[0] for name in office.issued_periods()]
-    return min([*days_with_readings(office)[:1], *closed], default=None)
+    # Billing needs the whole period, also if the first file begins in its middle.
+    periods = {*map(office.settings.period, days_with_readings(office)[:1]), *office.issued_periods()}
+    return min((office.settings.days_of(name)[0] for name in periods), default=None)
 
 
 def assess_days(

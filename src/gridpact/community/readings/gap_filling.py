@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.membership.directory import read_people
@@ -10,6 +11,7 @@ from gridpact.community.periods.corrections import Correction, corrections
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.periods.market_days import plan_day_billing
 from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
+from gridpact.community.readings.completeness import find_first_day
 from gridpact.community.readings.estimates import with_estimates
 from gridpact.community.readings.importer import has_ended, unsettled_days
 from gridpact.community.readings.settlement import awaits_files, settling
@@ -17,8 +19,6 @@ from gridpact.community.readings.updates import plan_reports
 from gridpact.energy.tables.calendar import days_between
 
 if TYPE_CHECKING:
-    from datetime import date
-
     from gridpact.community.office import Office, Task
 
 
@@ -39,15 +39,15 @@ def plan_gap_filling(office: Office, first_day: date, last_day: date) -> GapFill
     require_issued(office)
     people = read_people(office.folder)
     require_enrolled(office, people)
-    start = min((min(days) for days in sum_ledger(office).values()), default=None)
-    if start is None or start > last_day:
-        return GapFilling({}, [], {}, [], [])
     days = {
         day
-        for day in days_between(max(start, first_day), last_day)
+        for day in days_between(max(find_first_day(office) or date.max, first_day), last_day)
         if awaits_files(office, day) and not has_ended(office, day)
     }
-    filled = with_estimates(office, people, {}, days_between(start, last_day))
+    start = min((min(by_day) for by_day in sum_ledger(office).values()), default=date.max)
+    filled = {}
+    if start <= last_day:
+        filled = with_estimates(office, people, {}, days_between(start, last_day))
     energies = {key: energy for key, energy in filled.items() if key[1] in days}
     incomplete = settling(office, people, days, {}).waiting.keys() | (days & unsettled_days(office))
     settlements = settling(office, people, incomplete, energies)
