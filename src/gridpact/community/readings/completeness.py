@@ -67,7 +67,10 @@ def find_first_day(office: Office) -> date | None:
     if office.is_trading:
         return get_first_day(office)
     # Billing needs the whole period, also if the first file begins in its middle.
-    periods = {*map(office.settings.period, days_with_readings(office)[:1]), *office.issued_periods()}
+    periods = {
+        *map(office.settings.period, days_with_readings(office)[:1]),
+        *office.issued_periods(),
+    }
     return min((office.settings.days_of(name)[0] for name in periods), default=None)
 
 

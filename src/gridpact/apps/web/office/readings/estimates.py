@@ -36,7 +36,11 @@ def preview_estimates(request: WebRequest) -> Response[str]:
     if "first" not in form.values:
         days = assess_days(snapshot.office, snapshot.members, date.min, yesterday, context.today)
         month = form.values.get("month", "")
-        gaps = [item.day for item in days if item.missing and str(item.day).startswith(month)]
+        days = [item for item in days if str(item.day).startswith(month)]
+        # The latest days usually lack all readings only because their file has not come yet.
+        read = [item.day for item in days if len(item.missing) < item.meter_count]
+        gaps = [item.day for item in days if item.missing]
+        gaps = [day for day in gaps if read and day <= read[-1]] or gaps
         form.values |= {
             "first": str(min(gaps or [yesterday])),
             "last": str(max(gaps or [yesterday])),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -69,6 +70,7 @@ class ColumnMapper:
         self._finder = PointFinder(members)
         self._base = FormatProfile(SENDER, TimeFormat((table.header[0],)), ())
         """The detected profile. It supplies what the form does not ask, such as quality codes."""
+        options = dataclasses.replace(options, meter_of=self._finder.identify_column)
         with suppress(InputError):
             known = recognise(table, options)
             self._base = known[0] if known else propose(table, options)
