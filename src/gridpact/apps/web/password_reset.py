@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 
 import structlog
-from litestar import Response, get, post
+from litestar import Response, Router, get, post
 from litestar.background_tasks import BackgroundTask
 from litestar.concurrency import sync_to_thread
 
@@ -125,4 +125,5 @@ def _render_page(request: WebRequest, form: Form, status: int = 200) -> Response
     )
 
 
-PASSWORD_RESET = Part([show_reset, request_reset])
+# Without a router, Litestar wraps a threaded handler twice if another handler shares its path.
+PASSWORD_RESET = Part([Router("/", route_handlers=[show_reset, request_reset])])

@@ -14,7 +14,6 @@ from gridpact.apps.web.app import make_app
 from gridpact.apps.web.demo.scenario_site import live_site
 from gridpact.core.codec import decode
 from gridpact.core.model import Clock, Party
-from gridpact.simulation.live import LiveMarket
 
 HOUR_S = 3600
 
@@ -45,40 +44,6 @@ def guest(tmp_path, clocks) -> Iterator[TestClient]:
 def pass_hours(client: TestClient, clocks: list[SteppedClock], hours: int) -> None:
     clock = clocks[0]
     client.blocking_portal.call(clock.go_to, clock.now_s + hours * HOUR_S)
-
-
-def test_markets_without_limits_have_no_form_for_them(guest, monkeypatch):
-    guest.post("/homes/home-1")
-    monkeypatch.setattr(LiveMarket, "takes_limits", False)
-    assert "My prices" not in guest.get("/me").text
-    assert guest.post("/me/limits", data={"sell_above": "12"}).status_code == 404
-
-
-def test_a_guest_takes_over_a_home_and_its_price_counts(guest, clocks):
-    assert "home-1" in guest.post("/homes/home-1").text
-    answer = guest.post("/me/limits", data={"sell_above": "12,5", "buy_below": ""})
-    assert 'value="12.5"' in answer.text
-    pass_hours(guest, clocks, 5)
-    assert "from 12.5 cents" in guest.get("/me").text
-
-
-@pytest.mark.parametrize(
-    ("price", "message"),
-    [("900", "Possible are "), ("cheap", "Please type prices as numbers"), ("inf", "as numbers")],
-)
-def test_a_price_that_cannot_be_is_refused(guest, price, message):
-    guest.post("/homes/home-1")
-    answer = guest.post("/me/limits", data={"sell_above": price})
-    assert answer.status_code == 422
-    assert message in answer.text
-    assert f'value="{price}"' in answer.text
-    assert 'id="today"' in guest.get(answer.url).text  # from where the page is brought up to date
-    assert guest.get("/me").text.count('value=""') == 2
-
-
-def test_the_form_says_what_its_prices_do_not_stop(guest):
-    guest.post("/homes/home-1")
-    assert "shared with neighbours at the average price" in guest.get("/me").text
 
 
 def test_there_is_no_home_of_another_name(guest):

@@ -14,6 +14,7 @@ from gridpact.apps.web.forms import Form
 from gridpact.apps.web.member.access import find_last_day, find_person, require_person
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.agents import may_sign_for, read_instructions, replace_instructions
+from gridpact.community.membership.keys import holds_own_key
 from gridpact.community.office import Office
 from gridpact.core.errors import GridpactError, InputError
 from gridpact.core.registry import MARKETS
@@ -62,9 +63,11 @@ def read_agent(context: RequestContext) -> Agent | None:
         return Agent(instructions, _OWN_KEY)
     if find_last_day(person) < context.today:
         return None
-    if not may_sign_for(context.community.read().office, person):
-        return Agent(instructions, _OWN_KEY if not person.sealed_key else _READ_ONLY)
-    return Agent(instructions, None if context.community.jobs.can_write else _READ_ONLY)
+    office = context.community.read().office
+    if holds_own_key(office, person) or not person.sealed_key:
+        return Agent(instructions, _OWN_KEY)
+    can_sign = context.community.jobs.can_write and may_sign_for(office, person)
+    return Agent(instructions, None if can_sign else _READ_ONLY)
 
 
 def change_instructions(context: RequestContext, changes: Mapping[str, Any], form: Form) -> None:

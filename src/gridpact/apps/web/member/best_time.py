@@ -31,15 +31,12 @@ class BestTime(NamedTuple):
 
 def find_best_time(context: RequestContext) -> BestTime | None:
     """Return the signed-in member's recommendation; None without enough recent readings."""
-    folder, now = context.folder, context.now
-    recent = folder.history.sum_member(
-        context.member, now.date() - timedelta(AGE_DAYS_MAX), now.date()
-    )
-    # A member with a plant rarely imports by day, so the own readings say little about those hours.
-    average = forecast(folder, now) if recent.export_wh else None
-    if (expected := average or forecast(folder, now, context.member)) is None:
+    if (expected := forecast(context.folder, context.now, context.member)) is None:
         return None
-    has_plant = bool(recent.export_wh)
+    since = context.today - timedelta(AGE_DAYS_MAX)
+    has_plant = (
+        context.folder.history.sum_member(context.member, since, context.today).export_wh > 0
+    )
     hours, best = expected.hours, expected.best
     if not best:
         advice = Message("Prices are expected to stay about the same for the next 24 hours.")

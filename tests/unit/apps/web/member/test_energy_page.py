@@ -1,0 +1,178 @@
+"""A member's energy by day, month and year in a sharing community."""
+
+from __future__ import annotations
+
+import shutil
+from datetime import date, datetime
+from zoneinfo import ZoneInfo
+
+import pytest
+from tests.support.community_folder import ADA, KEY, SUN, day_file, join, new_office, unlock
+from tests.unit.apps.web.member.member_client import browse, switch_member
+from tests.unit.apps.web.office_client import words_of
+
+from gridpact.apps.web.data.device_store import Seen
+from gridpact.apps.web.data.history.types import Slot, SlotQuality
+from gridpact.apps.web.member.energy_chart import draw_day
+from gridpact.community.office import SETTINGS, Office
+from gridpact.community.readings.importer import import_of
+from gridpact.core.text.translation import Translator
+
+VIENNA = ZoneInfo("Europe/Vienna")
+
+
+@pytest.fixture(scope="module")
+def client(folder, tmp_path_factory):
+    """Ada's browser; the grid emits 200 g of CO2 per kWh."""
+    own = shutil.copytree(folder, tmp_path_factory.mktemp("energy") / "c")
+    text = (own / SETTINGS).read_text("utf-8")
+    text = text.replace("# grid_co2_g_per_kwh = ", "grid_co2_g_per_kwh = 200 ")
+    (own / SETTINGS).write_text(text, "utf-8")
+    with browse(own) as client:
+        yield client
+
+
+def test_the_last_day_has_its_split_savings_and_carbon(client):
+    text = words_of(client.get("/me"))
+    assert "You used on 1 December 2026 24.0 kWh 33% local" in text
+    assert "You saved €1.20 From neighbours 33% CO₂ if from grid 1.6 kg" in text
+    assert "Neighbours 8.0 kWh Grid 16.0 kWh" in text
+    assert "a comparison, not a saving" in text
+    assert "Your price limits" not in text
+
+
+def test_the_best_time_is_when_neighbours_have_power(client):
+    text = words_of(client.get("/me"))
+    assert "Best time to use power Now until 16:00" in text
+    assert "A wash of 2 kWh costs about €0.30 less at 12:00 than at 16:00." in text
+
+
+@pytest.mark.parametrize(
+    ("query", "heading", "saved", "earlier", "later"),
+    [
+        ("day=2026-11-03", "3 November 2026", "€1.20", "day&amp;day=2026-11-02", "2026-11-04"),
+        ("period=month&day=2026-11-03", "November 2026", "€36.00", None, "2026-12-01"),
+        ("period=year", "2026", "€37.20", None, None),
+    ],
+)
+def test_a_period_sums_its_days_and_links_to_its_neighbours(
+    client, query, heading, saved, earlier, later
+):
+    page = client.get(f"/me?{query}")
+    assert f"{heading} You saved {saved}" in words_of(page)
+    for label, target in (("Earlier", earlier), ("Later", later)):
+        link = f'{target}#period" aria-label="{label}"'
+        assert (link if target else f'aria-label="{label}" disabled') in page.text
+
+
+@pytest.mark.parametrize(
+    ("query", "status"),
+    [
+        ("day=2026-10-31", 404),
+        ("day=0001-01-01", 404),
+        ("period=year&day=9999-12-31", 404),
+        ("day=yesterday", 400),
+        ("period=week", 400),
+    ],
+)
+def test_a_period_without_readings_is_not_found(client, query, status):
+    assert client.get(f"/me?{query}").status_code == status
+
+
+def test_a_producer_sees_its_feed_in_and_no_other_member(client):
+    switch_member(client, "m2")
+    page = client.get("/me")
+    switch_member(client, "m1")
+    assert "You saved €0.16 To neighbours 50% CO₂ if from grid 1.6 kg" in words_of(page)
+    assert "Best time" not in page.text
+    assert "Ada" not in page.text
+
+
+def test_a_device_shows_the_current_power_before_the_office_has_readings(client, monkeypatch):
+    start_s = int(datetime(2026, 12, 3, 11, 45, tzinfo=VIENNA).timestamp())
+    devices = client.app.state.site.folder.community.devices
+    monkeypatch.setattr(devices, "seen", lambda *_: [Seen(start_s, 300, 0)])
+    assert "You are using now 1.2 kW From your meter reader" in words_of(client.get("/me"))
+    today = words_of(client.get("/me?day=2026-12-03"))
+    assert "Your meter reader 0.3 kWh" in today
+    assert "You saved" not in today
+
+
+@pytest.mark.parametrize(
+    ("language", "heading", "noon"),
+    [
+        ("en", "Begins,Taken kWh,From", "2026-11-03 12:00,1.000,1.000,0.000,0.000,"),
+        ("de", "Beginn;Verbrauch kWh;davon", "2026-11-03 12:00;1,000;1,000;0,000;0,000;"),
+    ],
+)
+def test_a_month_downloads_as_a_table(client, language, heading, noon):
+    response = client.get("/me/energy/2026-11.csv", headers={"accept-language": language})
+    lines = response.content.decode("utf-8-sig").splitlines()
+    assert lines[0].startswith(heading)
+    assert noon in lines
+    assert len(lines) == 1 + 30 * 24
+
+
+@pytest.mark.parametrize("month", ["2026-10", "november", ""])
+def test_a_month_without_energy_has_no_table(client, month):
+    assert client.get(f"/me/energy/{month}.csv").status_code == 404
+
+
+def test_a_new_member_sees_empty_cards_and_later_marked_estimates(tmp_path):
+    office = new_office(tmp_path)
+    path = day_file(tmp_path, date(2026, 11, 3))
+    text = path.read_text("utf-8")
+    path.write_text(text.replace("12:00;1,000", "12:00;").replace("13:00;1,000", "13:00;"), "utf-8")
+    with browse(office.folder) as client:
+        assert "No readings yet" in client.get("/me").text
+        assert "No invoices yet" in client.get("/me/invoices").text
+        assert "without a market" in client.get("/me/contracts").text
+        assert client.post("/me/limits", data={"sell_above": "12"}).status_code == 404
+        files = [day_file(tmp_path, date(2026, 10, 27)), path]
+        office.write(
+            import_of(office, files, {}, estimates=True).tasks, unlock(office.folder / KEY)
+        )
+        page = client.get("/me")
+        assert "2 values are estimated or provisional." in page.text
+        assert page.text.count('class="f-community estimated"') == 2
+        assert "days have estimated" in client.get("/me?period=month").text
+        rows = client.get("/me/energy/2026-11.csv").text.splitlines()
+    assert [row[11:13] for row in rows if "11-03" in row and row.endswith(",yes")] == ["12", "13"]
+
+
+def test_a_member_who_has_left_keeps_the_history(folder, tmp_path):
+    office = Office.open(shutil.copytree(folder, tmp_path / "c"))
+    rows = f"Ada Moser;{ADA};Verbrauch;01.12.2026\nSun GmbH;{SUN};Erzeugung;\n"
+    join(office, f"Name;Zählpunkt;Richtung;bis\n{rows}")
+    with browse(office.folder) as client:
+        text = words_of(client.get("/me"))
+        assert "Your membership ended on 1 December 2026." in text
+        assert "You saved €1.20" in text
+        assert "Best time" not in text
+        assert "until 1 December 2026 Left" in words_of(client.get("/account"))
+
+
+def test_an_account_without_a_member_gets_an_explanation(client):
+    switch_member(client, "m9")
+    paths = ("/me", "/me/contracts", "/me/invoices", "/me/device", "/me/export")
+    pages = [client.get(path) for path in (*paths, "/me/energy/2026-11.csv", "/documents/x.pdf")]
+    account = client.get("/account")
+    switch_member(client, "m1")
+    assert all(page.status_code == 404 and "belongs to no member" in page.text for page in pages)
+    assert "Sign out" in account.text
+    assert "/me/export" not in account.text
+
+
+@pytest.mark.parametrize(("day", "hours"), [(date(2026, 3, 29), 23), (date(2026, 10, 25), 25)])
+def test_a_day_has_a_bar_for_each_hour_when_clocks_change(day, hours):
+    midnight = datetime(day.year, day.month, day.day, tzinfo=VIENNA)
+    starts = range(int(midnight.timestamp()), int(midnight.timestamp()) + hours * 3600, 900)
+    slots = [Slot(s, s + 900, 250, 0, 0, 0, 0, 0, 0, SlotQuality.MEASURED) for s in starts]
+    plot = draw_day(Translator("en"), day, slots, midnight)
+    assert sum(mark.kind == "bar" for mark in plot.marks) == hours
+    assert [text for _, text in plot.x_ticks] == ["00:00", "06:00", "12:00", "18:00", "24:00"]
+
+
+def test_visitors_are_asked_to_sign_in(visitor):
+    response = visitor.get("/me", follow_redirects=False)
+    assert (response.status_code, response.headers["location"]) == (303, "/sign-in?back=/me")

@@ -1,0 +1,163 @@
+"""The payment state of a member's documents, how to pay them, and their check."""
+
+from __future__ import annotations
+
+import shutil
+from dataclasses import replace
+from datetime import UTC, date, datetime
+
+import msgspec
+import pytest
+from tests.support.community_folder import ADA, BOOKED, KEY, SUN, TODAY, join, statement, unlock
+from tests.unit.apps.web.member.member_client import browse, switch_member
+from tests.unit.apps.web.office_client import words_of
+
+from gridpact.apps.web.data.snapshot import CommunitySource
+from gridpact.apps.web.member import invoices
+from gridpact.apps.web.member.payment_state import describe_payment
+from gridpact.community.office import Office
+from gridpact.community.payments.batches import prepare
+from gridpact.community.payments.bookings import book, write_off
+from gridpact.community.periods.cancellation import cancel
+from gridpact.community.periods.close import close
+from gridpact.community.periods.issue_log import read_bills
+from gridpact.community.periods.verification import verify_document
+from gridpact.ledger.kernel.proofs import ProofError
+
+IBAN = "AT483200000012345864"
+
+
+@pytest.fixture
+def office(folder, tmp_path) -> Office:
+    """A copy that a test may change."""
+    return Office.open(shutil.copytree(folder, tmp_path / "c"))
+
+
+def describe(office: Office, serial: int, member: str = "m1") -> str:
+    snapshot = CommunitySource(office.folder).read()
+    documents = (document for _, bill in snapshot.documents[member] for document in bill.documents)
+    document = next(item for item in documents if item.number == f"2026-{serial:04}")
+    state = describe_payment(snapshot, member, document)
+    return ": ".join(map(str, [state.label, *state.details])).replace("\N{NO-BREAK SPACE}", " ")
+
+
+def pay(office: Office, number: str, amount: str) -> None:
+    path = statement(office.folder.parent, (number, amount))
+    book(office, [path], unlock(office.folder / KEY), BOOKED, [number])
+
+
+def reissue(office: Office, number: str, price: str) -> None:
+    """Issue a document again with another price for the member's energy."""
+    cents = {"2026-0001": (price, ""), "2026-0002": ("", price)}[number]
+    columns = "Name;Zählpunkt;Richtung;IBAN;Preis ct/kWh"
+    ada, sun = f"Ada Moser;{ADA};Verbrauch;{IBAN}", f"Sun GmbH;{SUN};Erzeugung;{IBAN}"
+    join(office, f"{columns}\n{ada};{cents[0]}\n{sun};{cents[1]}\n")
+    cancel(office, number, unlock(office.folder / KEY), TODAY)
+    close(office, "2026-11", unlock(office.folder / KEY), TODAY)
+
+
+def test_an_invoice_asks_for_the_open_amount_until_it_is_paid(office):
+    assert describe(office, 1) == "Open: €28.80 due on 17 December 2026"
+    pay(office, "2026-0001", "20,00")
+    with browse(office.folder) as client:
+        text = words_of(client.get("/me/invoices"))
+        assert "You owe €8.80 You get €0.00" in text
+        assert "Payments are entered up to 10 December 2026." in text
+        page = client.get("/me/invoices/2026-0001")
+        assert "How to pay Amount €8.80 Payee Sonnfeld IBAN AT" in words_of(page)
+        assert "data:image/svg+xml" in page.text
+        pay(office, "2026-0001", "8,80")
+        text = words_of(client.get("/me/invoices/2026-0001"))
+    assert "€28.80 Paid Paid on 10 December 2026" in text
+    assert "How to pay" not in text
+
+
+def test_an_invoice_is_overdue_only_once_later_payments_are_known(office):
+    path = statement(office.folder.parent, ("2026-0001", "28,00"))
+    path.write_text(path.read_text("utf-8").replace("10.12.", "18.12."), "utf-8")
+    book(office, [path], unlock(office.folder / KEY), date(2026, 12, 18), ["2026-0001"])
+    assert describe(office, 1) == "Overdue: €0.80 overdue since 17 December 2026"
+    write_off(office, ["2026-0001"], unlock(office.folder / KEY), date(2027, 1, 5))
+    assert describe(office, 1) == "Settled: €0.80 was written off"
+
+
+def test_a_cancelled_invoice_asks_for_nothing(office):
+    cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
+    assert (describe(office, 1), describe(office, 3)) == ("Cancelled", "Nothing to pay")
+    with browse(office.folder) as client:
+        assert "Cancellation November 2026 Checked" in words_of(client.get("/me"))
+
+
+def test_a_payment_for_a_cancelled_invoice_waits_for_the_replacement(office):
+    pay(office, "2026-0001", "28,80")
+    cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
+    assert describe(office, 3) == "Open: €28.80 will be set off against the new document"
+
+
+def test_a_smaller_replacement_refunds_the_difference(office):
+    pay(office, "2026-0001", "28,80")
+    reissue(office, "2026-0001", "10")
+    assert describe(office, 4) == "Payout pending: You get €4.80 back"
+    with browse(office.folder) as client:
+        text = words_of(client.get("/me"))
+    assert "Invoice November 2026 Partly checked €24.00" in text
+    assert "Cancellation" not in text
+    prepare(office, datetime(2026, 12, 18, tzinfo=UTC))
+    assert describe(office, 4).startswith("Payout pending: You get €4.80 on ")
+
+
+def test_a_replacement_asks_only_for_the_rest(office):
+    pay(office, "2026-0001", "12,00")
+    reissue(office, "2026-0001", "10")
+    assert describe(office, 4) == "Open: €12.00 due on 17 December 2026"
+
+
+def test_a_smaller_replacement_of_a_paid_credit_note_asks_for_the_difference(office):
+    pay(office, "2026-0002", "-24,00")
+    assert describe(office, 2, "m2") == "Paid out: Paid to you on 10 December 2026"
+    reissue(office, "2026-0002", "5")
+    assert describe(office, 4, "m2") == "Open: €12.00 due on 17 December 2026"
+
+
+def test_a_credit_note_says_when_the_money_comes_and_asks_for_a_missing_iban(office):
+    expected = "Payout pending: You get €24.00 by 17 December 2026"
+    assert describe(office, 2, "m2") == expected
+    pay(office, "2026-0001", "28,80")
+    assert describe(office, 2, "m2").endswith("You get €24.00, but the office lacks your IBAN")
+    table = "Name;Zählpunkt;Richtung;IBAN"
+    join(office, f"{table}\nAda Moser;{ADA};Verbrauch;\nSun GmbH;{SUN};Erzeugung;{IBAN}\n")
+    assert describe(office, 2, "m2") == expected
+
+
+def test_documents_are_for_their_member_only(office):
+    with browse(office.folder) as client:
+        assert client.get("/documents/2026-0001.pdf").content.startswith(b"%PDF")
+        assert 'href="/me/invoices" data-say="back"' in client.get("/check").text
+        for name in ("2026-0002", "2026-0003", "..%2Fissued.json"):
+            assert client.get(f"/documents/{name}.pdf").status_code == 404
+            assert client.get(f"/me/invoices/{name}").status_code == 404
+        switch_member(client, "m2")
+        assert client.get("/documents/2026-0002.pdf").status_code == 200
+
+
+def test_the_check_rejects_another_amount_code_or_proof(folder):
+    office = Office.open(folder)
+    bill, other = read_bills(office, "2026-11")
+    (document,) = bill.documents
+    dearer = replace(document.lines[0], net_cents=document.lines[0].net_cents + 2)
+    forgeries = {
+        "the energy on": (bill, replace(document, lines=(dearer,))),
+        "check code": (bill, replace(document, check_code="0" * 32)),
+        "member's bill": (msgspec.structs.replace(bill, proof=other.proof), document),
+    }
+    with office.ledger() as store:
+        assert verify_document(store, bill, document).is_complete
+        for reason, forgery in forgeries.items():
+            with pytest.raises(ProofError, match=reason):
+                verify_document(store, *forgery)
+
+
+def test_a_failed_check_is_shown(ada, monkeypatch):
+    assert "Checked" in ada.get("/me/invoices/2026-0001").text
+    monkeypatch.setattr(invoices, "repair_bics", lambda old: replace(old, check_code="0" * 32))
+    assert "does not match the ledger" in ada.get("/me/invoices/2026-0001").text
