@@ -109,7 +109,7 @@ def test_a_guest_takes_a_role_without_a_password(site, client, path, role, membe
     account = site.accounts.session(token, site.now_s())
     assert (account.role, account.member) == (role, member)
     page = client.get("/demo").text
-    assert ("Move into Mühlweg 3" in page, "still being entered" in page) == (True, True)
+    assert ("Move into Schulweg 1" in page, "still being entered" in page) == (True, True)
 
 
 @pytest.mark.parametrize("path", ["/homes/m100", "/homes/office", "/demo/member"])

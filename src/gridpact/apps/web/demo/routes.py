@@ -23,6 +23,8 @@ from gridpact.apps.web.site import Part
 from gridpact.simulation.live import MeterRegisters
 
 _ROLES = {"office": Role.OPERATOR, "auditor": Role.AUDITOR}
+_EARLY_SELLER = "h0-a-008"
+"""The village's suggested solar home. Its roof faces east, so it already sells at 8 o'clock."""
 
 
 def build_demo_parts(folder: MarketFolder) -> list[Part]:
@@ -35,7 +37,8 @@ def show_roles(request: WebRequest) -> Response[Any]:
     """Offer the roles and the homes that a guest can take."""
     homes = list_homes(get_context(request).folder)
     streets = [(street, list(group)) for street, group in groupby(homes, lambda home: home.street)]
-    seller = next((home for home in homes if home.has_solar), None)
+    sellers = [home for home in homes if home.has_solar]
+    seller = min(sellers, key=lambda home: home.profile != _EARLY_SELLER, default=None)
     buyer = next((home for home in homes if not home.has_solar), None)
     return render(request, "demo/roles.html", streets=streets, seller=seller, buyer=buyer)
 

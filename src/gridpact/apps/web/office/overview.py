@@ -39,7 +39,9 @@ def build_overview_route(board: TaskBoard) -> HTTPRouteHandler:
         previous, last = shift_month(first, -1), shift_month(first, 1) - timedelta(1)
         totals = sum_by_month(history.sum_days(previous, last))
         finances = get_finances(request)
-        sections = board.list_tasks(context.site.now_s()).values()
+        # The days that a demo has yet to enter would be listed as gaps.
+        is_ready = not context.site.is_preparing()
+        sections = list(board.list_tasks(context.site.now_s()).values()) if is_ready else []
         shown_months = (first, last + timedelta(1)) if last < today else (previous, first)
         member_rows = list_rows(context, first, last)
         return render(
