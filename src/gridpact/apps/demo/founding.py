@@ -185,11 +185,12 @@ async def _start_trading(folder: Path, opening_s: int, begin_s: int) -> NodeServ
             for agent in office_agents(folder, key)(StateView(genesis, state))
         ]
         clock = SteppedClock(opening_s, partial(setattr, engine, "time_s"))
-        read = partial(nullcontext, StateView(genesis, state))
-        await Loop(engine, read, clock, lambda _: early_agents + duties, strict=True).run(begin_s)
+        view = nullcontext(StateView(genesis, state))
+        build_loop = partial(Loop, engine, lambda: view, clock, strict=True)
+        await build_loop(lambda _: early_agents + duties).run(begin_s)
         # The meters join last, because one report of all slots is faster than one for each.
         meters = SimulatedMeters(folder, genesis.markets[0], key, operator)
-        await Loop(engine, read, clock, meters, lambda _: duties, strict=True).run(begin_s)
+        await build_loop(meters, lambda _: duties).run(begin_s)
     return NodeService(folder, office_agents(folder, key), meters)
 
 

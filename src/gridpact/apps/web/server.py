@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 import uvicorn
-from uvicorn.main import STARTUP_FAILURE
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.addresses import LOCAL, is_local
@@ -157,5 +156,5 @@ def run_app(app: Callable[..., Any], place: Place, lifetime_s: float | None = No
         has_expired = timer.finished.is_set()
         timer.cancel()
     if not server.started:
-        sys.exit(STARTUP_FAILURE)
+        sys.exit(3)  # as `uvicorn.run` does, which has already logged the reason
     return has_expired
