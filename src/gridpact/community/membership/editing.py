@@ -54,7 +54,10 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
     if member_id and person.id != member_id:
         text = Message("Change the name and the metering points in two separate steps.")
         raise InputError([Problem("name", text)])
-    update = plan_update(office, known, people, entries)
+    old = members[position].member if member_id else None
+    # Saving a member unchanged checks every day, and so completes an interrupted update.
+    affected = {} if old == person.member else {person.id: _find_first_change(old, person.member)}
+    update = plan_update(office, known, people, entries, affected)
     update = update._replace(
         instructions=[pair for pair in update.instructions if pair[0].id == person.id],
         # Plain texts are standing remarks about the plants and readings of single members.
@@ -90,6 +93,20 @@ def end_membership(person: Person, last_day: date) -> Person:
     return msgspec.structs.replace(
         person, member=replace(member, holdings=started, outside=refused)
     )
+
+
+def _find_first_change(old: Member | None, new: Member) -> date:
+    """Return the earliest day that the change of a member can affect; `date.max` if none."""
+    before, after = set(old.holdings if old else ()), set(new.holdings)
+    days = []
+    for side, other_side in ((before, after), (after, before)):
+        for holding in side - other_side:
+            # If only the last day moves, the days up to the earlier one stay as they are.
+            ends = [
+                h.last_day for h in other_side if replace(h, last_day=holding.last_day) == holding
+            ]
+            days.append(min(holding.last_day, *ends) if ends else holding.first_day)
+    return min(days, default=date.max)
 
 
 def _list_entries(office: Office, members: list[Person]) -> list[TableEntry]:

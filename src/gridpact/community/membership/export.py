@@ -6,6 +6,7 @@ from typing import Any
 
 import msgspec
 
+from gridpact.community.membership.applications import find_approved
 from gridpact.community.membership.types import Person
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.payments.balances import entries_of
@@ -29,7 +30,17 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
         for reference, cents in entry.payment.parts
         if reference in references
     ]
-    records = {"member": person.member, "documents": documents, "payments": payments}
+    records: dict[str, Any] = {
+        "member": person.member,
+        "documents": documents,
+        "payments": payments,
+    }
+    if application := find_approved(office.folder, person.id):
+        records["application"] = {
+            "received": application.received,
+            "fields": application.fields,
+            "consent": application.consent,
+        }
     is_registered = metering_key(person.id) in office.entries
     return {
         "format": "gridpact-member-export",

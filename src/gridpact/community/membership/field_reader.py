@@ -33,6 +33,7 @@ Value = TypeVar("Value")
 Errors = Iterator[tuple[str, Message]]
 REQUIRED = Message("Fill in this field.")
 _DAY = Message("Enter a date such as 2027-01-31.")
+_REFERENCE = r"[A-Za-z0-9 +?:().,'-]+(/[A-Za-z0-9 +?:().,'-]+)*"
 _RULES = {
     **dict.fromkeys(("from", "to", "signed", "last_used"), _DAY),
     "iban": Message("This is not a valid IBAN. Compare it with a bank statement."),
@@ -113,12 +114,11 @@ def _check_details(member: Member, fields: Fields) -> Errors:
         yield "iban", Message("A direct debit needs an IBAN.")
     elif member.mandate and is_outside_sepa(party.iban):
         yield "iban", Message("A direct debit needs an account in the SEPA area.")
+    if member.mandate and member.mandate.signed == LAST_DATE:
+        yield "signed", _DAY
     reference = member.mandate.reference if member.mandate else ""
     if reference and (len(reference) > 35 or not re.fullmatch(_REFERENCE, reference)):
         yield "mandate", Message("Use at most 35 letters from A to Z, digits, dots and hyphens.")
-
-
-_REFERENCE = r"[A-Za-z0-9 +?:().,'-]+(/[A-Za-z0-9 +?:().,'-]+)*"
 
 
 def _check_points(name: str, holdings: Sequence[Holding], others: Sequence[Member]) -> Errors:

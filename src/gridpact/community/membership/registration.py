@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from functools import cache
 from itertools import groupby
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -36,7 +37,7 @@ from gridpact.ledger.rules.transactions import RegisterMeter, RegisterParticipan
 from gridpact.operations.carbon import read_buses
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
     from gridpact.community.membership.table import MemberTable, TableEntry
@@ -101,10 +102,17 @@ def has_vat_id(settings: Settings) -> bool:
 
 
 def plan_update(
-    office: Office, known: list[Person], people: list[Person], entries: Sequence[TableEntry]
+    office: Office,
+    known: list[Person],
+    people: list[Person],
+    entries: Sequence[TableEntry],
+    affected_from: Mapping[str, date] | None = None,
 ) -> Update:
     """Plan the change from the `known` members to `people`, who start with those of `entries`.
 
+    Args:
+        affected_from: the first day on which each changed member's terms differ. With it, earlier
+            days are neither checked nor settled again, unless other terms change too.
     Raises:
         InputError: the members' terms or buses are invalid.
     """
@@ -114,7 +122,9 @@ def plan_update(
     }
     open_days, days = set(office.open_days()), set(days_with_readings(office))
     # One member's terms change the shares of all others, so new terms settle every open day again.
-    if not tasks:
+    if affected_from and all(affected_from.get(key, date.max) < date.max for key in with_new_terms):
+        days = {day for day in days if day >= min(affected_from.values())}
+    elif not tasks:
         days -= open_days - find_stale_days(office, people).keys()
     remarks: list[str | Message | Problem] = []
     buses: dict[str, str] = {}

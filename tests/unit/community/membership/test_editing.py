@@ -71,7 +71,12 @@ def list_rejected_fields(office, fields, member_id=""):
         *(("country", "Atlantis"), ("vat", "maybe"), ("signed", "soon"), ("mandate", "ä")),
         *(("point-0", ADA.lower()), ("point-0", "--"), ("percent-0", "0"), ("price-0", "1e9")),
         *(("share-0", "101"), ("to-0", "2026-01-01"), ("from-0", "2026-02-30")),
-        *(("direction-0", "up"), ("state-0", "gone")),
+        *(
+            ("direction-0", "up"),
+            ("signed", "9999-12-31"),
+            ("from-0", "0001-01-01"),
+            ("state-0", "gone"),
+        ),
     ],
 )
 def test_an_error_names_its_field(original, field, value):

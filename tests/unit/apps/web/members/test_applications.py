@@ -64,6 +64,7 @@ def test_an_applicant_becomes_a_member_with_a_mandate(own, office, form):
     assert (holding.takes, holding.gives, holding.first_day) == (True, True, date(2027, 1, 1))
     assert person.member.mandate == Mandate("3", TODAY)
     assert office.post("/office/members/applications/1/reject").status_code == 422
+    assert CREDITOR in office.get("/office/members/m3/export").json()["application"]["consent"]
     proof = words_of(office.get("/office/members/m3"))
     assert "for the account AT611904300234573201" in proof
     assert f"Creditor identifier: {CREDITOR}" in proof

@@ -14,6 +14,7 @@ from gridpact.community.agents import read_instructions
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.keys import holds_own_key
 from gridpact.community.office import Office
+from gridpact.community.readings.staleness import find_stale_days
 from gridpact.node.signer.keyfile import SigningKey
 
 IBAN = "AT611904300234573201"
@@ -43,7 +44,7 @@ def test_the_list_puts_problems_first_and_filters(own, monkeypatch):
         assert show(page="-1", filter="x", month="2026-13") == text
         details = words_of(client.get("/office/members/m1"))
         assert "November 2026 720.0 240.0 0.0 0.0" in details
-        assert "Invoice 2026-0001 2026-11 overdue €28.80" in details
+        assert "Invoice 2026-0001 2026-11 Overdue €28.80" in details
         assert "Closing balance €28.80" in details
         assert client.get("/office/members/m9").status_code == 404
 
@@ -61,6 +62,8 @@ def test_a_member_is_added_after_a_preview_and_erased(own, office):
     assert "Ben was saved" in submit(office, preview, "Add member").text
     assert submit(office, preview, "Add member").status_code == 422
     assert len(read_people(own)) == 3
+    assert "settled again" not in words_of(preview)
+    assert not find_stale_days(Office.open(own), read_people(own))
 
     assert office.get("/office/members/m3/export").json()["member"]["party"]["iban"] == IBAN
     office.post("/office/members/m3/invitation")
@@ -104,6 +107,7 @@ def test_ending_a_membership_shows_the_correction(own, office):
     assert "€0.96" in words_of(preview)
     assert "Former member" in words_of(submit(office, preview, "Save changes"))
     assert read_people(own)[0].member.holdings[0].last_day == date(2026, 11, 29)
+    assert not find_stale_days(Office.open(own), read_people(own))
 
 
 def test_an_old_table_shows_what_it_would_undo(own, office, tmp_path):

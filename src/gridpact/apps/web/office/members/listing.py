@@ -17,7 +17,7 @@ from gridpact.apps.web.request_context import RequestContext, WebRequest, get_co
 from gridpact.community.membership.applications import list_pending
 from gridpact.core.text.translation import Message
 
-PAGE_ROWS = 50
+PAGE_ROWS = 25
 _FILTERS = {
     "": Message("All"),
     "overdue": Message("Overdue"),

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from datetime import date, datetime, timedelta
 from threading import Lock
 from typing import Literal, NamedTuple, get_args
+from unicodedata import normalize
 
 from gridpact.apps.web.data.history.types import Totals
 from gridpact.apps.web.data.snapshot import Snapshot
@@ -119,7 +120,7 @@ def _compute_standings(snapshot: Snapshot, today: date) -> dict[str, Standing]:
         key=lambda item: (
             order.index(item.statuses[0]),
             -item.owed_cents if item.statuses[0] == "overdue" else 0,
-            item.person.member.name.casefold(),
+            normalize("NFKD", item.person.member.name.casefold()),  # sorts ä with a
         )
     )
     return {item.person.id: item for item in standings}
