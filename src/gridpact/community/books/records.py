@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from gridpact.community.database.connection import read_database
-from gridpact.community.database.invoices import select_bills
+from gridpact.community.database.invoices import select_documents
 from gridpact.community.database.journal import select_journal
 from gridpact.community.database.members import select_members
 from gridpact.community.database.other_entries import select_vouchers
@@ -68,13 +68,9 @@ class Records:
 def read_records(office: Office) -> Records:
     """Read the snapshot in one transaction."""
     with read_database(office.folder) as db:
-        bills = [(period, bill) for period, group in select_bills(db).items() for bill in group]
+        issued = [MemberDocument(*item) for item in select_documents(db)]
         people, journal, entries = select_members(db), select_journal(db), select_vouchers(db)
-    documents = {
-        document.number: MemberDocument(period, bill.member, document)
-        for period, bill in sorted(bills, key=lambda item: item[1].first_number)
-        for document in bill.documents
-    }
+    documents = {item.document.number: item for item in issued}
     parties = {member: document.member for _, member, document in documents.values()}
     parties |= {person.id: person.member.party for person in people if not person.is_forgotten}
     return Records(office.settings, journal, documents, entries, parties)

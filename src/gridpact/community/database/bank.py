@@ -129,11 +129,6 @@ def select_entries(db: Connection) -> dict[int, Entry]:
     return entries
 
 
-def select_payments(db: Connection) -> list[Payment]:
-    """Return the entries that are booked, ignored or written off."""
-    return [entry.payment for entry in select_entries(db).values() if entry.state in SETTLED]
-
-
 def import_payments(db: Connection, payments: Iterable[Payment]) -> None:
     """Store the payments of a folder of format 1."""
     for entry_id, payment in enumerate(payments, 1):

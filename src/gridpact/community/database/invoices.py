@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -77,6 +78,12 @@ class ClosedBill(msgspec.Struct, frozen=True):
         return issued_key(self.member, self.bill or period)
 
 
+# Documents never change, and decoding a year of them takes seconds in a large community.
+@lru_cache(maxsize=2**15)
+def _decode_document(content: bytes) -> Document:
+    return msgspec.json.decode(content, type=Document)
+
+
 def select_bills(db: Connection, period: str | None = None) -> dict[str, list[ClosedBill]]:
     """Return the closed bills of one period or of all, by period and in the order of issue."""
     documents = defaultdict(list)
@@ -85,7 +92,7 @@ def select_bills(db: Connection, period: str | None = None) -> dict[str, list[Cl
         " WHERE period = coalesce(?, period) ORDER BY sequence",
         (period,),
     ):
-        documents[bill_id].append(msgspec.json.decode(content, type=Document))
+        documents[bill_id].append(_decode_document(content))
     bills: dict[str, list[ClosedBill]] = {}
     for row in db.execute(
         "SELECT * FROM bills WHERE period = coalesce(?, period) ORDER BY period, id", (period,)
@@ -102,6 +109,15 @@ def select_bills(db: Connection, period: str | None = None) -> dict[str, list[Cl
         )
         bills.setdefault(row["period"], []).append(bill)
     return bills
+
+
+def select_documents(db: Connection) -> list[tuple[str, str, Document]]:
+    """Return each document with its period and member, in the order of issue, without proofs."""
+    rows = db.execute(
+        "SELECT period, bills.member_id, content FROM invoices JOIN bills ON bills.id = bill_id"
+        " ORDER BY sequence"
+    )
+    return [(period, member, _decode_document(content)) for period, member, content in rows]
 
 
 def select_closed_periods(db: Connection) -> dict[str, date | None]:

@@ -8,17 +8,18 @@ from typing import TYPE_CHECKING, NamedTuple
 from gridpact.community.banking import Batch, OpenItem, Payment, open_items, underway
 from gridpact.community.banking.attempts import trace_attempts
 from gridpact.community.database.bank import (
+    SETTLED,
     Entry,
     State,
     select_entries,
-    select_payments,
     select_refunds,
 )
 from gridpact.community.database.batches import select_batches
+from gridpact.community.database.cache import cache_by_version
 from gridpact.community.database.connection import read_database
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.types import find_shared_names, label_member
-from gridpact.community.periods.issue_log import issued_documents, list_unreplaced, plans
+from gridpact.community.periods.issue_log import issued_documents, list_unreplaced, read_bills
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
 FOLDER = "payments"
 
 
+@cache_by_version
 def entries_of(office: Office) -> dict[int, Entry]:
     """Return all bank entries and write-offs by id, in any state."""
     with read_database(office.folder) as db:
@@ -37,8 +39,7 @@ def entries_of(office: Office) -> dict[int, Entry]:
 
 def payments_of(office: Office) -> list[Payment]:
     """Return the entries that are booked, ignored or written off."""
-    with read_database(office.folder) as db:
-        return select_payments(db)
+    return [entry.payment for entry in entries_of(office).values() if entry.state in SETTLED]
 
 
 def booked_until(office: Office) -> date | None:
@@ -54,6 +55,7 @@ def batches_of(office: Office) -> list[Batch]:
         return select_batches(db)
 
 
+@cache_by_version
 def account_items(office: Office) -> list[OpenItem]:
     """Return the item of every payment reference, including settled ones."""
     documents = (issued.document for issued in issued_documents(office))
@@ -72,6 +74,7 @@ def payable_items(office: Office) -> list[OpenItem]:
     ]
 
 
+@cache_by_version
 def unconfirmed_refunds(office: Office) -> dict[str, int]:
     """Return the refunds that wait for a person's confirmation, in cents by reference.
 
@@ -118,12 +121,14 @@ def paid_and_sent(office: Office, reference: str) -> tuple[int, int]:
     return sum(paid), sum(cents for _, cents in sent)
 
 
+@cache_by_version
 def to_replace(office: Office) -> dict[str, str]:
     """Return the periods of cancelled documents without a replacement, by reference.
 
     No money moves for them, since the replacement may ask for most of it again.
     """
-    known = plans(office)
+    periods = {period for period, _, document in issued_documents(office) if document.cancels}
+    known = {period: read_bills(office, period) for period in sorted(periods)}
     return {old.reference: period for period in known for _, old in list_unreplaced(known, period)}
 
 

@@ -4,8 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.database.cache import cache_by_version
 from gridpact.community.database.connection import read_database
-from gridpact.community.database.invoices import ClosedBill, select_bills, select_last_serial
+from gridpact.community.database.invoices import (
+    ClosedBill,
+    select_bills,
+    select_documents,
+    select_last_serial,
+)
 from gridpact.community.database.repairs import with_member_number
 from gridpact.community.invoicing.types import Document
 from gridpact.community.office import MARKET, command_line
@@ -43,19 +49,18 @@ class MemberDocument(NamedTuple):
     document: Document
 
 
+@cache_by_version
 def issued_documents(office: Office) -> list[MemberDocument]:
     """Return all documents, ordered by period, each with its member's permanent number.
 
     Version 0.1 printed row numbers, which changed with the table; `plans` has the printed ones.
     """
     with read_database(office.folder) as db:
-        closed = select_bills(db)
+        documents = select_documents(db)
         numbers = dict(db.execute("SELECT id, number FROM members").fetchall())
     return [
-        MemberDocument(period, bill.member, with_member_number(document, numbers[bill.member]))
-        for period, bills in closed.items()
-        for bill in bills
-        for document in bill.documents
+        MemberDocument(period, member, with_member_number(document, numbers[member]))
+        for period, member, document in sorted(documents, key=lambda item: item[0])
     ]
 
 
