@@ -19,7 +19,7 @@ from gridpact.apps.web.data.market_entries import (
     has_office_transactions,
 )
 from gridpact.apps.web.data.public_sums import sum_public_days
-from gridpact.community.database.bank import PENDING, Entry
+from gridpact.community.database.bank import Entry
 from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
 from gridpact.community.database.connection import REVISION
 from gridpact.community.membership.directory import read_people
@@ -80,11 +80,6 @@ class Snapshot:
         return list(dues(self.office))
 
     @cached_property
-    def unmatched_count(self) -> int:
-        """Number of bank entries that wait for a person's decision."""
-        return sum(entry.state in PENDING for entry in entries_of(self.office).values())
-
-    @cached_property
     def entries_by_reference(self) -> dict[str, list[tuple[Entry, int]]]:
         """Bank entries and write-offs by payment reference, each with the cents that it pays."""
         by_reference: dict[str, list[tuple[Entry, int]]] = {}
@@ -123,7 +118,6 @@ _OFFICE_PROPERTIES = (
     "terms",
     "plans",
     "dues",
-    "unmatched_count",
     "booked_until",
     "documents",
 )

@@ -118,6 +118,9 @@ def test_an_ambiguous_file_gets_a_question_and_a_broken_one_an_error(office, jun
 def test_unmatched_entries_are_assigned_refunded_categorized_and_undone(office, june, tmp_path):
     page = import_rows(office, tmp_path, *ROWS)
     assert "IBAN matches Name is similar The member then gets €2.04." in words_of(page)
+    reminders = office.get(REMINDERS)
+    assert "May have paid" in words_of(reminders)
+    assert not find_letters(reminders)
     assert "Entry E2 was assigned" in press(office, page, "Assign").text
     press(office, page, "Assign")
     moved = office.post(f"{PATH}/entries/E2/assign", data={"target": "2026-0001"})

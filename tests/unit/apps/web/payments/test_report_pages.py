@@ -38,7 +38,7 @@ def test_figures_and_files_equal_those_of_the_commands(office, june, tmp_path, m
     books = json.loads(run("community", "books", june, 2026, "--out", out, "--json"))
     bank = next(row["closing_cents"] for row in books["balances"] if row["account"] == "bank")
     text = words_of(office.get(REPORTS))
-    assert f"Result {euros(books['result_cents'])} €51.92 income, €1.60 costs" in text
+    assert f"Result {euros(books['result_cents'])} From €51.92 of income" in text
     assert f"Bank account {euros(bank)}" in text
     assert f"July 48.0 16.0 16.0 €52.07 €7.00 {euros(bank)}" in text
     for line in run("community", "books", june, 2026).splitlines():

@@ -17,7 +17,8 @@ from gridpact.community.books.invoice_list import InvoiceRow, label_namesakes, l
 from gridpact.community.books.records import Records, read_records
 from gridpact.community.books.reminders import DAYS, ReminderPlan, plan_reminders
 from gridpact.community.database.bank import PENDING, Entry
-from gridpact.community.database.connection import DATABASE, REVISION, read_database
+from gridpact.community.database.cache import read_version
+from gridpact.community.database.connection import read_database
 from gridpact.community.database.reminders import Reminder, select_reminders
 from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.payments.balances import booked_until, dues, entries_of
@@ -125,10 +126,8 @@ _lock = Lock()
 def read_finances(snapshot: Snapshot, today: date) -> Finances:
     """Return the finances, reusing the last result while the records have not changed."""
     office = snapshot.office
-    files = (office.folder / name for name in (DATABASE, REVISION))
-    stats = [path.stat() for path in files if path.exists()]
-    signatures = [(stat.st_ino, stat.st_size, stat.st_mtime_ns) for stat in stats]
-    finances = Finances(office, today, (office.folder, office.settings, signatures))
+    version = office.folder, office.settings, read_version(office.folder)
+    finances = Finances(office, today, version)
     with _lock:
         if finances not in _latest:
             _latest[:] = [finances]

@@ -54,8 +54,10 @@ _REASONS = {
 @get("/payments/reminders", sync_to_thread=True)
 def show_reminders(request: WebRequest, member: FromQuery[str] = "") -> Response[str]:
     """Show the reminders that are due, with all or one member's selected, and the earlier ones."""
-    due = get_finances(request).reminder_plan.reminders
-    selected = [_identify(reminder) for reminder in due if member in {"", reminder.member}]
+    finances = get_finances(request)
+    due = finances.reminder_plan.reminders
+    members = {member} if member else {item.member for item in due} - _list_likely_payers(finances)
+    selected = [_identify(reminder) for reminder in due if reminder.member in members]
     return _render(request, Form({"days": str(DAYS)}, selections={"letter": selected}))
 
 
@@ -149,6 +151,13 @@ def _identify(reminder: Reminder) -> str:
     return digest((reminder.member, reminder.items))
 
 
+def _list_likely_payers(finances: Finances) -> set[str]:
+    """Return the members whose invoice is the best suggestion for an unmatched payment."""
+    rows = (entry.row for entry in finances.unmatched if entry.row.cents > 0)
+    items = (item for row in rows for item in finances.books.matcher.suggest(row)[:1])
+    return {finances.documents[item.reference].member for item in items}
+
+
 def _can_mail(context: RequestContext) -> bool:
     return not context.folder.is_demo and bool(context.community.read().office.settings.mail.server)
 
@@ -215,6 +224,7 @@ def _render(request: WebRequest, form: Form) -> Response[str]:
         form=form,
         due=[(reminder, _identify(reminder)) for reminder in plan.reminders],
         skipped=[(row, _REASONS[reason]) for row, reason in plan.skipped],
+        likely_payers=_list_likely_payers(finances),
         unsent=unsent,
         mailable=[r.id for r in unsent if r.mail == "unsent" and address_of(parties[r.member])],
         history=history,

@@ -48,7 +48,6 @@ def show_year(request: WebRequest) -> Response[str]:
         "year",
         result=result,
         income_cents=sum(row.cents for row in result.rows if row.cents > 0),
-        costs_cents=-sum(row.cents for row in result.rows if row.cents < 0),
         closing={row.account: row.closing_cents for row in result.balances},
         Account=Account,
         tables=_attach_notes(describe_result(result, currency)),
