@@ -1,4 +1,4 @@
-"""Browser tests of the member pages at phone size: view energy, check a bill and set a price."""
+"""Browser tests at phone size: view energy, check a bill, set a price and watch the market."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from playwright.sync_api import Browser, Page
 from tests.support.community_folder import KEY, TODAY, month, new_office, unlock
 from tests.support.served_site import serving
 from tests.unit.simulation.live.stepped_clock import SteppedClock
-from tests.unit.simulation.runner.small_day import scenario_in
+from tests.unit.simulation.runner.small_day import scenario_in, with_feeder
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.demo.scenario_site import live_site
@@ -33,8 +33,8 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def scenario(tmp_path: Path):
-    """Create a scenario of four households, before the browser starts."""
-    return scenario_in(tmp_path)
+    """Create a scenario of four households on a feeder, before the browser starts."""
+    return with_feeder(scenario_in(tmp_path), tmp_path, ampere=200)
 
 
 @pytest.fixture
@@ -58,10 +58,12 @@ def test_an_invited_member_sees_its_energy_and_checks_its_bill(folder: Path, pho
         phone.get_by_label("New password").fill("sonnenblume 17")
         phone.keyboard.press("Enter")
         phone.wait_for_url("**/me")
-        assert "came from the community: 33% of what you used." in phone.inner_text("main")
-        assert phone.get_by_role("img", name="Energy taken upwards").is_visible()
+        assert "From neighbours\n33%" in phone.inner_text("main")
+        assert phone.locator("#period .chart").is_visible()
         assert fits_screen(phone)
-        phone.get_by_role("link", name="Check", exact=True).click()
+        phone.get_by_role("link", name="Bills").click()
+        phone.locator("a[href^='/me/invoices/']").first.click()
+        phone.locator("a[href^='/check']").click()
         phone.locator("#drop.filled").wait_for()
         phone.locator("#code").fill(code)
         phone.keyboard.press("Enter")
@@ -81,10 +83,20 @@ def test_a_guest_sets_a_price_and_sees_it_trade(tmp_path: Path, scenario, phone:
     site = live_site(tmp_path / "live", scenario, clock_at)
     with serving(site) as served:
         phone.goto(served.address)
-        phone.get_by_role("button", name="home-1").click()
-        phone.get_by_label("Sell above").fill("12.5")
-        phone.get_by_role("button", name="Save").click()
+        phone.get_by_role("link", name="Try it yourself").click()
+        phone.get_by_role("button", name="Move into home-1").click()
+        phone.get_by_label("Sell from").fill("12.5")
+        phone.get_by_role("button", name="Save limits").click()
+        phone.get_by_role("link", name="Offers and trades").click()
         served.call(clocks[0].go_to(clocks[0].now_s + 5 * HOUR_S))
-        phone.get_by_text("from 12.5 cents").first.wait_for()  # the page updates itself
+        phone.get_by_text("from 12.5 ct/kWh").first.wait_for()  # the page updates itself
         assert fits_screen(phone)
+
+        phone.get_by_role("link", name="Market").click()
+        grid_map = phone.get_by_role("img", name="Schematic map of the grid")
+        assert "12:00" in grid_map.get_attribute("aria-label")
+        assert grid_map.evaluate("map => 12 * map.getScreenCTM().a") >= 11  # its text, in pixels
+        assert fits_screen(phone)
+        served.call(clocks[0].go_to(clocks[0].now_s + HOUR_S))
+        phone.get_by_role("img", name="13:00\N{EN DASH}14:00").wait_for()
     site.accounts.close()

@@ -101,7 +101,7 @@ class MarketReader:
             clock, market = view.get(CLOCK, Clock), view.genesis.markets[0]
             # Most blocks of a market bring orders or readings, which count from the next phase on.
             is_trading = clock is not None and any(clock.closed_s)
-            progress = (clock, None if is_trading else view.store.height())
+            progress = clock, None if is_trading else view.store.height()
         version = progress, int(now.timestamp()) // min(market.slot_length_s, AGE_MAX_S)
         if self._lock.acquire(blocking=self._state is None):
             try:

@@ -58,7 +58,7 @@ def test_the_demo_shows_homes_curves_and_the_block_of_its_trades(guest, village)
     with read_ledger(village / "ledger") as view:
         cleared = view.value(f"slot/community/{CLEARED_S}")
         settled = view.value(f"shared/community/{CLEARED_S - 1800}")
-    assert f"supply {round(100 * settled.shared_wh / settled.need_wh)}% of the power" in text
+    assert f"running on {round(100 * settled.shared_wh / settled.need_wh)}% local power" in text
     assert f"neighbours take {4 * settled.need_wh / 1000:.1f} kW" in text
     assert all(f"{home.address}" in text for home in list_households())
     assert "Gate closes at 08:15" in text
