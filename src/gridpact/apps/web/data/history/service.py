@@ -118,7 +118,7 @@ class History:
             query = "SELECT member FROM slots WHERE day = ?"
             for (member,) in builder.db.execute(query, (day.isoformat(),)).fetchall():
                 if member not in {cache.COMMUNITY, cache.PUBLIC}:
-                    for slot in cache.select_slots(builder.db, member, day):
+                    for slot in cache.select_slots(builder.db, member, day, hourly=False):
                         by_start[slot.start_s][member] = slot
             return by_start
 
