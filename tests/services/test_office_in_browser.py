@@ -101,7 +101,7 @@ def test_two_months_with_a_correction_are_billed(folder: Path, november: Path, p
         check_page(phone, "Saved.")
         assert phone.get_by_label("Remove the logo").is_visible()
         issue_invoices(phone, "€28.80")
-        check_page(phone, "Invoice 2026-0001")
+        check_page(phone, "Invoice 2027-0001")
 
         phone.get_by_role("link", name="Readings").first.click()
         upload(phone, day_file(november.parent, FIRST, sun=0.5))
@@ -119,7 +119,7 @@ def test_two_months_with_a_correction_are_billed(folder: Path, november: Path, p
         token = site.accounts.begin_session(ada, NOON_S)
         phone.context.add_cookies([{"name": "session", "value": token, "url": served.address}])
         phone.goto(f"{served.address}/me/invoices")
-        assert "2026-0001" in phone.inner_text("main")
-        document = phone.request.get(f"{served.address}/documents/2026-0001.pdf")
+        assert "2027-0001" in phone.inner_text("main")
+        document = phone.request.get(f"{served.address}/documents/2027-0001.pdf")
         assert document.body().startswith(b"%PDF")
     site.accounts.close()
