@@ -338,7 +338,7 @@ class Office:
         """Read the state of the ledger, and check the database against it."""
         with self.ledger() as store:
             check_currency(self.settings, store.genesis.currency)
-            self.entries = dict(store.entries(self.entries))
+            self.entries = dict(store.read_entries(self.entries))
             check_against_ledger(
                 self.folder, store, self.entries, may_lack_members=may_lack_members
             )
@@ -431,7 +431,7 @@ class Office:
             claimed = [
                 store.event_verdict(claim_key(OFFICE, nonce + n)) for n in range(1, len(written))
             ]
-            self.entries = dict(store.entries(self.entries))
+            self.entries = dict(store.read_entries(self.entries))
             record_ledger_position(self.folder, store)
         problems = []
         for task, sent, later in zip(tasks, verdicts, claimed, strict=False):

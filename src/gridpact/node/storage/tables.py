@@ -103,10 +103,14 @@ class LedgerTables:
         with store_errors(self.folder):
             return writers(self._db)
 
-    def entries(
+    def entries(self) -> Iterator[tuple[str, Entry]]:
+        """Read all state rows, public and private; raises like `read_entries`."""
+        return self.read_entries()
+
+    def read_entries(
         self, known: Mapping[str, Entry] | None = None, only: str = ""
     ) -> Iterator[tuple[str, Entry]]:
-        """Read all state rows, public and private.
+        """Read state rows, public and private.
 
         Args:
             known: entries that were read earlier; unchanged ones are not decoded again.

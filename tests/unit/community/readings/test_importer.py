@@ -6,7 +6,7 @@ import pytest
 from tests.support.community_folder import ADA, SUN, day_file, new_office, take
 from tests.support.trading_community import day, found, run
 
-from gridpact.apps.web.data.energy import gain_nano
+from gridpact.apps.web.data.savings import gain_nano
 from gridpact.community.office import Office
 from gridpact.community.periods.market_days import project_billing
 from gridpact.community.readings.importer import import_of, keep_findings

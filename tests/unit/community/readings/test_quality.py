@@ -1,5 +1,6 @@
 """The grid operator's substitute (L2) and provisional (L3) values, from import to invoice."""
 
+from contextlib import closing
 from datetime import date
 
 import pytest
@@ -12,9 +13,7 @@ from tests.unit.apps.web.office_client import clicking, send_files, words_of
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
-from gridpact.apps.web.data.energy import Energies
-from gridpact.apps.web.day_chart import day_chart
-from gridpact.apps.web.words import Words
+from gridpact.apps.web.sites import open_site
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.periods.close import close
@@ -158,11 +157,11 @@ def test_marks_of_a_metering_point_without_a_holder_do_not_delay_closing(office)
 
 def test_the_member_sees_the_marked_intervals(office):
     take(office, write_day(office, {5: "L2", 6: "L3", 7: "L3"}))
-    curve = Energies(office).curve("m1", DAY)
-    assert (curve.substitute, curve.provisional) == ((5,), (6, 7))
-    chart = day_chart(Words("en", "AT"), curve)
-    assert "1 of 24 values substituted by the grid operator" in chart
-    assert "2 of 24 values provisional" in chart
+    site = open_site(office.folder)
+    with closing(site.accounts), closing(site.folder.history) as history:
+        qualities = [slot.quality.name for slot in history.read_slots("m1", DAY)[4:8]]
+        assert qualities == ["MEASURED", "SUBSTITUTE", "PROVISIONAL", "PROVISIONAL"]
+        assert history.sum_member("m1", DAY, DAY).estimated_days == 1
 
 
 def test_the_web_office_waits_for_final_values(office):

@@ -69,10 +69,10 @@ class MarketEntries(Mapping[str, Entry]):
         known = self.loaded
         with read_ledger(self._ledger) as view:
             if has_office_transactions(view.store, self._height):
-                return dict(view.store.entries(known))
+                return dict(view.store.read_entries(known))
             entries = {k: e for k, e in known.items() if k.partition("/")[0] in _OFFICE_NAMESPACES}
             for namespace in LEAVES.keys() - _OFFICE_NAMESPACES:
-                entries.update(view.store.entries(known, namespace))
+                entries.update(view.store.read_entries(known, namespace))
         return entries
 
     def __getitem__(self, key: str) -> Entry:

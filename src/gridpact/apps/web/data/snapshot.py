@@ -10,7 +10,6 @@ from functools import cached_property
 from threading import Lock
 from typing import TYPE_CHECKING
 
-from gridpact.apps.web.data.energy import Energies
 from gridpact.apps.web.data.history.totals import OfficeTerms
 from gridpact.apps.web.data.market_entries import (
     MarketEntries,
@@ -18,7 +17,6 @@ from gridpact.apps.web.data.market_entries import (
     has_office_claims,
     has_office_transactions,
 )
-from gridpact.apps.web.data.public_sums import sum_public_days
 from gridpact.community.database.bank import Entry
 from gridpact.community.database.connection import DATABASE as OFFICE_DATABASE
 from gridpact.community.database.connection import REVISION
@@ -32,7 +30,6 @@ from gridpact.operations.view import read_ledger
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from gridpact.apps.web.day_chart import DayCurve
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.membership.types import Person
     from gridpact.community.payments.balances import Due
@@ -92,16 +89,6 @@ class Snapshot:
     def booked_until(self) -> date | None:
         """Day up to which payments are known; None without any."""
         return booked_until(self.office)
-
-    @cached_property
-    def energies(self) -> Energies:
-        """Energy of members on settled days."""
-        return Energies(self.office)
-
-    @cached_property
-    def public_days(self) -> dict[date, DayCurve]:
-        """The sums of recent days that visitors may see."""
-        return sum_public_days(self.office, self.energies, self.people)
 
     @cached_property
     def documents(self) -> dict[str, list[tuple[str, ClosedBill]]]:

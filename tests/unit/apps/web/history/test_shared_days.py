@@ -25,6 +25,7 @@ from gridpact.community.office import KEY, LEDGER
 from gridpact.community.payments.bookings import book
 from gridpact.community.periods.close import close, end_days
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 from gridpact.node.storage.store import CACHE
 
@@ -157,3 +158,10 @@ def test_the_background_work_ends_and_backups_omit_its_result(office, open_folde
     assert get_cache(office).stat().st_mode & 0o077 == 0
     copy, _ = back_up(office.folder, tmp_path / "backups", datetime(2026, 11, 3, tzinfo=UTC))
     assert not list(copy.rglob(cache.FILE))
+
+
+@pytest.mark.parametrize("factor", ["-1", "2001", "nan", '"much"', ""])
+def test_an_impossible_emission_factor_is_rejected(office, open_folder, factor):
+    edit_settings(office.folder, "grid_co2_g_per_kwh = 200", f"grid_co2_g_per_kwh = {factor}")
+    with pytest.raises(InputError):
+        open_folder(office.folder)

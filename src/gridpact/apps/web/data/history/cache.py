@@ -96,7 +96,9 @@ def write_slots(
     )
 
 
-def select_slots(db: sqlite3.Connection, name: str, day: date, *, hourly: bool) -> list[Slot]:
+def select_slots(
+    db: sqlite3.Connection, name: str, day: date, *, hourly: bool = False
+) -> list[Slot]:
     """Return the stored slots of a member or of a sum."""
     query = "SELECT times, data FROM days JOIN slots USING (day) WHERE day = ? AND member = ?"
     for times, data in db.execute(query, (day.isoformat(), name)).fetchall():

@@ -78,7 +78,8 @@ def merge_hours(times: Sequence[Sequence[int]], rows: Rows) -> list[Slot]:
 def spread(total: int, weights: Rows) -> Rows:
     """Split a billed total among slots in proportion to weights, or evenly without any."""
     parts = weights.tolist() if weights.any() else [1] * len(weights)
-    return np.sign(total) * np.array(split_by_largest_remainder(abs(total), parts), dtype=np.int64)
+    shares = np.array(split_by_largest_remainder(abs(total), parts), dtype=np.int64)
+    return shares if total >= 0 else -shares
 
 
 def fit_to_bill(rows: Rows, billed: Sequence[int], expected: Rows) -> bool:

@@ -75,9 +75,10 @@ def divide_shared_day(source: DaySource, totals: CommunityDay) -> DayTable:
             registers = by_point.get(point.point) or (point.taken_wh, point.given_wh, [], [])
             if any(len(register) not in {0, count} for register in registers):
                 continue  # these readings were reported after the day was last settled
-            energies = np.array([register or [0] * count for register in registers])
+            energies = np.array([wh or [0] * count for wh in registers], dtype=np.int64)
             rows[:OWN_SOLAR] += energies
-            rows[[PAID, EARNED]] += energies[2:] * own_prices.get(point.point, day_prices)
+            prices = np.asarray(own_prices.get(point.point, day_prices), dtype=np.int64)
+            rows[[PAID, EARNED]] += energies[2:] * prices
             mark_quality(rows, [point])
         is_revised |= fit_to_bill(rows, sum_exchanges(result.lines), expected)
     if is_revised or not np.array_equal(table.sum_members()[:3], expected):

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.apps.web.data.energy import gain_nano
 from gridpact.apps.web.data.history.day_table import BOUGHT, OWN_SOLAR, SOLD
 from gridpact.apps.web.data.history.types import Totals
+from gridpact.apps.web.data.savings import gain_nano
 from gridpact.community.bill_items import get_energy_wh
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError

@@ -96,8 +96,6 @@ def remove_account(request: WebRequest, account_id: FromPath[int]) -> Response[A
         text = Message("You cannot remove your own account. Ask another office user to do it.")
         raise InputError([Problem("", text)])
     accounts.remove(account)
-    if account.member:
-        accounts.revoke_token(account.member)
     back = f"{PATH}/{account.member}" if account.member else ACCESS
     return redirect(request, back, Message("{name} can no longer sign in.", name=account.name))
 

@@ -1,0 +1,42 @@
+"""A member's savings from the energy that it exchanges in the community."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from gridpact.community.bill_items import classify_line, get_day, get_energy_wh
+from gridpact.core.units import floor_divide, money_nano
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.community.settings import Settings
+    from gridpact.core.model import BillLine
+
+
+def gain_nano(lines: Sequence[BillLine], settings: Settings, member_vat: str) -> int:
+    """Return a member's gain from the community in lower costs or higher revenue, with VAT.
+
+    Raises:
+        InputError: the tax profile has no rate for a line.
+    """
+    gain = 0
+    for line in lines:
+        purpose, item = classify_line(line) or (None, None)
+        if item in {None, "grid-energy", "network-fee"}:  # the comparison prices include these
+            continue
+        day, sold = get_day(line), purpose == "self_billed"
+        rate_permille = elsewhere_nano = 0
+        if item != "penalty":
+            status = member_vat if sold else settings.vat
+            vat = settings.general_profile.get_vat(status, day, settings.language)
+            rate_permille = vat.rate_permille
+        if item == "energy":
+            price = settings.get_comparison(day).get_price(delivered=sold)
+            elsewhere_nano = money_nano(price, get_energy_wh(line))
+        # The feed-in tariff is without VAT like the ledger's amounts; retail prices include it.
+        net_nano = line.amount_nano - elsewhere_nano if sold else line.amount_nano
+        gain += floor_divide(net_nano * (1000 + rate_permille), 1000)
+        if not sold:
+            gain += elsewhere_nano
+    return gain
