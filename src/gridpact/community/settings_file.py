@@ -11,14 +11,10 @@ import tomlkit
 from tomlkit.items import InlineTable, Item
 
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.fields import read_sites
+from gridpact.community.membership.editing import plan_refresh
 from gridpact.community.membership.registration import (
-    Update,
     apply_update,
-    identify_entries,
-    plan_update,
 )
-from gridpact.community.membership.table import TableEntry
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.readings.settlement import repriced_days, settling
 from gridpact.community.settings import Settings, read_settings
@@ -120,7 +116,10 @@ def save_settings(
     update = None
     # Tariffs and certificates take effect through the members' registration on the ledger.
     if (old.tariffs, old.certificates) != (office.settings.tariffs, office.settings.certificates):
-        update = _plan_registration(office)
+        update = plan_refresh(office)
+        if update.changes:
+            message = Message("This would change invoiced days. Give the price a later first day.")
+            raise InputError([Problem("tariffs", message)])
     path = office.folder / SETTINGS
     ending = "\r\n" if b"\r\n" in path.read_bytes() else "\n"
     write_atomically(path, new.text.replace("\n", ending).encode(), path.stat().st_mode & 0o777)
@@ -129,16 +128,3 @@ def save_settings(
     tasks = settling(office, read_people(office.folder), repriced_days(office), {}).tasks
     office.write(tasks, key, progress)
     return len(tasks) + (update.settled_days if update else 0)
-
-
-def _plan_registration(office: Office) -> Update:
-    """Plan the registration of the unchanged members under the office's settings."""
-    known = read_people(office.folder)
-    members = [person for person in known if not person.is_forgotten]
-    sites = read_sites(office, members)
-    entries = [TableEntry(item.member, 0, item.member.name, sites[item.id]) for item in members]
-    update = plan_update(office, known, identify_entries(office, known, entries), entries)
-    if update.changes:
-        message = Message("This would change invoiced days. Give the price a later first day.")
-        raise InputError([Problem("tariffs", message)])
-    return update
