@@ -30,7 +30,7 @@ def add_duties(site: Site) -> Site:
         return site
     if community is not None and community.jobs.can_write:
         unseal_duty_key(folder, community.jobs.require_key())
-    service = NodeService(folder, *([] if community is None else [_build_roster(community)]))
+    service = NodeService(folder, *([] if community is None else [build_roster(community)]))
 
     @asynccontextmanager
     async def run_duties(_: Litestar) -> AsyncIterator[None]:
@@ -47,7 +47,7 @@ def add_duties(site: Site) -> Site:
     return replace(site, parts=[*running, *site.parts, health_route(service)])
 
 
-def _build_roster(community: Community) -> Roster:
+def build_roster(community: Community) -> Roster:
     """Return the members' agents, which start as soon as the server has the office's key."""
 
     @cache

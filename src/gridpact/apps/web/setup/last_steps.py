@@ -67,7 +67,7 @@ def finish(request: WebRequest) -> Response[Any]:
     return redirect(request, "/office", Message("Your community is set up."))
 
 
-def _render_step(request: WebRequest, step: str, **values: object) -> Response[Any]:
+def _render_step(request: WebRequest, step: str, **values: Any) -> Response[Any]:
     progress = get_context(request).site.setup
     if not progress.next_path or progress.recovery_code:
         return redirect(request, progress.next_path or "/office")

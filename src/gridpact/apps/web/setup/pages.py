@@ -13,6 +13,7 @@ from litestar.exceptions import HTTPException, NotFoundException, PermissionDeni
 from litestar.handlers import BaseRouteHandler
 from litestar.params import FromPath, FromQuery
 from litestar.response import Redirect
+from litestar.types import ControllerRouterHandler
 
 from gridpact.apps.web.accounts import PASSWORD_LETTERS, SIGNED_IN_S
 from gridpact.apps.web.forms import Form, get_form
@@ -179,7 +180,7 @@ def _describe(field: Field, value: Any, translator: Translator) -> Message | dat
     return format_value(field, value, translator) or "\N{EN DASH}"
 
 
-HANDLERS = [
+HANDLERS: list[ControllerRouterHandler] = [
     enter,
     Router(
         "/setup",

@@ -114,7 +114,7 @@ def build_groups(
 
 def _build_community_groups(translator: Translator) -> list[Group]:
     zone = community.build_zone_field(ZONES["AT"])
-    zones = Choice({"": Message("That of the country")} | community.list_zones(ZONES["AT"]))
+    zones = Choice({"": Message("That of the country"), **community.list_zones(ZONES["AT"])})
     identity = (
         community.NAME,
         community.build_country_field(translator),

@@ -9,11 +9,13 @@ from tests.support.web_forms import read_errors, submit
 from tests.unit.apps.web.office_client import clicking, words_of
 from tests.unit.community.periods.test_mail import MailServer
 
+from gridpact.apps.web.duties import build_roster
 from gridpact.community.mail_password import read_mail_password
-from gridpact.community.office import KEY, Office
+from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.office_key import replace_key
 from gridpact.community.settings import Mail
 from gridpact.node.signer import keyfile
+from gridpact.operations.view import read_ledger
 
 MAIL, SECRET = "/office/settings/mail", "nur-für-den-Test§"
 pytestmark = pytest.mark.usefixtures("quick_keys")
@@ -62,6 +64,14 @@ def test_the_office_unlocks_a_server_with_the_passphrase(own):
         submit(office, page, "Unlock", passphrase=SECRET)
         submit(office, form, "Save", town="Wels")
     assert Office.open(own).settings.sender.town == "Wels"
+
+
+def test_the_agents_start_when_the_server_is_unlocked(trading):
+    with clicking(trading, can_write=False) as office, read_ledger(trading / LEDGER) as view:
+        roster = build_roster(office.app.state.site.folder.community)
+        assert not roster(view)
+        office.post("/office/unlock", data={"passphrase": SECRET})
+        assert len(roster(view)) == 3
 
 
 def test_guessing_the_passphrase_is_delayed(own):

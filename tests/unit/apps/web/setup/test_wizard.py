@@ -116,6 +116,7 @@ def test_a_sharing_community_is_created_and_served(tmp_path):
     assert recovered(wizard.folder, code).public == office.public_key
 
 
+@pytest.mark.slow
 def test_a_rehearsal_abroad_uses_the_servers_passphrase(tmp_path):
     wizard = Wizard(tmp_path / "new", b"from a file")
     wizard.folder.mkdir()

@@ -42,7 +42,7 @@ def list_step_rows(
         )
         for field in fields
         if isinstance(stored := field.get_value(settings, entry), dict)
-        for (_, previous), (day, value) in pairwise([(None, None), *list_steps(stored).items()])
+        for (_, previous), (day, value) in pairwise([(date.min, None), *list_steps(stored).items()])
         if value != previous
     ]
 
