@@ -202,7 +202,8 @@ def test_sepa_files_are_created_once_and_can_be_withdrawn(office, june):
     file = f"{PATH}/files/2026-07-20-1200-collection.xml"
     assert checked(office.get(file).content).findtext(".//{*}InstdAmt") == "0.96"
     withdrawn = words_of(press(office, office.get(f"{file}/lost"), "Withdraw the file"))
-    assert "collection.xml Withdrawn To collect €0.96" in withdrawn
+    assert "collection.xml Withdrawn" in withdrawn
+    assert "To collect €0.96" in withdrawn
     for path in (f"{file}/lost", f"{PATH}/files/office.sqlite", f"{PATH}/entries/E9"):
         assert office.get(path).status_code == 404
 
