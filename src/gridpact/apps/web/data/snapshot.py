@@ -105,6 +105,7 @@ _OFFICE_PROPERTIES = (
     "terms",
     "plans",
     "dues",
+    "entries_by_reference",
     "booked_until",
     "documents",
 )
