@@ -56,9 +56,9 @@ def submit_application(request: WebRequest) -> Response[Any]:
         )
     except InputError as error:
         form.add_problems(error)
-    return (
-        redirect(request, "/apply/received") if form.is_valid else _render_form(request, form, 429)
-    )
+    else:
+        return redirect(request, "/apply/received")
+    return _render_form(request, form, 429)
 
 
 @get("/apply/received", sync_to_thread=True)

@@ -40,6 +40,14 @@ def test_an_invitation_is_for_one_member(office):
     )
 
 
+def test_a_members_access_is_removed(office):
+    accounts = office.app.state.site.accounts
+    token = read_token(office.post("/office/members/m1/invitation"))
+    page = submit(office, office.get("/office/members/m1"), "Remove access")
+    assert "has not been invited" in words_of(page)
+    assert accounts.invited(token, 0) is None
+
+
 def test_staff_are_invited_and_removed(office):
     accounts, page = office.app.state.site.accounts, office.get("/office/members/access")
     token = read_token(office.post("/office/auditors", data={"name": "anna"}))

@@ -151,7 +151,7 @@ def _mail_link(
     office = context.community.read().office
     settings, (sign_in_name, link) = office.settings, _create_link(context, name, role)
     translator = Translator(settings.language, settings.country)
-    paragraphs = (
+    paragraphs: tuple[Message | str, ...] = (
         Message("Hello {name},", name=party.name),
         Message(
             "{community} invites you to its web app. First choose a password:",

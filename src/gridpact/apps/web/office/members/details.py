@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import date
 from functools import partial
 from typing import Any
@@ -46,6 +47,8 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
     chosen = {str(year): year for year in years}.get(request.query_params.get("year", ""))
     year = chosen or max(used_years, default=context.today.year)
     months = {month: totals for month, totals in sorted(months.items()) if month.year == year}
+    journal = [row for row in finances.records.journal if row.member == member_id]
+    own_records = replace(finances.records, journal=journal, parties={member_id: member.party})
     describe = partial(_describe_fields, currency=office.settings.currency)
     return render(
         request,
@@ -61,7 +64,7 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
         months=months,
         total=add_totals(months.values()),
         chart=_draw_months(context.translator, year, months) if months else None,
-        statement=compute_account_statements(finances.records, year).get(member_id),
+        statement=compute_account_statements(own_records, year).get(member_id),
         kinds=_KINDS,
         invoices=[
             (row, STATES[row.state], _TONES.get(row.state, ""))

@@ -35,12 +35,12 @@ def list_members(request: WebRequest) -> Response[Any]:
     months = _list_months(context)
     # The default is the last month that has ended, since the current one is incomplete.
     default = next((key for key in months if key < f"{context.today:%Y-%m}"), next(iter(months)))
-    month = given.get("month") if given.get("month") in months else default
+    month = given["month"] if given.get("month") in months else default
     first = months[month]
     everyone = list_rows(context, first, first.replace(day=monthrange(first.year, first.month)[1]))
     words = given.get("q", "").casefold().split()
     matches = [row for row in everyone if all(word in row.standing.search_text for word in words)]
-    chosen = given.get("filter") if given.get("filter") in _FILTERS else ""
+    chosen = given["filter"] if given.get("filter") in _FILTERS else ""
     rows = [row for row in matches if _passes(row, chosen)]
     pages = {str(n + 1): start for n, start in enumerate(range(0, len(rows), PAGE_ROWS))}
     start = pages.get(given.get("page", ""), 0)

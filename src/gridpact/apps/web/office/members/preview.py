@@ -88,7 +88,8 @@ def build_preview(office: Office, update: Update) -> Preview:
     people, currency = read_people(office.folder), office.settings.currency
     known, old_sites = {person.id: person.member for person in people}, read_sites(office, people)
     new_sites = _plan_sites(old_sites, update)
-    joined, changed = [], []
+    joined: list[Change] = []
+    changed: list[Change] = []
     for person in update.people:
         old, new = known.get(person.id), person.member
         old_site, new_site = old_sites.get(person.id, Site()), new_sites[person.id]
