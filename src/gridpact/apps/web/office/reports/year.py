@@ -57,7 +57,7 @@ def show_year(request: WebRequest) -> Response[str]:
         energy=energy,
         total=total,
         energy_plot=plot_energy(energy, translator) if total.import_wh else None,
-        open_cents=[row.open_cents for row in finances.invoices if row.day.year == year],
+        open_cents=[row.open_cents for row in finances.invoices if row.day.year <= year],
     )
 
 
