@@ -2,23 +2,23 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
 from collections.abc import Iterable, Iterator
-from dataclasses import replace
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, time
 from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Page
 from tests.support.served_site import serving
 from tests.support.tutorials import follow, runner, steps
-from tests.unit.simulation.live.stepped_clock import Clocks, SteppedClock
 
-from gridpact.apps.web.demo.scenario_site import live_site
+from gridpact.apps.demo.founding import found_village
+from gridpact.apps.demo.village import TRADING_DAY, ZONE
 from gridpact.apps.web.sites import open_site
-from gridpact.community.office import Office
+from gridpact.community.office import KEY, Office
 from gridpact.community.periods.issue_log import read_bills
-from gridpact.simulation.live.demo import demo_scenario
+from gridpact.node.signer.keyfile import unlock
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 PAGE = "tutorials/first-steps-for-members.md"
@@ -46,9 +46,8 @@ def perform_steps(phone: Page, actions: Iterable[tuple[str, str, str]], code: st
         elif text:
             phone.get_by_label(label).fill(code or text)
         else:
-            roles = ("link", "button")
-            link, button = (phone.get_by_role(role, name=label, exact=True) for role in roles)
-            link.or_(button).first.click()
+            button = phone.get_by_role("button", name=label, exact=True)
+            button.or_(phone.get_by_role("link", name=label)).first.click()
 
 
 def test_a_member_sees_its_energy_and_checks_its_invoice(sonnfeld: Path, phone: Page) -> None:
@@ -57,29 +56,21 @@ def test_a_member_sees_its_energy_and_checks_its_invoice(sonnfeld: Path, phone: 
     site = open_site(sonnfeld)
     with serving(site) as served:
         phone.goto(served.address + re.findall(r"/invitation/\S+", invited)[0])
-        perform_steps(phone, steps(PAGE, "See yesterday"))
+        perform_steps(phone, steps(PAGE, "See your energy"))
         perform_steps(phone, steps(PAGE, "Check your invoice"), code)
     site.accounts.close()
 
 
 def test_a_guest_sells_above_a_price_in_the_demo(tmp_path: Path, phone: Page) -> None:
-    """The village keeps only PV owners and every fifth household, so it reaches 08:00 sooner."""
-    clocks: Clocks = asyncio.Queue()
-
-    def clock_at(start_s: int) -> SteppedClock:
-        clocks.put_nowait(clock := SteppedClock(start_s))
-        return clock
-
-    village = demo_scenario()
-    homes = [
-        member for index, member in enumerate(village.members) if member.pv_column or index % 5 == 0
-    ]
-    site = live_site(tmp_path, replace(village, members=homes), clock_at, 8)
+    with ThreadPoolExecutor(1) as pool:  # The browser occupies this thread's event loop.
+        node = pool.submit(found_village, tmp_path / "village", 0, 8).result()
+    site = open_site(node.folder, unlock(node.folder / KEY), is_demo=True)
     with serving(site) as served:
         phone.goto(served.address)
-        *actions, (_, _, expected) = steps(PAGE, "Sell above a price")
-        perform_steps(phone, actions)
-        clock = served.call(clocks.get())
-        served.call(clock.go_to(clock.now_s + 3600))
-        phone.get_by_text(expected).first.wait_for()
+        *limit, link, (_, _, expected) = steps(PAGE, "Sell above a price")
+        perform_steps(phone, [*limit, ("", "", "Your price limits are saved."), link])
+        nine = datetime.combine(TRADING_DAY, time(9), ZONE)
+        served.call(node.run_until(int(nine.timestamp())))
+        # The page refreshes itself.
+        phone.locator("#trades li", has_text="Sold").filter(has_text=expected).first.wait_for()
     site.accounts.close()

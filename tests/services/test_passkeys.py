@@ -40,9 +40,9 @@ def test_a_member_signs_in_with_a_passkey(folder: Path, browser: Browser) -> Non
         phone.goto(f"{address}/invitation/{invitation}")
         phone.get_by_label("New password").fill("sonnenblume 17")
         phone.keyboard.press("Enter")
-        phone.get_by_role("link", name="ada@example.org").click()
+        phone.get_by_role("link", name="Account").click()
         phone.get_by_role("button", name="Add a passkey").click()
-        phone.get_by_text("Passkeys: 1.").wait_for()
+        phone.get_by_text("1 passkey").wait_for()
         phone.get_by_role("button", name="Sign out", exact=True).click()
 
         phone.goto(f"{address}/sign-in?back=%2Faccount")
@@ -59,7 +59,7 @@ def test_a_member_signs_in_with_a_passkey(folder: Path, browser: Browser) -> Non
         phone.get_by_role("button", name="Sign out", exact=True).click()
         phone.goto(f"{address}/sign-in")
         phone.get_by_role("button", name="Sign in with a passkey").click()
-        phone.get_by_text("That did not work.").wait_for()
+        phone.get_by_text("The passkey did not work.").wait_for()
 
         phone.goto(f"{served.address}/sign-in")  # passkeys need a host name
         assert not phone.get_by_role("button", name="Sign in with a passkey").is_visible()

@@ -105,8 +105,8 @@ def _draw(
     fed_in = max(bars, key=lambda bar: bar.totals.export_wh)
     peaks = [(used, _get_used_wh(used.totals)), (fed_in, -fed_in.totals.export_wh)]
     high, low = (energy_wh / WH_PER_KWH for _, energy_wh in peaks)
-    margin = (high - low) / 10  # for the labels of the peaks
-    y_ticks = choose_ticks(low and low - margin, high and high + margin, 5)
+    margin = (high - low) / 10  # keeps the lower peak's label off the time axis
+    y_ticks = choose_ticks(low and low - margin, high, 5)
     unit = translator.gettext("kWh · ↑ used · ↓ fed in") if low else translator.gettext("kWh used")
     description = _describe(translator, add_totals(bar.totals for bar in bars))
     plot = Plot(description, unit, x_range, y_ticks, x_ticks, is_mirrored=True)
