@@ -67,7 +67,7 @@ def test_a_member_sees_a_day_that_the_server_has_billed(own):
         accounts.close()
         text = words_of(client.get("/me"))
         assert "29 November 2026" in text
-        assert "8 kWh" in text
+        assert "Neighbours 8.0 kWh" in text
         assert "33" in text
         rows = client.get("/me/energy/2026-11.csv").text.splitlines()
         assert (len(rows), rows[13]) == (25, "2026-11-29 12:00,1.000,1.000,0.000,0.000,")

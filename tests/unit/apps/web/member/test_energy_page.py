@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from datetime import date, datetime
 from zoneinfo import ZoneInfo
@@ -60,6 +61,7 @@ def test_a_period_sums_its_days_and_links_to_its_neighbours(
 ):
     page = client.get(f"/me?{query}")
     assert f"{heading} You saved {saved}" in words_of(page)
+    assert re.search(r'"/me\?period=year&amp;day=2026-\d\d-\d\d#period"', page.text)
     for label, target in (("Earlier", earlier), ("Later", later)):
         link = f'{target}#period" aria-label="{label}"'
         assert (link if target else f'aria-label="{label}" disabled') in page.text
@@ -93,6 +95,7 @@ def test_a_device_shows_the_current_power_before_the_office_has_readings(client,
     devices = client.app.state.site.folder.community.devices
     monkeypatch.setattr(devices, "seen", lambda *_: [Seen(start_s, 300, 0)])
     assert "You are using now 1.2 kW From your meter reader" in words_of(client.get("/me"))
+    assert 'href="/me?day=2026-12-03"' in client.get("/me").text
     today = words_of(client.get("/me?day=2026-12-03"))
     assert "Your meter reader 0.3 kWh" in today
     assert "You saved" not in today
