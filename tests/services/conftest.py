@@ -10,7 +10,6 @@ import pytest
 from playwright.sync_api import Browser, sync_playwright
 from tests.support.waiting import HANG_S, extend_deadlines
 
-from gridpact.apps.web.network import health
 from gridpact.core.errors import InputError
 from gridpact.node import devnet
 from gridpact.node.client import submission
@@ -59,5 +58,5 @@ def _with_hang_timeout(create: Callable[..., Any]) -> Callable[..., Any]:
 @pytest.fixture(autouse=True)
 def _generous_deadlines() -> Iterator[None]:
     """Wait for validator processes however slow they are."""
-    with extend_deadlines((devnet, "STOP_WAITS_S"), (submission, "ANSWER_S"), (health, "WAITS_S")):
+    with extend_deadlines((devnet, "STOP_WAITS_S"), (submission, "ANSWER_S")):
         yield

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
-from litestar import Litestar, Request
+from litestar import Litestar, Request, Router
 from litestar.datastructures import MutableScopeHeaders, State
 from litestar.exceptions import (
     ClientException,
@@ -52,8 +52,11 @@ def make_app(site: Site, hosts: Sequence[str], address: str = "") -> Litestar:
         hosts: allowed values of the Host header.
         address: public base URL for links that are shared; if empty, the request's base URL.
     """
+    # Litestar wraps a synchronous handler each time it is registered. A router registers a copy,
+    # so that module-level handlers can serve several applications.
+    router = Router("/", route_handlers=[item for part in site.parts for item in part.handlers])
     return _App(
-        [send_asset, *(handler for part in site.parts for handler in part.handlers)],
+        [send_asset, router],
         request_class=_Request,
         before_request=prepare_request,
         before_send=[add_headers],

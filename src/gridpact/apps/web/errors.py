@@ -13,9 +13,8 @@ from litestar.response import Redirect
 
 from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.api.problems import input_problems, request_problems
-from gridpact.apps.web.data.jobs import PageError
 from gridpact.apps.web.rendering import render
-from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.apps.web.request_context import WebRequest
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
@@ -53,10 +52,8 @@ def render_error(
     )
 
 
-def list_problems(request: WebRequest, error: Exception) -> list[Problem]:
+def list_problems(error: Exception) -> list[Problem]:
     """Return the reasons why an operation failed."""
-    if isinstance(error, PageError):
-        return [Problem("", get_context(request).words(error.key, *error.values))]
     if isinstance(error, InputError):
         return list(error.problems)
     return [Problem("", line) for line in str(error).splitlines()]
@@ -81,7 +78,7 @@ def explain_http_error(request: WebRequest, error: HTTPException) -> Response[An
 def explain_rejection(request: WebRequest, error: Exception) -> Response[Any]:
     """Show the office why its request was rejected."""
     text = Message("Nothing was changed.")
-    return render_error(request, text, 422, list_problems(request, error))
+    return render_error(request, text, 422, list_problems(error))
 
 
 def explain_input_error(request: WebRequest, error: InputError) -> Response[Any]:

@@ -5,13 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.data.ledger_reader import reading
 from gridpact.apps.web.invitations import invite as invite_person
 from gridpact.core.errors import InputError, Problem, closest
-from gridpact.core.model import Party
 from gridpact.core.model import Role as PartyRole
-from gridpact.ledger.rules.keys import party_key
 from gridpact.node.devnet import LEDGER
+from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -42,13 +40,8 @@ def invite(accounts: Accounts, home: Path, name: str, role: Role, now_s: int) ->
             text = f"{name!r} is no e-mail address; auditors sign in with theirs"
             raise InputError([Problem("NAME", text)])
         return invite_person(accounts, [], name, role, now_s)
-    with reading(home / LEDGER) as ledger:
-        parties = ledger.beginning(Party, party_key(""))
-    members = [
-        key.removeprefix(party_key(""))
-        for key, party in parties.items()
-        if party.roles & PartyRole.MEMBER
-    ]
+    with read_ledger(home / LEDGER) as view:
+        members = view.holders(PartyRole.MEMBER)
     if name not in members:
         text = f"no member on this ledger has the id {name!r}{closest(name, members)}"
         raise InputError([Problem("NAME", text)])

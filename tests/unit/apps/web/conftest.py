@@ -13,7 +13,6 @@ from tests.support.waiting import extend_deadlines
 from gridpact.apps.web.accounts import Accounts, Role
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.data import engine
-from gridpact.apps.web.network import health
 from gridpact.apps.web.office import progress
 from gridpact.apps.web.site import Site
 from gridpact.apps.web.sites import open_site
@@ -70,5 +69,5 @@ def ada(visitor: TestClient) -> TestClient:
 @pytest.fixture(autouse=True)
 def _generous_deadlines() -> Iterator[None]:
     """Let pages wait for jobs and validators however slow they are."""
-    with extend_deadlines((progress, "FIRST_S"), (engine, "PATIENCE_S"), (health, "WAITS_S")):
+    with extend_deadlines((progress, "FIRST_S"), (engine, "PATIENCE_S")):
         yield

@@ -52,8 +52,7 @@ def member_api(source: LedgerSource) -> Part:
             raise PermissionDeniedException("the challenge is used or has expired; fetch a new one")
 
         def respond() -> Result:
-            with source.ledger() as ledger:
-                view = StoreView(ledger)
+            with source.read() as view:
                 _authenticate(view, path, request)
                 return build(view, request.member)
 

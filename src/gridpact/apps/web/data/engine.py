@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from litestar.concurrency import sync_to_thread
 from litestar.exceptions import ServiceUnavailableException
 
-from gridpact.apps.web.data.ledger_reader import reading
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.model import Verdict
@@ -18,6 +17,7 @@ from gridpact.node.devnet import LEDGER
 from gridpact.node.rpc import RemoteEngine, door_path
 from gridpact.node.rpc.messages import LocalApiError, PeerStatus
 from gridpact.node.runtime.ports import unix_address
+from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine, Sequence
@@ -79,8 +79,8 @@ class TimelyEngine:
         """
 
         def read() -> list[Wire | None]:
-            with reading(self._home / LEDGER) as ledger:
-                return [ledger.value(key) for key in keys]
+            with read_ledger(self._home / LEDGER) as view:
+                return [view.value(key) for key in keys]
 
         return await sync_to_thread(read)
 

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, TypeVar
 from gridpact.community.office import Office, alone
 from gridpact.community.office_key import check_key
 from gridpact.core.errors import GridpactError, InputError, Problem, Translatable
-from gridpact.core.text.markup import Html
 from gridpact.core.text.translation import Message
 from gridpact.node.signer.keyfile import SigningKey
 
@@ -18,23 +17,14 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 Result = TypeVar("Result")
-Work = Callable[[Office, SigningKey, Callable[[int, int], None]], "JobResult | Html"]
+Work = Callable[[Office, SigningKey, Callable[[int, int], None]], "JobResult"]
 """Job function, which returns its result.
 
 It receives the community, opened under the write lock, the office key and a progress callback
 (done, total).
 """
-ReadingWork = Callable[[Callable[[int, int], None]], "JobResult | Html"]
+ReadingWork = Callable[[Callable[[int, int], None]], "JobResult"]
 """Job function that receives only the progress callback."""
-
-
-class PageError(GridpactError):
-    """A rejection that is displayed in the reader's language."""
-
-    def __init__(self, key: str, *values: object) -> None:
-        """Store the translation key and the values of its placeholders."""
-        super().__init__(key, *values)
-        self.key, self.values = key, values
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,17 +44,17 @@ class JobResult:
 class Job:
     """Progress and result of a background job."""
 
-    title: Message | str
+    title: Message
     back: str
     """URL of the page to return to afterwards."""
     done: int = 0
     total: int = 0
     """Total number of steps; 0 while unknown."""
-    result: JobResult | Html | None = None
+    result: JobResult | None = None
     error: GridpactError | None = None
     ended: Event = field(default_factory=Event)
 
-    def tell(self, done: int, total: int) -> None:
+    def report_progress(self, done: int, total: int) -> None:
         """Record progress."""
         self.done, self.total = done, total
 
@@ -106,7 +96,7 @@ class Jobs:
             raise InputError([Problem("", message)])
         return self._key
 
-    def begin(self, title: Message | str, back: str, work: Work) -> None:
+    def begin(self, title: Message, back: str, work: Work) -> None:
         """Start a job, unless the same job is already running.
 
         Raises:
@@ -114,10 +104,12 @@ class Jobs:
         """
         self.require_key()
         self.begin_reading(
-            title, back, lambda tell: self.run_now(lambda office, key: work(office, key, tell))
+            title,
+            back,
+            lambda progress: self.run_now(lambda office, key: work(office, key, progress)),
         )
 
-    def begin_reading(self, title: Message | str, back: str, work: ReadingWork) -> None:
+    def begin_reading(self, title: Message, back: str, work: ReadingWork) -> None:
         """Start a job that needs neither the office key nor the write lock; see `begin`."""
         with self._starting:
             if (running := self.running) is not None:
@@ -149,7 +141,7 @@ class Jobs:
 
     def _run(self, job: Job, work: ReadingWork) -> None:
         try:
-            job.result = work(job.tell)
+            job.result = work(job.report_progress)
         except GridpactError as error:
             job.error = error
         finally:  # after any other exception there is no result, and Python writes the trace

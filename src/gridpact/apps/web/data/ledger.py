@@ -9,13 +9,12 @@ from litestar.exceptions import ServiceUnavailableException
 
 from gridpact.apps.web.data.description import Market
 from gridpact.apps.web.data.engine import TimelyEngine
-from gridpact.apps.web.data.ledger_reader import reading
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.devnet import LEDGER
 from gridpact.operations.overdue import read_market_time_s
-from gridpact.operations.view import StoreView
+from gridpact.operations.view import StoreView, read_ledger
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -23,8 +22,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from litestar import Litestar
-
-    from gridpact.apps.web.data.ledger_reader import OpenLedger
 
 
 class LedgerSource:
@@ -44,14 +41,14 @@ class LedgerSource:
             text = f"has no ledger yet; start its validator first: gridpact node {home}"
             raise InputError([Problem(str(home), text)])
         self.home = home
-        with self.ledger() as ledger:
-            self.genesis = ledger.genesis
+        with self.read() as view:
+            self.genesis = view.genesis
         self.name = name or self.genesis.chain
         self._engine: TimelyEngine | None = None
 
-    def ledger(self) -> AbstractContextManager[OpenLedger]:
-        """Open the ledger for reading."""
-        return reading(self.home / LEDGER)
+    def read(self) -> AbstractContextManager[StoreView]:
+        """Open a snapshot of the ledger."""
+        return read_ledger(self.home / LEDGER)
 
     @property
     def engine(self) -> TimelyEngine:
@@ -63,9 +60,9 @@ class LedgerSource:
     def describe(self) -> Market:
         """Return the market parameters that a client needs for signing."""
         market, rehearsal = self.genesis.markets[0], self.genesis.rehearsal
-        with self.ledger() as ledger:
-            now_s = read_market_time_s(StoreView(ledger))
-            history = ledger.value(terms_key(market.market))
+        with self.read() as view:
+            now_s = read_market_time_s(view)
+            history = view.value(terms_key(market.market))
         start_s = history.terms[0].start_s if isinstance(history, TermsHistory) else None
         return Market(
             name=self.name,

@@ -8,7 +8,6 @@ from litestar import Response, get
 from litestar.params import FromQuery
 from litestar.response import Redirect
 
-from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.errors import list_problems
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -37,11 +36,11 @@ def show_job(request: WebRequest, later: FromQuery[bool] = False) -> Response[An
     if job is None:
         return redirect(request, "/office")
     has_ended, next_path = job.ended.wait(LATER_S if later else FIRST_S), job.back
-    if has_ended and isinstance(job.result, JobResult):
+    if has_ended and job.result is not None:
         next_path = job.result.path or job.back
         if not job.result.warnings:
             return redirect(request, next_path, job.result.summary, job.result.undo)
-    problems = [Problem("", _BUG)] if job.error is None else list_problems(request, job.error)
+    problems = [Problem("", _BUG)] if job.error is None else list_problems(job.error)
     response = render(
         request,
         "office/job.html",

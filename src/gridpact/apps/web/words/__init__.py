@@ -1,18 +1,11 @@
-"""Translations of the pages: one file per language, all with the same keys."""
+"""The languages of the pages, and the choice of one for a reader."""
 
 from __future__ import annotations
 
-import tomllib
 from dataclasses import dataclass
-from functools import cache
-from importlib.resources import files
-from typing import TYPE_CHECKING, Any
 
 from gridpact.apps.web.words.wording import Wording
 from gridpact.core.text.translation import Translator
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 __all__ = ["LANGUAGES", "Words", "language_for"]
 
@@ -27,10 +20,6 @@ class Words:
     language: str
     country: str
     currency: str = "EUR"
-
-    def __call__(self, key: str, *values: object) -> str:
-        """Return the text for a key such as `member.yesterday`, with its placeholders filled."""
-        return _read_texts(self.language)[key].format(*values)
 
     @property
     def translator(self) -> Translator:
@@ -62,18 +51,3 @@ def language_for(accepted: str, usual: str) -> str:
         if name in LANGUAGES
     )
     return next(supported, usual)
-
-
-@cache
-def _read_texts(language: str) -> dict[str, str]:
-    table = tomllib.loads((files(__name__) / f"{language}.toml").read_text(encoding="utf-8"))
-    return dict(_flatten(table, ""))
-
-
-def _flatten(table: Mapping[str, Any], start: str) -> list[tuple[str, str]]:
-    pairs: list[tuple[str, str]] = []
-    for key, value in table.items():
-        pairs += (
-            _flatten(value, f"{start}{key}.") if isinstance(value, dict) else [(start + key, value)]
-        )
-    return pairs
