@@ -29,8 +29,8 @@ class Amounts(NamedTuple):
 class DocumentRow(NamedTuple):
     """A document with its amounts."""
 
-    index: int
-    """Position among the period's documents."""
+    position: int
+    """Index among the period's documents."""
     document: Document
     amounts: Amounts
     corrected_days: DayRange | None

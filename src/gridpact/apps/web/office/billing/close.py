@@ -29,7 +29,7 @@ from gridpact.community.invoicing import Document, write_pdf
 from gridpact.community.ledger_days import settled_day
 from gridpact.community.office import LEDGER
 from gridpact.community.periods.close import close, preview
-from gridpact.community.periods.design import read_logo
+from gridpact.community.periods.design import read_design, read_logo
 from gridpact.community.periods.issue_log import read_bills
 from gridpact.community.readings.completeness import assess_days
 from gridpact.community.readings.quality import find_period_marks
@@ -47,6 +47,8 @@ if TYPE_CHECKING:
 
 _CHANGED = Message("The documents have changed since your preview. Look at the preview again.")
 _BACK_UP = Message("Make a backup now: older ones lack invoices that the validators now have.")
+_latest_drafts: dict[object, list[Document]] = {}
+"""The last preview, because its searches, pages and PDFs would each take seconds to draft."""
 
 
 @get("/closing/{name:str}/preview", sync_to_thread=True)
@@ -59,7 +61,7 @@ def preview_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
     form = Form({"date": today.isoformat()} | dict(request.query_params))
     issue_date, documents = form.read_date("date"), []
     try:
-        documents = _draft(office, name, today, issue_date) if form.is_valid else []
+        documents = _load_preview(snapshot, name, today, issue_date) if form.is_valid else []
     except InputError as error:
         form.add_problems(error, {"--date": "date"})
     rows = build_rows(documents)
@@ -92,13 +94,13 @@ def download_draft(
 ) -> Response[bytes]:
     """Send one draft as a PDF that is marked as a preview."""
     context = get_context(request)
-    office = context.community.read().office
+    snapshot = context.community.read()
     issue_date = build_form(request.query_params.multi_items()).read_date("date")
-    documents = _draft(office, name, context.today, issue_date)
+    documents = _load_preview(snapshot, name, context.today, issue_date)
     if not 0 <= index < len(documents):
         raise NotFoundException
     draft = replace(documents[index], number="", check_code="")
-    data = write_pdf(draft, logo=read_logo(office.folder, draft.logo or ""))
+    data = write_pdf(draft, logo=read_logo(snapshot.office.folder, draft.logo or ""))
     return download(data, f"preview-{name}-{index + 1}.pdf", "application/pdf", inline=True)
 
 
@@ -112,6 +114,7 @@ def close_period(request: WebRequest, name: FromPath[str]) -> Redirect:
     days = DayRange(*context.community.read().office.settings.days_of(name))
 
     def work(office: Office, key: SigningKey, report: Callable[[int, int], None]) -> JobResult:
+        _latest_drafts.clear()  # If a market has changed them, the next preview must show it.
         if digest and digest != _hash_drafts(_draft(office, name, today, issue_date)):
             raise InputError([Problem("", _CHANGED)])
         before = sum(len(bill.documents) for bill in read_bills(office, name))
@@ -124,6 +127,18 @@ def close_period(request: WebRequest, name: FromPath[str]) -> Redirect:
     back = f"{PATH}/{name}/preview" if digest else f"{PATH}/{name}"
     context.community.jobs.begin(Message("Billing {period}", period=days), back, work)
     return to_job()
+
+
+def _load_preview(
+    snapshot: Snapshot, period: str, today: date, issue_date: date | None
+) -> list[Document]:
+    folder = snapshot.office.folder
+    key = folder, snapshot.office_marks, read_design(folder), period, today, issue_date or today
+    if (documents := _latest_drafts.get(key)) is None:
+        documents = _draft(snapshot.office, period, today, issue_date)
+        _latest_drafts.clear()
+        _latest_drafts[key] = documents
+    return documents
 
 
 def _draft(office: Office, period: str, today: date, issue_date: date | None) -> list[Document]:
