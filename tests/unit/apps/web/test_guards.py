@@ -61,7 +61,7 @@ def test_a_page_says_when_files_cannot_be_read(tmp_path):
         answer = client.get("/", headers={"accept-language": "en"})
     site.accounts.close()
     assert answer.status_code == 500
-    assert "files have a mistake" in answer.text
+    assert "files could not be read" in answer.text
 
 
 def test_names_with_markup_are_text_on_all_pages(tmp_path):

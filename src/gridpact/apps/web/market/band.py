@@ -62,8 +62,9 @@ def _choose_headline(state: MarketState, context: RequestContext) -> tuple[str, 
             return "share", translator.format_percent(slot.bought_wh, slot.import_wh)
     if day.shared_wh >= 100:
         # Hidden slots are missing from the sum, and rounding down keeps "at least" true.
-        shown_wh = day.shared_wh if day.is_complete else day.shared_wh // 100 * 100
-        energy = translator.format_energy(shown_wh, 0 if day.is_complete and shown_wh >= 1e5 else 1)
+        is_whole = day.shared_wh >= (100_000 if day.is_complete else 10_000)
+        step_wh = 1 if day.is_complete else 1000 if is_whole else 100
+        energy = translator.format_energy(day.shared_wh // step_wh * step_wh, 0 if is_whole else 1)
         value = (
             energy if day.is_complete else translator.gettext("at least {energy}", energy=energy)
         )

@@ -107,9 +107,8 @@ class Grid:
         network, buses = self._model.network, [self._buses[member] for member in loads_w]
         import_w, export_w = np.array(list(loads_w.values()), dtype=np.float64).T[:, :, np.newaxis]
         q_var = lagging_q_var(import_w, POWER_FACTOR_PERMILLE / 1000)
-        flow = self._model.flow(
-            *(load_at_buses(network, buses, x) for x in (import_w - export_w, q_var))
-        )
+        bus_w, bus_var = (load_at_buses(network, buses, x) for x in (import_w - export_w, q_var))
+        flow = self._model.flow(bus_w, bus_var)
         if not flow.converged[0]:
             return None
         loading = flow.loading_percent[0]

@@ -104,7 +104,7 @@ def _compose(state: MarketState, context: RequestContext) -> Page:
     if state.curves is not None:
         plots["curves"] = charts.plot_curves(state.curves, translator, unit)
     figures = [] if day is None else _list_figures(state, day, context)
-    card = state.grid and _draw_map(state.grid, context.now, translator)
+    card = None if state.grid is None else _draw_map(state.grid, context.now, translator)
     return Page(cards, figures, plots, card, mean)
 
 
@@ -181,6 +181,12 @@ def _list_figures(state: MarketState, day: MarketDay, context: RequestContext) -
                 note,
             )
         )
+    if import_wh:
+        energy, note = (
+            translator.format_fraction(import_wh, 1000, 1),
+            translator.gettext("From neighbours and the grid"),
+        )
+        figures.append(Figure(translator.gettext("Consumed"), energy, "kWh", note))
     figures.append(
         Figure(translator.gettext("Members"), translator.format_number(state.members), "", "")
     )

@@ -260,7 +260,7 @@ class MarketReader:
         if homes != self._grid[0]:
             self._grid = homes, self._load_grid(homes)
         if (grid := self._grid[1]) is None or not measured:
-            return grid and grid.solve(None, {})
+            return None if grid is None else grid.solve(None, {})
         day = max(measured)
         slot = measured[day][-1]
         if now_s - slot.end_s > 3 * (slot.end_s - slot.start_s):

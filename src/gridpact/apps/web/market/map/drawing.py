@@ -126,6 +126,7 @@ def draw_slot(
     exchange = () if flow is None else (format_power(translator, abs(flow.export_w)),)
     labels = [canvas.place(plan.feeder.end, (direction, *exchange), may_cover=True)]
     for place in labelled:
+        lines: tuple[str, ...]
         if by_home:
             power = f"+{format_power(translator, place.spare_w)}"
             lines = (shorten(place.name), power) if is_wide else (power,)

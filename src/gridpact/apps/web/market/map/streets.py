@@ -79,7 +79,7 @@ def build_streets(network: Network, buses: Mapping[str, str]) -> StreetTree:
         transformers = []
 
     root = Stop()
-    stops, order = {source: root, station: root}, []
+    stops, order = {source: root, station: root}, list[Stop]()
     for start in (station, *sources, *(busbars[bus] for bus in buses.values())):
         if start not in stops:
             stops[start] = Stop()
