@@ -80,7 +80,7 @@ def change_instructions(context: RequestContext, changes: Mapping[str, Any], for
             stored = read_instructions(office, person)
             parse_instructions(load_agent(office.market.mechanism).instructions, stored)
             table = stored
-        table = {name: value for name, value in (table | changes).items() if value is not None}
+        table = {name: value for name, value in {**table, **changes}.items() if value is not None}
         replace_instructions(office, person, table, key)
 
     try:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from litestar import Router
+from litestar.types import ExceptionHandlersMap
 
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.member import account, contracts, daily_bills, devices, invoices, overview
@@ -35,5 +36,5 @@ def build_member_parts(folder: MarketFolder) -> list[Part]:
         handlers += [invoices.list_invoices, invoices.show_invoice, invoices.send_document]
     else:
         handlers += [daily_bills.show_daily_bills, daily_bills.send_proof]
-    errors = {NoMemberError: explain_missing_member}
+    errors: ExceptionHandlersMap = {NoMemberError: explain_missing_member}
     return [Part([Router("/", route_handlers=handlers, exception_handlers=errors)])]
