@@ -29,7 +29,7 @@ from gridpact.operations.view import read_ledger
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-MEMBERS, VISITS, CONNECTIONS = 1000, 20, 8
+MEMBERS, VISITS, CONNECTIONS = 1000, 4, 8
 """Number of members, page views per member and day, and concurrent connections."""
 WITH_PASSWORD = 80
 """Number of members who set a password, which is slow by design. The others have a session."""
@@ -73,7 +73,7 @@ def measure_folder(folder: Path, visits: int = VISITS) -> Figures:
         memory_mb = _memory_mb(process, "VmRSS")
         alone_ms = _time_page_views(port, sessions[:200])
         year_ms = _time_page_views(port, sessions[:200], year_path)
-        list_ms = _time_page_views(port, [office] * 2 * visits, LIST)
+        list_ms = _time_page_views(port, [office] * 10 * visits, LIST)
         began = time.perf_counter()
         parts = [sessions[part::CONNECTIONS] * visits for part in range(CONNECTIONS)]
         views_ms = np.concatenate(list(pool.map(lambda part: _time_page_views(port, part), parts)))

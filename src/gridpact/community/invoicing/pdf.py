@@ -127,9 +127,14 @@ def _compiler() -> typst.Compiler:
     return typst.Compiler(HOME / "page.typ", font_paths=load_fonts())
 
 
-def page_of(document: Document) -> dict[str, Any]:
-    """Return all texts of the page, as `page.typ` lays them out."""
+def page_of(document: Document, *, with_payment: bool = True) -> dict[str, Any]:
+    """Return all texts of the page, as `page.typ` lays them out.
+
+    Args:
+        with_payment: whether to include the payment instructions, whose QR code is slow to draw.
+    """
     community, member = document.community, document.member
+    has_payment = with_payment and not document.rehearsal
     translator = Translator(document.language, community.country, document.currency)
     contact = [community.email] if community.email else []
     numbers = labels.list_tax_numbers(community, translator)
@@ -162,7 +167,7 @@ def page_of(document: Document) -> dict[str, Any]:
         "totals": _totals(document, translator),
         "notes": [*(t.vat.reason for t in document.vat_totals if t.vat.reason), *document.notes],
         "chart": _chart(document, translator),
-        "payment": None if document.rehearsal else _payment(document, payment, translator),
+        "payment": _payment(document, payment, translator) if has_payment else None,
         "check": check if document.check_code else None,
         # Only the layout knows the page numbers, so it fills these placeholders.
         "page": translator.gettext("Page {page} of {pages}", page="{page}", pages="{pages}"),

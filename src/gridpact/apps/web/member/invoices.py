@@ -141,7 +141,7 @@ def list_rows(context: RequestContext) -> list[InvoiceRow]:
 def read_details(context: RequestContext, row: InvoiceRow) -> InvoiceDetails:
     """Format a document's lines, and check it against the ledger."""
     document = repair_bics(row.document)
-    texts = page_of(replace(document, language=context.translator.language))
+    texts = page_of(replace(document, language=context.translator.language), with_payment=False)
     try:
         with context.folder.read_ledger() as view:
             comparison = verify_document(view.store, row.bill, document)
