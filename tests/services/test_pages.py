@@ -84,7 +84,7 @@ def test_a_guest_sets_a_price_and_sees_it_trade(tmp_path: Path, scenario, phone:
     with serving(site) as served:
         phone.goto(served.address)
         phone.get_by_role("link", name="Try it yourself").click()
-        phone.get_by_role("button", name="Move into home-1").click()
+        phone.get_by_role("button", name="home-1").click()
         phone.get_by_label("Sell from").fill("12.5")
         phone.get_by_role("button", name="Save limits").click()
         phone.get_by_role("link", name="Offers and trades").click()
