@@ -51,7 +51,7 @@ def test_the_office_imports_waits_previews_and_closes(own):
             assert (path, response.status_code) == (path, 200)
             assert "This is a rehearsal." in words_of(response)
         assert [client.get(path).status_code for path in ("/", AUDIT)] == [200, 200]
-        settings = client.get("/office/settings")
+        settings = client.get("/office/settings/prices")
         assert 'name="retail"' not in settings.text
         press(client, settings, "Save", fee_per_month="2", since="2026-12-01")
     assert Office.open(own).settings.prices.fee_per_month[day(31)] == 2
