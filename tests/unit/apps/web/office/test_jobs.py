@@ -1,4 +1,4 @@
-"""Work in a thread: one job at a time, gone on with after a stop; and letters by e-mail."""
+"""Background jobs: one at a time, with their progress on the pages."""
 
 from __future__ import annotations
 
@@ -12,14 +12,16 @@ from tests.support.waiting import HANG_S
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 from tests.unit.community.periods.test_mail import MailServer
 
-from gridpact.apps.web.data.jobs import Jobs
+from gridpact.apps.web.data.jobs import JobResult, Jobs
 from gridpact.apps.web.office import progress
 from gridpact.apps.web.office.billing import close as closing
 from gridpact.community.office import SETTINGS
 from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.core.errors import InputError
-from gridpact.core.text.markup import Html
+from gridpact.core.text.translation import Message
+
+DONE = JobResult(Message("Done"))
 
 
 @pytest.fixture
@@ -31,10 +33,10 @@ def own(folder, tmp_path) -> Path:
 def test_one_job_at_a_time(own):
     jobs, go_on, begun = Jobs(own, unlock(own / KEY)), Event(), []
 
-    def work(*_) -> Html:
+    def work(*_) -> JobResult:
         begun.append(1)
         go_on.wait()
-        return Html("done")
+        return DONE
 
     jobs.begin("Close November", "/", work)
     first = jobs.latest
@@ -44,14 +46,14 @@ def test_one_job_at_a_time(own):
         jobs.begin("Close December", "/", work)
     go_on.set()
     first.ended.wait()
-    assert (jobs.latest, begun, first.result) == (first, [1], "done")
+    assert (jobs.latest, begun, first.result) == (first, [1], DONE)
     jobs.begin("Close December", "/", work)
     assert jobs.latest is not first
 
 
 def test_without_a_key_no_job_begins(own):
     with pytest.raises(InputError, match="without the passphrase"):
-        Jobs(own, None).begin("Close November", "/", lambda *_: Html())
+        Jobs(own, None).begin("Close November", "/", lambda *_: DONE)
 
 
 def test_pages_say_what_is_running(own, monkeypatch):
@@ -72,10 +74,10 @@ def test_pages_say_what_is_running(own, monkeypatch):
         assert reported.wait(HANG_S)
         page = office.get(progress.PATH)
         assert "1 of 2" in words_of(page)
-        assert "Still running: Close November 2026" in words_of(office.get("/office"))
+        assert "A step is running: " in words_of(office.get("/office"))
         assert "1 of 2" in words_of(office.post("/office/closing/2026-11"))
         busy = office.post("/office/payments/files")
-        assert "Something else is still running" in words_of(busy)
+        assert "Another step is still running" in words_of(busy)
         go_on.set()
         assert "Done: 2 documents" in words_of(ended(office, page))
     assert calls == ["2026-11"]
