@@ -76,11 +76,14 @@ def test_names_with_markup_are_text_on_all_pages(tmp_path):
             client.cookies["session"] = site.accounts.begin_session(account, site.now_s())
             paths = [first, "/account", f"/sign-in?back=%22%3E{MARKUP}", f"/{MARKUP}"]
             for path in paths:  # grows by the links of each page
-                page = client.get(path).text
+                response = client.get(path)
+                if not response.headers["content-type"].startswith("text/html"):
+                    continue
+                page = response.text
                 assert "<script>alert" not in page
                 seen += "&lt;script&gt;alert" in page
-                found = re.findall(r'href="(/[^"]*)"', page)
-                paths += [one for one in found if one not in paths and "/language/" not in one]
+                links = re.findall(r'href="(/[^"]*)"', page)
+                paths += [link for link in links if link not in paths and "/language/" not in link]
     site.accounts.close()
     assert seen > 15
 

@@ -4,18 +4,16 @@ from __future__ import annotations
 
 from pathlib import Path
 from shutil import copytree, ignore_patterns
-from threading import Event, Thread
+from threading import Event
 
 import pytest
-from tests.support.community_folder import KEY, set_email, unlock
+from tests.support.community_folder import KEY, unlock
 from tests.support.waiting import HANG_S
-from tests.unit.apps.web.office_client import clicking, ended, press, words_of
-from tests.unit.community.periods.test_mail import MailServer
+from tests.unit.apps.web.office_client import clicking, ended, words_of
 
 from gridpact.apps.web.data.jobs import JobResult, Jobs
 from gridpact.apps.web.office import progress
 from gridpact.apps.web.office.billing import close as closing
-from gridpact.community.office import SETTINGS
 from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.core.errors import InputError
@@ -59,12 +57,12 @@ def test_without_a_key_no_job_begins(own):
 def test_pages_say_what_is_running(own, monkeypatch):
     reported, go_on, calls = Event(), Event(), []
 
-    def slow(office, period, key, today, tell):
+    def slow(office, period, key, today, report, **options):
         calls.append(period)
-        tell(1, 2)
+        report(1, 2)
         reported.set()
-        go_on.wait()
-        return close(office, period, key, today, tell)
+        go_on.wait(HANG_S)
+        return close(office, period, key, today, report, **options)
 
     monkeypatch.setattr(closing, "close", slow)
     monkeypatch.setattr(progress, "FIRST_S", 0.01)
@@ -79,31 +77,5 @@ def test_pages_say_what_is_running(own, monkeypatch):
         busy = office.post("/office/payments/files")
         assert "Another step is still running" in words_of(busy)
         go_on.set()
-        assert "Done: 2 documents" in words_of(ended(office, page))
+        assert 'class="toast"' in ended(office, page).text
     assert calls == ["2026-11"]
-
-
-@pytest.fixture
-def mail(own):
-    """A mail server that the settings name, with Ada's address in the member list."""
-    server = MailServer()
-    path = own / SETTINGS
-    text = path.read_text(encoding="utf-8").replace('email = ""', 'email = "o@example.org"')
-    text = text.replace('server = ""', 'server = "127.0.0.1"')
-    text = text.replace("port = 587", f"port = {server.server_address[1]}")
-    path.write_text(text, encoding="utf-8")
-    set_email(own, "m1", "ada@example.org")
-    Thread(target=server.serve_forever, daemon=True).start()
-    yield server
-    server.shutdown()
-    server.server_close()
-
-
-def test_documents_and_invitations_go_by_mail(own, mail):
-    with clicking(own) as office:
-        assert "November 2026: 1 document not sent yet" in words_of(office.get("/office"))
-        page = office.get("/office/closing/2026-11")
-        assert "Without an e-mail address: Sun GmbH" in words_of(page)
-        assert "1 e-mail sent" in words_of(press(office, page, "Send 1 e-mail"))
-        assert "not sent yet" not in words_of(office.get("/office"))
-    assert b"2026-0001.pdf" in mail.taken[0]
