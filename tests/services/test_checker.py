@@ -100,7 +100,8 @@ def forgeries(issued: Invoices) -> Iterator[tuple[str, bytes, str]]:
         yield name, sent.file(), sent.code
     sent = issued.sent()
     charge = {"kind": LineKind.GRID_IMPORT, "amount_nano": -(10**9)}
-    sent.rewrite(lambda lines: [*lines, replace(lines[0], **charge)])
+    sale = {"kind": LineKind.SALE, "amount_nano": 10**9}  # keeps the bill's total
+    sent.rewrite(lambda lines: [*lines, replace(lines[0], **charge), replace(lines[0], **sale)])
     yield "a_charge_that_the_invoice_lacks", sent.file(), sent.code
 
 
@@ -233,7 +234,7 @@ def test_documents_are_proved_in_words(issued: Invoices, page: Page) -> None:
 def test_an_invoice_shows_only_consumption_lines(issued: Invoices, page: Page) -> None:
     """Sales are left out, because they appear on the member's credit note."""
     sent = issued.sent()
-    more = [(LineKind.SALE, 10**9), (LineKind.GRID_EXPORT, 10**9)]
+    more = [(LineKind.SALE, 10**9), (LineKind.GRID_EXPORT, -(10**9))]
     sent.rewrite(
         lambda lines: [
             *lines,
