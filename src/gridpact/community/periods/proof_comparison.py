@@ -105,8 +105,8 @@ def compare_with_proof(
     other = {part: parts[part] - amount for part, amount in proved.items()}
     for part, subject in (("energy", "the energy"), (CHARGES, f"the sum of {CHARGES}")):
         if abs(other[part]) >= cents and not old:
-            amounts = f"{parts[part]} {currency}, that on the ledger {proved[part]:.2f} {currency}"
-            raise ProofError(f"{subject} on {number} is {amounts}")
+            here, there = (f"{amounts[part]:.2f} {currency}" for amounts in (parts, proved))
+            raise ProofError(f"{subject} on {number} is {here}, that on the ledger {there}")
 
     name = text(f"{'Buyer' if kind in INVOICES else 'Seller'}TradeParty/Name")
     verb = "takes back" if kind in CANCELLATIONS else "replaces"
