@@ -25,14 +25,20 @@ from tests.properties.office_model import CONSUMERS, DAYS, PLANT, POINTS, Entry,
 from gridpact.community import office as office_module
 from gridpact.community.database.connection import read_database
 from gridpact.community.membership.directory import read_people
+from gridpact.community.membership.editing import plan_edit
+from gridpact.community.membership.fields import format_member
 from gridpact.community.membership.registration import apply_update, update_of
+from gridpact.community.membership.sites import Site
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office, create
 from gridpact.community.payments import bookings
-from gridpact.community.payments.balances import entries_of, unconfirmed_refunds
+from gridpact.community.payments.balances import dues, entries_of, unconfirmed_refunds
 from gridpact.community.payments.batches import prepare
+from gridpact.community.payments.cash import record_cash_payment
+from gridpact.community.payments.imports import undo_import
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close
 from gridpact.community.readings.importer import import_of
+from gridpact.community.settings_file import SettingsText, read_settings_text, save_settings
 from gridpact.core.errors import InputError
 from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node import audit_ledger
@@ -70,6 +76,8 @@ class Sequence:
         self.rng = rng = Random(seed)
         self.home, self.folder, self.counts = home, home / "community", counts
         self.today = date(2026, 2, 4)
+        self.uses_forms = seed % 2 == 1
+        """Whether the treasurer also takes the steps that only the web app offers."""
         self.with_numbers = rng.random() < 0.6
         self.options = rng.choice(["", "", "netting = true", "payout_after_collection = true"])
         self.community = model.Community(
@@ -87,6 +95,8 @@ class Sequence:
         self.entries = []
         """The bank account, including batches that it will execute on a later day."""
         self.read_until = date.min
+        self.cash = Counter()
+        """Cents that members paid in cash, by reference."""
         self.uploaded_files, self.mandates, self.returned = set(), {}, []
         create(self.folder, self.write_settings(), SharingKey.DYNAMIC, None)
         self.key = unlock(self.folder / KEY)
@@ -194,6 +204,33 @@ class Sequence:
             self.community, kind = before, "ambiguous tables"
         self.counts[kind] += 1
 
+    def edit_member(self):
+        """End a consumption point early in the form for one member, or give it back those days."""
+        rng, holders = self.rng, self.community.holders
+        point = rng.choice(CONSUMERS)
+        last = max((day for day in DAYS if holders[point, day]), default=None)
+        if last is None:
+            return
+        number = holders[point, last]
+        email = self.community.find_member(number).email
+        person = next(p for p in read_people(self.folder) if p.member.party.email == email)
+        fields = format_member(person.member, Site())
+        index, holding = next(
+            (index, holding)
+            for index, holding in enumerate(person.member.points)
+            if (holding.point, holding.last_day) == (point, last)
+        )
+        new_last = rng.choice([day for day in DAYS if day >= holding.first_day])
+        fields[f"to-{index}"] = str(new_last)
+        for day in DAYS[DAYS.index(holding.first_day) :]:
+            holders[point, day] = number if day <= new_last else None
+
+        def save(office):
+            apply_update(office, plan_edit(office, fields, person.id).update, self.key)
+
+        self.run(save)
+        self.counts["edits"] += 1
+
     def draw_name(self):
         """Return a name, which may be a namesake's if the table has member numbers."""
         name = self.rng.choice(NAMES)
@@ -208,9 +245,16 @@ class Sequence:
     def change_price(self):
         if days := [day for day in DAYS if day.month > self.closed_months]:
             self.community.price_cents[self.rng.choice(days)] = self.rng.randrange(8, 20)
+            if self.uses_forms:
+                self.run(self.save_settings)
+                return
             (self.folder / SETTINGS).write_text(self.write_settings(), "utf-8")
             if self.rng.random() < 0.5:  # or else `close` has to notice
                 self.send_table()
+
+    def save_settings(self, office):
+        new = SettingsText(self.write_settings(), read_settings_text(self.folder).version)
+        save_settings(office, new, self.key, lambda *_: None)
 
     def close_next_month(self):
         for month in sorted({int(document["period"][5:]) for document in self.find_unreplaced()}):
@@ -259,6 +303,21 @@ class Sequence:
             self.entries.append(Entry(self.today, [payment]))
             self.counts["transfers"] += 1
 
+    def pay_cash(self):
+        """Settle an open amount in cash, wholly or by half, and sometimes undo that."""
+        office = Office.open(self.folder)
+        amounts = list(dues(office))
+        held = {due.item.reference for due in amounts if due.sent or due.waits_for}
+        if free := [due for due in amounts if due.item.reference not in held]:
+            due = self.rng.choice(free)
+            reference, cents = due.item.reference, -(-abs(due.cents) // self.rng.choice([1, 2]))
+            entry = record_cash_payment(office, reference, cents, self.today, "", self.key)
+            if self.rng.random() < 0.3:
+                self.run(lambda office: bookings.undo(office, [entry.label], self.key))
+            else:
+                self.cash[reference] += cents if due.cents > 0 else -cents
+            self.counts["cash payments"] += 1
+
     def return_debit(self):
         executed = [entry for entry in self.entries if entry.batch and entry.day < self.today]
         debits = [item for entry in executed for item in entry.transactions if item.cents > 0]
@@ -283,10 +342,22 @@ class Sequence:
         entries.sort(key=lambda entry: entry.day)
         name, write = self.rng.choice([("a.csv", model.write_csv), ("a.xml", model.write_camt)])
         path = self.write_file(name, write(entries, itemised=self.rng.random() < 0.5))
+        if self.uses_forms and self.rng.random() < 0.5:
+            self.import_and_undo(self.write_file("b.xml", model.write_camt(entries, itemised=True)))
         self.run(lambda office: bookings.book(office, [path], self.key, self.today))
         self.counts["repeated entries"] += sum(entry.day <= self.read_until for entry in entries)
         self.read_until = self.today
         self.answer_questions()
+        self.check_books()
+
+    def import_and_undo(self, path):
+        """An import that is undone leaves the books as they were."""
+        first = len(entries_of(office := Office.open(self.folder))) + 1
+        report = bookings.book(office, [path], self.key, self.today)
+        added = range(first, len(entries_of(office)) + 1)
+        matched = [old.id for old, _ in report.changes if old]
+        self.run(lambda office: undo_import(office, added, matched, self.key))
+        self.counts["undone entries"] += len(added)
         self.check_books()
 
     def answer_questions(self):
@@ -296,7 +367,8 @@ class Sequence:
         has to recognise repeated entries by itself.
         """
         office = Office.open(self.folder)
-        stored_cents = sum(entry.row.cents for entry in entries_of(office).values())
+        stored = (entry for entry in entries_of(office).values() if entry.is_from_bank)
+        stored_cents = sum(entry.row.cents for entry in stored)
         true_cents = sum(entry.cents for entry in self.entries if entry.day <= self.read_until)
         assert stored_cents == true_cents, "bank balance differs"
         for question in bookings.list_unmatched(office):
@@ -336,6 +408,7 @@ class Sequence:
         for entry in filter(is_counted, self.entries):
             for transaction in entry.transactions:
                 amounts.subtract(transaction.parts)
+        amounts.subtract(self.cash)
         return amounts
 
     def read_documents(self):
@@ -408,7 +481,9 @@ class Sequence:
         assert accounts["bank"] == balance, "bank balance differs"
         assert members == expected, "members' balances differ"
         assert accounts["energy_sales"] + accounts["energy_purchases"] == -result
-        assert accounts["bank"] + accounts["members"] == result, "the journal does not balance"
+        assert accounts["cash"] == self.cash.total(), "cash balance differs"
+        assets = accounts["bank"] + accounts["cash"] + accounts["members"]
+        assert assets == result, "the journal does not balance"
         return expected
 
     def finish(self):
@@ -427,9 +502,11 @@ class Sequence:
     def list_events(self):
         """Return the possible events; those listed several times are more likely."""
         energy = [self.change_members] * 3 + [self.correct_readings, self.change_price]
+        energy += [self.edit_member] * 2 if self.uses_forms else []
         if not self.closed_months:
             return energy + [self.close_next_month] * 2
         money = [self.write_sepa_files, self.read_statement] * 3 + [self.return_debit] * 2
+        money += [self.pay_cash] * 2 if self.uses_forms else []
         closing = [self.close_next_month] if self.closed_months < 3 else []
         return [*energy, *money, *closing, self.cancel_document, self.transfer, self.transfer]
 
@@ -443,7 +520,7 @@ def run_sequence(seed, counts, *, render=False):
     with tempfile.TemporaryDirectory() as home, ExitStack() as stack:
         if not render:
             stack.enter_context(
-                patch("gridpact.community.periods.pdf_files.write_pdf", lambda *_: b"%PDF")
+                patch("gridpact.community.periods.pdf_files.write_pdf", lambda *_, **__: b"%PDF")
             )
         sequence, history = Sequence(seed, Path(home), counts), []
         try:

@@ -91,7 +91,7 @@ def test_a_bic_with_spaces_is_compacted(office):
 def test_a_failed_cancellation_uses_no_number(office, monkeypatch):
     run_close(office)
     before = read_files(office.folder)
-    monkeypatch.setattr(pdf_files, "write_pdf", lambda *_: 1 / 0)
+    monkeypatch.setattr(pdf_files, "write_pdf", lambda *_, **__: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         cancel(office, "2026-0001", unlock(office.folder / KEY), TODAY)
     assert read_files(office.folder) == before
