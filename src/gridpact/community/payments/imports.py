@@ -36,8 +36,10 @@ def undo_import(office: Office, added: range, matched: Collection[int], key: Sig
     if entries[-1].id not in added:
         text = Message("Another statement was imported since. Undo single entries instead.")
         raise InputError([Problem("", text)])
+    duplicates = {State.POSSIBLE_DUPLICATE, State.DUPLICATE}
     for entry in entries:
-        resembles_removed = entry.state is State.POSSIBLE_DUPLICATE and entry.similar_id in added
+        # Its money was counted in a removed row, and would otherwise leave the books with it.
+        resembles_removed = entry.state in duplicates and entry.similar_id in added
         if entry.id in added:
             books.change(entry.id, State.VOID)
         elif resembles_removed or (entry.id in matched and entry.state is State.BOOKED):

@@ -28,6 +28,7 @@ from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import account_items, dues, entries_of, payable_items
 from gridpact.community.payments.batches import files_for_bank, prepare
+from gridpact.community.payments.imports import undo_import
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close
 from gridpact.community.restore import confirm_restore
@@ -375,3 +376,12 @@ def test_more_than_the_invoice_is_never_debited(treasurer):
         import_payments(db, [Payment(BankRow(BOOKED, -300, "Retour"), (("RF3120260001", -300),))])
     assert "More is open than was invoiced" in treasurer.pay("")
     assert [due.cents for due in dues(treasurer.office) if due.sent] == [96, -160]
+
+
+def test_undoing_the_parts_brings_back_a_total_that_was_confirmed_as_their_duplicate(treasurer):
+    treasurer.write("total.csv", "17;;Sammeleinzug 2 Posten;1,92")
+    treasurer.write_camt("parts.xml", (96, remit("2026-0001")), (96, remit("2026-0002")))
+    for arguments in ("total.csv", "parts.xml", "--duplicate E1"):
+        treasurer.pay(arguments)
+    assert undo_import(treasurer.office, range(2, 4), (), unlock(treasurer.folder / KEY)) == 2
+    treasurer.check(UNPAID, bank=192, suspense=-192)

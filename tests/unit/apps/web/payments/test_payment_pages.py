@@ -159,7 +159,8 @@ def test_cash_and_write_offs_settle_an_invoice_without_the_bank(office, june):
         return Office.open(june).value(account_key("m3"), LedgerAccount).available_nano
 
     page, owed_nano = open_item(office, june, "2026-0003"), read_balance_nano()
-    for amount, day in (("0.97", TODAY), ("0", TODAY), ("0.900", TODAY), ("0.9", "2026-07-21")):
+    wrong_days = ("0.9", "2026-07-21"), ("0.9", "0026-07-20")
+    for amount, day in (("0.97", TODAY), ("0", TODAY), ("0.900", TODAY), *wrong_days):
         rejected = press(office, page, "Record cash payment", amount=amount, day=day)
         assert rejected.status_code == 422
         assert f'value="{amount}"' in rejected.text
