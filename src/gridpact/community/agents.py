@@ -132,7 +132,7 @@ def replace_instructions(
 def _plan_cancellations(
     office: Office, person: Person, table: Mapping[str, Any], key: SigningKey
 ) -> list[Written]:
-    """Return the cancellations of the open orders that the agent placed at other price limits."""
+    """Return the cancellations of the open orders that the agent would no longer place."""
     schema = load_agent(office.market.mechanism).instructions
     # Encoding rejects invalid instructions before anything is cancelled.
     new = parse_instructions(schema, decode_instructions(encode_instructions(schema, table)))
@@ -140,9 +140,10 @@ def _plan_cancellations(
         old = parse_instructions(schema, read_instructions(office, person))
     except InputError:
         return []  # Unreadable instructions must stay replaceable.
-    if not (isinstance(old, PriceLimits) and isinstance(new, PriceLimits) and new.trade):
+    # While the agent is paused, any orders are the member's own.
+    if not (isinstance(old, PriceLimits) and isinstance(new, PriceLimits) and old.trade):
         return []
-    if StandingLimits.from_instructions(old) == StandingLimits.from_instructions(new):
+    if new.trade and StandingLimits.from_instructions(old) == StandingLimits.from_instructions(new):
         return []
     view, author = EntriesView(office.genesis, office.entries), _open_author(person, key)
     # A cancellation that misses its gate would be rejected, or wait for a node that is not running.

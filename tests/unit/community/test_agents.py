@@ -229,3 +229,13 @@ def test_a_day_with_readings_of_only_one_metering_point_is_no_basis_for_a_foreca
     run("community", "import", folder, path)
     trade(folder, at(1, -11))
     assert [side for side, *_ in list_orders(folder, SUN, at(1, 12))] == [Side.OFFER]
+
+
+def test_no_order_outlasts_a_pause_in_which_the_limit_changed(folder):
+    trade(folder, at(1, 10))
+    instruct(folder, ADA, "trade=false")
+    assert list_orders(folder, ADA, at(1, 11)) == []
+    for change in ("buy_below=20", "trade=true"):
+        instruct(folder, ADA, change)
+    trade(folder, at(1, 10) + 60)
+    assert [price for *_, price in list_orders(folder, ADA, at(1, 11))] == [200_000]
