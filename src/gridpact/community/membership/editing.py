@@ -55,6 +55,8 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
         text = Message("Change the name and the metering points in two separate steps.")
         raise InputError([Problem("name", text)])
     old = members[position].member if member_id else None
+    if old and any(holding.point == old.name for holding in old.points):
+        person = people[position] = _keep_point_name(person, old.name)
     # Saving a member unchanged checks every day, and so completes an interrupted update.
     affected = {} if old == person.member else {person.id: _find_first_change(old, person.member)}
     update = plan_update(office, known, people, entries, affected)
@@ -92,6 +94,18 @@ def end_membership(person: Person, last_day: date) -> Person:
     )
     return msgspec.structs.replace(
         person, member=replace(member, holdings=started, outside=refused)
+    )
+
+
+def _keep_point_name(person: Person, name: str) -> Person:
+    """Keep a point without an id under the member's former name, which its readings carry."""
+    member = person.member
+    holdings, outside = (
+        tuple(replace(h, point=name) if h.point == member.name else h for h in group)
+        for group in (member.holdings, member.outside)
+    )
+    return msgspec.structs.replace(
+        person, member=replace(member, holdings=holdings, outside=outside)
     )
 
 

@@ -6,7 +6,7 @@ from datetime import UTC, date, datetime
 from shutil import copytree
 
 import pytest
-from tests.support.community_folder import ADA, BEN, KEY, new_office, unlock
+from tests.support.community_folder import ADA, BEN, KEY, SUN, day_file, new_office, take, unlock
 
 from gridpact.community.backup import back_up
 from gridpact.community.invoicing.types import Mandate
@@ -31,6 +31,7 @@ from gridpact.community.membership.fields import format_member
 from gridpact.community.membership.registration import apply_update
 from gridpact.community.membership.sites import Site
 from gridpact.community.office import Office
+from gridpact.community.readings.staleness import find_stale_days
 from gridpact.core.errors import InputError
 
 IBAN, OTHER_IBAN = "AT611904300234573201", "DE89370400440532013000"
@@ -174,3 +175,17 @@ def test_pending_applications_are_limited(tmp_path, monkeypatch):
     with pytest.raises(InputError, match="cannot take more"):
         store_application(tmp_path, {"name": "Cleo"}, "", RECEIVED)
     assert len(list_pending(tmp_path)) == 1
+
+
+def test_a_member_without_a_metering_point_id_keeps_its_readings_under_a_new_name(tmp_path):
+    office = new_office(tmp_path, "Name;Richtung\nAda Moser;Verbrauch\nSun GmbH;Erzeugung\n")
+
+    def take_day(day, name):
+        path = day_file(tmp_path, day)
+        path.write_text(path.read_text().replace(ADA, name).replace(SUN, "Sun GmbH"))
+        return take(office, path)
+
+    take_day(date(2026, 11, 1), "Ada Moser")
+    save(office, read_ada(office) | {"name": "Ada Kern"}, "m1")
+    assert find_stale_days(office, read_people(office.folder)) == {}
+    assert take_day(date(2026, 11, 2), "Ada Kern") == [date(2026, 11, 2)]
