@@ -12,11 +12,13 @@ from tomlkit.items import InlineTable, Item
 
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.editing import plan_refresh
-from gridpact.community.membership.registration import (
-    apply_update,
-)
+from gridpact.community.membership.registration import apply_update
 from gridpact.community.office import SETTINGS, Office
+from gridpact.community.periods.issue_log import require_issued
+from gridpact.community.readings.importer import unsettled_days
+from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.settlement import repriced_days, settling
+from gridpact.community.readings.updates import plan_reports
 from gridpact.community.settings import Settings, read_settings
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
@@ -104,12 +106,13 @@ def check_settings(office: Office, new: SettingsText) -> Office:
 def save_settings(
     office: Office, new: SettingsText, key: SigningKey, progress: Callable[[int, int], None]
 ) -> int:
-    """Replace the settings, and settle unbilled days again whose price has changed.
+    """Replace the settings, and settle unbilled days that get another price or become shared.
 
     The caller holds the folder's lock. Returns the number of days that were settled again.
 
     Raises:
-        InputError: as `check_settings`, or a tariff would change invoiced days.
+        InputError: as `check_settings`, a tariff would change invoiced days, or days would be
+            settled while a close is interrupted.
     """
     office.finish(key)
     old, office.settings = office.settings, check_settings(office, new).settings
@@ -120,11 +123,17 @@ def save_settings(
         if update.changes:
             message = Message("This would change invoiced days. Give the price a later first day.")
             raise InputError([Problem("tariffs", message)])
+    people, shared = read_people(office.folder), []
+    if old.sharing_from != office.settings.sharing_from:
+        shared = list(filter(office.is_shared, unsettled_days(office)))
+    aligned = align_intervals(office, people, {}, shared).stored
+    if update or shared or repriced_days(office):
+        require_issued(office)  # a bill must not change between its draft and its number
     path = office.folder / SETTINGS
     ending = "\r\n" if b"\r\n" in path.read_bytes() else "\n"
     write_atomically(path, new.text.replace("\n", ending).encode(), path.stat().st_mode & 0o777)
     if update is not None:
         apply_update(office, update, key)
-    tasks = settling(office, read_people(office.folder), repriced_days(office), {}).tasks
-    office.write(tasks, key, progress)
+    tasks = settling(office, people, [*shared, *repriced_days(office)], aligned).tasks
+    office.write([*plan_reports(aligned), *tasks], key, progress)
     return len(tasks) + (update.settled_days if update else 0)

@@ -12,6 +12,7 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.office import KEY, MARKET, SETTINGS, Office, Task
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.settings_file import read_settings_text, save_settings
 from gridpact.core.errors import InputError
 from gridpact.ledger.days.types import SettleDay
 from gridpact.ledger.rules.transactions import Kind
@@ -64,3 +65,10 @@ def test_the_setting_cannot_leave_out_a_shared_day(folder):
     (folder / SETTINGS).write_text((folder / SETTINGS).read_text("utf-8").replace(SETTING, ""))
     done = call("community", "close", folder, "2026-10")
     assert (done.code, "sharing_from = 2026-10-30" in done.err) == (2, True)
+
+
+def test_an_earlier_first_day_settles_the_stored_readings(folder):
+    stored = read_settings_text(folder)
+    new = stored._replace(text=stored.text.replace("2026-10-30", "2026-10-29"))
+    assert save_settings(Office.open(folder), new, unlock(folder / KEY), lambda *_: None) == 1
+    assert bill(Office.open(folder), "m1", "2026-10").total_nano == -24_000 * MIDDLE_MICRO

@@ -7,7 +7,7 @@ from datetime import date
 
 import msgspec
 import pytest
-from tests.support.community_folder import ADA, KEY, TABLE, join
+from tests.support.community_folder import ADA, KEY, TABLE, join, new_office
 from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import clicking, words_of
 
@@ -241,3 +241,23 @@ def test_market_terms_change_from_a_future_day(trading):
     first, second = Office.open(trading).terms.terms
     assert (first, second.first_day) == (before.terms[0], "2027-01-01")
     assert format_terms(second) == format_terms(first) | {"retail": "29.5", "wait": "2d"}
+
+
+def test_new_hours_do_not_silently_apply_before_the_chosen_day(own, office):
+    window = {"hours": "9:00-16:00", "shared": "8", "delivered": "6", "since": "2026-12-01"}
+    save(office, "/prices/time_of_day", **window)
+    (key,), before = Office.open(own).settings.time_of_day, text_of(own)
+    page = save(office, f"/prices/time_of_day?name={key}", hours="10:00-16:00", since="2027-01-01")
+    assert (list(read_errors(page)), text_of(own)) == (["since"], before)
+    assert "1 day was settled again" in submit(office, page, "Save", since="2026-12-01").text
+
+
+def test_before_any_readings_a_price_keeps_its_days(tmp_path):
+    folder = new_office(tmp_path).folder
+    fee = "fee_per_month = {2026-12-01 = 1, 2027-01-01 = 2}"
+    text = re.sub("fee_per_month = 0", fee, text_of(folder))
+    (folder / SETTINGS).write_text(text, encoding="utf-8")
+    with clicking(folder) as office:
+        save(office, "/prices", fee_per_month="3", shared="13")
+    prices = Office.open(folder).settings.prices
+    assert (prices.shared, prices.fee_per_month) == (13, {DECEMBER: 1, JANUARY: 3})

@@ -194,12 +194,28 @@ def _read_entry(entry: _Entry, form: Form, office: Office) -> Changes:
     if entry.table == FEES and not entry.is_billed and form.values.get("per") == "once":
         fields = [replace(field, dating=field.dating and Dating.SINGLE) for field in fields]
     changes = read_changes(fields, form, settings, entry.timeline, name)
+    if form.is_valid and entry.name and entry.table == TIME_PRICES:
+        _check_undated_times(entry, form, changes, min(settings.time_of_day[name].shared))
     if form.is_valid and (last_day := changes.get((TIME_PRICES, name, "last_day"))):
         shared = changes.get((TIME_PRICES, name, "shared")) or settings.time_of_day[name].shared
         earliest = max(min(shared), entry.timeline.unbilled - timedelta(days=1))
         if last_day < earliest:
             form.reject("last_day", Message("Choose {day} or a later day.", day=earliest))
     return changes
+
+
+def _check_undated_times(entry: _Entry, form: Form, changes: Changes, first_day: date) -> None:
+    """Reject other times from a later day: they have no dates, and would reprice earlier days."""
+    if {key[-1] for key in changes}.isdisjoint({"hours", "weekdays", "months"}):
+        return
+    earliest = max(first_day, entry.timeline.unbilled)
+    if (since := entry.timeline.read_since(form)) and since > earliest:
+        message = Message(
+            "Other hours, weekdays or months apply to all days that are not invoiced. Choose "
+            "{day}, or give this time window a last day and add a new one.",
+            day=earliest,
+        )
+        form.reject(SINCE, message)
 
 
 def _render(request: WebRequest, entry: _Entry, form: Form) -> Response[Any]:

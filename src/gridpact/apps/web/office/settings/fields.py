@@ -152,9 +152,11 @@ def _apply_dating(dating: Dating, stored: Any, value: Any, form: Form, timeline:
         return {timeline.read_since(form): value}
     if steps and value == steps[max(steps)]:
         return stored
-    is_first = not steps and dating is Dating.EXTENDS_BACK
-    if is_first or (dating is not Dating.REQUIRED and not timeline.has_energy):
+    if not steps and dating is Dating.EXTENDS_BACK:
         return value
+    if dating is not Dating.REQUIRED and not timeline.has_energy:
+        # The form asks for no day then, so it changes only the value that it has shown.
+        return steps | {max(steps): value} if isinstance(stored, dict) and steps else value
     if (day := timeline.read_since(form)) is None:
         return stored
     earlier = {start: old for start, old in steps.items() if start < day}
