@@ -51,7 +51,7 @@ def check_page(page: Page, text: str) -> None:
 
 def upload(page: Page, path: Path) -> None:
     page.get_by_label("Files of the grid operator").set_input_files(path)
-    page.get_by_role("button", name="Preview import").press("Enter")  # without a mouse
+    page.get_by_role("button", name="Show preview").press("Enter")  # without a mouse
 
 
 def open_billing(page: Page) -> None:
@@ -81,7 +81,7 @@ def test_two_months_with_a_correction_are_billed(folder: Path, november: Path, p
         phone.get_by_label("Meter: K1").select_option(ADA)
         phone.get_by_label("Meter: K2").select_option(SUN)
         check_page(phone, "Map columns")
-        phone.get_by_role("button", name="Preview import").click()
+        phone.get_by_role("button", name="Show preview").click()
         check_page(phone, "720.0")
         phone.get_by_role("button", name="Import readings").click()
         check_page(phone, "30 days are complete")

@@ -61,7 +61,7 @@ def test_an_invited_member_sees_its_energy_and_checks_its_bill(folder: Path, pho
         assert "From neighbours\n33%" in phone.inner_text("main")
         assert phone.locator("#period .chart").is_visible()
         assert fits_screen(phone)
-        phone.get_by_role("link", name="Bills").click()
+        phone.get_by_role("link", name="Invoices", exact=True).click()
         phone.locator("a[href^='/me/invoices/']").first.click()
         phone.locator("a[href^='/check']").click()
         phone.locator("#drop.filled").wait_for()

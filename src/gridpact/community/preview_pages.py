@@ -150,10 +150,10 @@ def _summarize(preview: Preview) -> Iterator[Message]:
     gain_cents = sum(outcome.gain_cents for outcome in outcomes)
     if gain_cents < 0:
         yield Message("Lost {amount} together", amount=format_cents(-gain_cents))
-        yield Message("So much worse off are all members together than without the community.")
+        yield Message("Together, members are this much worse off than without the community.")
     else:
         yield Message("Gained {amount} together", amount=format_cents(gain_cents))
-        yield Message("So much better off are all members together than without the community.")
+        yield Message("Together, members are this much better off than without the community.")
     taken = [outcome.taken for outcome in outcomes]
     fed_in = [outcome.fed_in for outcome in outcomes]
     consumption_percent, feed_in_percent = (

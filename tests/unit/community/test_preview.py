@@ -279,7 +279,7 @@ def test_a_fee_above_all_gains_is_called_a_loss(tmp_path: Path) -> None:
     page = (tmp_path / "who-gained.html").read_text("utf-8")
     lost = found.translator.format_cents(-sum(one.gain_cents for one in found.outcomes))
     assert f"<h1>Lost {lost} together</h1>" in page
-    assert "So much worse off" in page
+    assert "this much worse off" in page
     assert "Membership fee: €5.00 per month." in page
 
 

@@ -19,7 +19,8 @@ class Link(NamedTuple):
 
 
 _ENERGY = Link("/me", Message("Energy", context="navigation"), "bolt")
-_INVOICES = Link("/me/invoices", Message("Bills", context="navigation"), "invoice")
+_INVOICES = Link("/me/invoices", Message("Invoices"), "invoice")
+_BILLS = _INVOICES._replace(label=Message("Bills", context="navigation"))
 _ACCOUNT = Link("/account", Message("Account", context="navigation"), "person")
 _MARKET = Link("/", Message("Market", context="navigation"), "exchange")
 _COMMUNITY = Link("/", Message("Community", context="navigation"), "sun")
@@ -42,7 +43,7 @@ def list_links(context: RequestContext) -> list[Link]:
     folder = context.folder
     home, has_office = _MARKET if folder.has_market else _COMMUNITY, folder.community is not None
     if context.role is Role.MEMBER:
-        return [_ENERGY, home, _INVOICES, _ACCOUNT]
+        return [_ENERGY, home, _INVOICES if has_office else _BILLS, _ACCOUNT]
     if context.role is Role.OPERATOR and has_office:
         return [*_OFFICE, home, _NETWORK, _SETTINGS]
     if context.role is not None:

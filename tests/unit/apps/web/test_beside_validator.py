@@ -148,7 +148,7 @@ def test_another_transaction_with_a_used_nonce_is_refused(client, validator, mem
 
 def test_visitors_see_the_last_day(client, validator, members):
     client.blocking_portal.call(send, validator.engine, members.orders(8))
-    assert "Nothing is traded yet" in client.get("/").text
+    assert "No trades yet" in client.get("/").text
     for phase in (Phase.CLOSED, Phase.CLEARED):
         client.blocking_portal.call(send, validator.engine, [members.move(phase, 0)])
     page = client.get("/").text

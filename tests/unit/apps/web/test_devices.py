@@ -104,6 +104,6 @@ def test_a_member_connects_a_device_and_ends_it(ada):
     found = tomllib.loads(ada.post("/me/device").text)
     assert (found["server"], found["owner"]) == ("http://testserver.local", "m1")
     assert len(bytes.fromhex(found["key"])) == 32
-    assert "Disconnect it" in ada.get("/me/device").text
+    assert "Disconnect" in ada.get("/me/device").text
     ada.post("/me/device/end")
-    assert "Disconnect it" not in ada.get("/me/device").text
+    assert "Disconnect" not in ada.get("/me/device").text

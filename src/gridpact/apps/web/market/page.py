@@ -218,7 +218,7 @@ def _describe_price(day: MarketDay, context: RequestContext) -> Figure:
     )
     fee = day.tariffs[priced[-1].start_s].network_fee_micro_per_kwh
     note = translator.gettext(
-        "Grid fee: {price} {unit}",
+        "Network fee: {price} {unit}",
         price=translator.format_fraction(fee, MICRO_PER_CENT, 1),
         unit=unit,
     )

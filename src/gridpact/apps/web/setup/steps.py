@@ -84,7 +84,7 @@ _CLOCK = Field(
 _START = Field("start", Message("First trading day"), Day(), Message("If empty, tomorrow."))
 _ACCOUNT = Field(
     "account",
-    Message("Name for signing in"),
+    Message("Sign-in name"),
     Text(required=True),
     Message("A name or an e-mail address."),
 )

@@ -33,7 +33,7 @@ def test_a_month_by_clicks_is_the_same_as_by_commands(tmp_path):
     close(typed, "2026-11", unlock(typed.folder / KEY), TODAY)
     files = [day_file(tmp_path, FIRST + timedelta(days=n)) for n in range(DAYS)]
     with clicking(clicked.folder) as office:
-        assert "There are no readings yet" in words_of(office.get("/office/closing"))
+        assert "No readings yet" in words_of(office.get("/office/closing"))
         assert "No readings in this month" in words_of(office.get("/office/readings"))
         page = send_files(office, "/office/readings", *files)
         assert "Days that become complete 30 November 2026" in words_of(page)

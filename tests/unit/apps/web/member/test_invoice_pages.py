@@ -62,7 +62,7 @@ def test_an_invoice_asks_for_the_open_amount_until_it_is_paid(office):
     with browse(office.folder) as client:
         text = words_of(client.get("/me/invoices"))
         assert "You owe €8.80 You get €0.00" in text
-        assert "Payments are entered up to 10 December 2026." in text
+        assert "Payments are booked up to 10 December 2026." in text
         page = client.get("/me/invoices/2026-0001")
         assert "How to pay Amount €8.80 Payee Sonnfeld IBAN AT" in words_of(page)
         assert "data:image/svg+xml" in page.text

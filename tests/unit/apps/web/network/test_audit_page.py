@@ -71,7 +71,7 @@ def test_a_changed_ledger_fails_the_audit(tmp_path):
         assert "Last audit Failed" in words_of(client.get("/network"))
         page = words_of(client.get("/record"))
     assert audits.last.violations[0] in page
-    assert "Money adds up" not in page
+    assert "Debits equal credits" not in page
 
 
 def test_the_page_says_which_blocks_cannot_be_replayed(tmp_path):

@@ -30,7 +30,7 @@ def test_tasks_and_counts_follow_a_command(tmp_path, monkeypatch):
     monkeypatch.setattr(task_board, "COUNT_WAIT_S", HANG_S)
     office = new_office(tmp_path)
     with clicking(office.folder) as client:
-        assert "There are no readings yet" in words_of(client.get("/office"))
+        assert "No readings yet" in words_of(client.get("/office"))
         assert 'Readings<span class="count">1' in client.get("/network").text
         month(office)
         assert "November 2026 is ready to bill" in words_of(client.get("/office"))

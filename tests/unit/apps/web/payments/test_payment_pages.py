@@ -51,7 +51,7 @@ def test_open_amounts_are_searched_filtered_and_paged(office, monkeypatch):
     assert "Ben &lt;b&gt;Kern" in page.text
     assert "1 of 1 · Members owe €0.00 and get €1.60" in words_of(office.get(f"{PATH}?q=1,60+SUN"))
     assert "Sun GmbH" not in words_of(office.get(f"{PATH}?filter=overdue"))
-    assert "Nothing was found" in words_of(office.get(f"{PATH}?q=nobody&filter=x&page=-1"))
+    assert "Nothing found" in words_of(office.get(f"{PATH}?q=nobody&filter=x&page=-1"))
     monkeypatch.setattr(listing, "PAGE_ROWS", 2)
     last = words_of(office.get(f"{PATH}?page=99"))
     assert "3 of 3 · Members owe €1.92" in last
@@ -121,8 +121,8 @@ def test_unmatched_entries_are_assigned_refunded_categorized_and_undone(office, 
     reminders = office.get(REMINDERS)
     assert "May have paid" in words_of(reminders)
     assert not find_letters(reminders)
-    assert "Entry E2 was assigned" in press(office, page, "Assign").text
-    press(office, page, "Assign")
+    assert "Entry E2 was assigned" in press(office, page, "Match").text
+    press(office, page, "Match")
     moved = office.post(f"{PATH}/entries/E2/assign", data={"target": "2026-0001"})
     assert OUTDATED in words_of(moved)
     assert list_open(june) == [0, -160, -204]
@@ -148,9 +148,9 @@ def test_one_entry_pays_several_invoices_only_if_they_add_up(office, june, tmp_p
     page = office.get(f"{PATH}/entries/E1")
     targets = re.findall(r'type="checkbox" name="target" value="(\w+)"', page.text)
     for wrong in ([], [*targets, "2026-0002"], ["nothing"]):
-        assert press(office, page, "Assign to the selection", target=wrong).status_code == 422
+        assert press(office, page, "Match with the selection", target=wrong).status_code == 422
     assert list_open(june) == [96, -160, 96]
-    press(office, page, "Assign to the selection", target=targets)
+    press(office, page, "Match with the selection", target=targets)
     assert list_open(june) == [0, -160, 0]
 
 

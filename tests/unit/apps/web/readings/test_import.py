@@ -127,7 +127,7 @@ def test_an_ambiguous_file_offers_a_choice_that_is_remembered(own, office, tmp_p
     assert IMPORT in send_files(office, PATH, ambiguous_file(tmp_path, date(2026, 12, 3))).text
     page = office.get(PATH)
     assert f"{ADA} · As in the member's data · Wh" in words_of(page)
-    assert "confirmed-1" not in press(office, page, "Forget").text
+    assert "confirmed-1" not in press(office, page, "Delete").text
 
 
 def test_reading_options_apply_but_name_no_file_on_the_server(own, office, tmp_path):

@@ -159,7 +159,7 @@ def _mail_link(
         ),
         link,
         Message("The link works once, within {days} days.", days=_DAYS),
-        Message("Name for signing in: {name}", name=sign_in_name),
+        Message("Sign-in name: {name}", name=sign_in_name),
         settings.name,
     )
     subject = translator.gettext("{community}: your account", community=settings.name)

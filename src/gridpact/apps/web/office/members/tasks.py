@@ -16,7 +16,7 @@ def list_tasks(snapshot: Snapshot, _: datetime) -> list[Task]:
     tasks = []
     if not snapshot.members:
         detail = Message("Add them one by one, or upload a table.")
-        title = Message("There are no members yet")
+        title = Message("No members yet")
         tasks.append(Task(title, detail, Message("Add members"), PATH, "people"))
     if pending := list_pending(snapshot.office.folder):
         first, count = pending[0], len(pending)

@@ -104,9 +104,7 @@ def create_files(request: WebRequest) -> Response[Any]:
             count=len(written),
         )
         warnings = [problem for problem in left_out if problem not in planned.left_out]
-        return JobResult(
-            message if written else Message("Nothing is to collect or to pay out."), warnings
-        )
+        return JobResult(message if written else Message("Nothing to collect or pay out"), warnings)
 
     context.community.jobs.begin(Message("Create SEPA files"), FILES, work)
     return to_job()

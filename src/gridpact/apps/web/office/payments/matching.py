@@ -71,7 +71,7 @@ def assign_entry(request: WebRequest, label: FromPath[str]) -> Response[Any]:
     except InputError as error:
         form.add_problems(error)
         return render_entry(request, label, form)
-    message = Message("Entry {entry} was assigned.", entry=label)
+    message = Message("Entry {entry} was matched.", entry=label)
     if target == DUPLICATE:
         message = Message("Entry {entry} was marked as a duplicate.", entry=label)
     path = UNMATCHED if get_finances(request).unmatched else PATH
@@ -88,7 +88,7 @@ def decide_entries(request: WebRequest) -> Response[Any]:
         return book(office, [], key, context.today, **decisions)
 
     count = len(context.community.jobs.run_now(work).changes)
-    message = Message("{count} entry was assigned.", "{count} entries were assigned.", count=count)
+    message = Message("{count} entry was matched.", "{count} entries were matched.", count=count)
     return redirect(request, UNMATCHED, message)
 
 

@@ -68,7 +68,7 @@ class OpenAmount(NamedTuple):
         if self.state == "cancelled":
             return Message("Issue replacement"), f"/office/closing/{self.due.waits_for}"
         if self.state == "at_bank":
-            return Message("Import statement"), f"{PATH}/statements"
+            return Message("Import bank statement"), f"{PATH}/statements"
         if self.is_planned:
             return Message("Create SEPA file"), f"{PATH}/files"
         if self.can_write_off:

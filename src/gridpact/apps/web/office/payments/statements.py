@@ -124,7 +124,7 @@ def undo_statements(
         "The import was undone: {count} rows are no longer in the books.",
         count=count,
     )
-    return redirect(request, PATH, message if count else Message("The import is undone already."))
+    return redirect(request, PATH, message if count else Message("The import was already undone."))
 
 
 def _list_decisions(report: Report) -> object:

@@ -97,7 +97,7 @@ def _list_bank_tasks(finances: Finances) -> Iterator[Task]:
                 count=len(days),
             ),
             Message("Due at the bank on {day}", day=min(days)),
-            Message("Import statement"),
+            Message("Import bank statement"),
             f"{PATH}/statements",
             "upload",
         )

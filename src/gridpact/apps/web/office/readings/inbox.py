@@ -92,7 +92,7 @@ def forget_file_format(request: WebRequest, name: FromPath[str]) -> Redirect:
     """Delete one of the community's formats."""
     jobs = get_context(request).community.jobs
     jobs.run_now(lambda office, _: forget_format(office.folder, name))
-    return redirect(request, PATH, Message("The format is forgotten. Imported readings stay."))
+    return redirect(request, PATH, Message("The format was deleted. Imported readings are kept."))
 
 
 def _find_held_name(folder: Path, digest: str) -> str:

@@ -17,7 +17,7 @@ FORMAT_OPTIONS: dict[str, tuple[Message, Choices]] = {
     "unit": (Message("Unit"), {"kwh": "kWh", "wh": "Wh", "mwh": "MWh", "kw": "kW", "w": "W"}),
     "values": (
         Message("The values are"),
-        {"interval": Message("Amounts per interval"), "total": Message("Rising meter totals")},
+        {"interval": Message("Amounts per interval"), "total": Message("Cumulative meter totals")},
     ),
     "label": (
         Message("A time marks"),

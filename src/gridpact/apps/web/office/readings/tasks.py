@@ -37,7 +37,7 @@ def _list_gaps(snapshot: Snapshot, today: date) -> Iterator[Task]:
     office = snapshot.office
     if find_first_day(office) is None:
         detail = Message("Upload the grid operator's files to start billing.")
-        yield Task(Message("There are no readings yet"), detail, _UPLOAD, f"{PATH}#upload", "meter")
+        yield Task(Message("No readings yet"), detail, _UPLOAD, f"{PATH}#upload", "meter")
         return
     days = assess_days(office, snapshot.members, date.min, today - timedelta(1), today)
     silent_since = None

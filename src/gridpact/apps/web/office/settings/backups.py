@@ -77,7 +77,7 @@ def back_up_now(request: WebRequest) -> Response[Any]:
 
     def work(_: Callable[[int, int], None]) -> JobResult:
         schedules.run_backup(folder, schedule, _read_time(context.site))
-        return JobResult(Message("The backup is made and verified."))
+        return JobResult(Message("The backup was created and verified."))
 
     context.community.jobs.begin_reading(Message("Making a backup"), BACKUPS, work)
     return to_job()

@@ -84,7 +84,12 @@ TIMETABLE = Group(
         Field("opening", Message("Orders open"), _DURATION, Message("Before the day starts.")),
         Field("gate", Message("Orders close"), _DURATION, Message("Before delivery starts.")),
         Field("clearing", Message("Time for clearing"), _DURATION, Message("After orders close.")),
-        Field("wait", Message("Wait for readings"), _DURATION, Message("Then gaps are estimated.")),
+        Field(
+            "wait",
+            Message("Waiting time for readings"),
+            _DURATION,
+            Message("Then gaps are estimated."),
+        ),
         READINGS,
         CORRECTION_DAYS,
     ),
