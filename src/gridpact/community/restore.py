@@ -99,10 +99,13 @@ def require_matched_entries(office: Office) -> None:
     if labels := [e.label for e in entries if e.id > last_entry and e.state in PENDING]:
         text = Message(
             "No file was written. This folder was restored from a backup, and these unmatched "
-            "bank entries may be debits or payouts that it does not know: {entries}. List them "
-            "with `{command} --unmatched`, and decide each with --for, --ignore or --duplicate.",
+            "bank entries may be debits or payouts that it does not know: {entries}. {remedy}",
             entries=", ".join(labels[:10]) + (", …" if labels[10:] else ""),
-            command=command_line("pay", office.folder),
+            remedy=Message(
+                "List them with `{command} --unmatched`, "
+                "and decide each with --for, --ignore or --duplicate.",
+                command=command_line("pay", office.folder),
+            ).in_browser(Message("Match them first, under Payments.")),
         )
         raise InputError([Problem(str(office.folder), text)])
 

@@ -14,7 +14,14 @@ from gridpact.apps.web.reasons import reason
 from gridpact.apps.web.words import LANGUAGES, Words
 from gridpact.core.errors import Problem
 from gridpact.core.text.formatting import MICRO_PER_CENT
-from gridpact.core.text.translation import DayRange, Energy, Message, Money, Translator
+from gridpact.core.text.translation import (
+    DayRange,
+    Energy,
+    Message,
+    Money,
+    Translator,
+    select_browser_variant,
+)
 from gridpact.core.units import WH_PER_KWH
 
 MACROS = ("ui", "forms", "charts")
@@ -69,7 +76,9 @@ def _finalize(words: Words, value: Any) -> Any:
     """Translate or format a value that a template prints without a filter."""
     if isinstance(value, Problem):
         return reason(words, value)
-    if isinstance(value, Message | Money | Energy | DayRange | date):
+    if isinstance(value, Message):
+        return words.translator.render(select_browser_variant(value))
+    if isinstance(value, Money | Energy | DayRange | date):
         return words.translator.render(value)
     return value
 

@@ -140,7 +140,9 @@ def reverse_entry(office: Office, voucher: str) -> None:
 def _find_entry(db: Connection, voucher: str) -> Entry:
     if entry := select_vouchers(db).get(voucher):
         return entry
-    text = Message("Entry not found. `gridpact community entry list` shows the vouchers.")
+    text = Message(
+        "Entry not found. `gridpact community entry list` shows the vouchers."
+    ).in_browser(Message("This entry does not exist."))
     raise InputError([Problem(voucher, text)])
 
 

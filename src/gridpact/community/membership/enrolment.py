@@ -71,6 +71,12 @@ def require_enrolled(office: Office, people: Sequence[Person]) -> None:
                 "{command}",
                 name=person.member.name,
                 command=command_line("members", office.folder, "FILE"),
+            ).in_browser(
+                Message(
+                    "The ledger lacks the latest change to {name}. Export the table on the "
+                    "Members page and import it again.",
+                    name=person.member.name,
+                )
             )
             raise InputError([Problem(str(office.folder), text)])
 

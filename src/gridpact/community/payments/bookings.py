@@ -240,7 +240,9 @@ def undo(office: Office, labels: Sequence[str], key: SigningKey) -> list[Entry]:
     undone = []
     for label in labels:
         if (entry := books.find_entry(label)) is None:
-            text = Message("No entry has this id. `community pay --list` shows all entries.")
+            text = Message(
+                "No entry has this id. `community pay --list` shows all entries."
+            ).in_browser(Message("This entry does not exist."))
             raise InputError([Problem(label, text)])
         if entry.state not in {*PENDING, State.VOID}:
             books.change(entry.id, State.UNDONE if entry.is_from_bank else State.VOID)

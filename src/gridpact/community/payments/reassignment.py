@@ -68,8 +68,11 @@ def assign(books: Reconciliation, name: str, ids: Sequence[int], targets: Iterab
     if (allocation := books.matcher.limit_return(allocation)) is None:
         text = Message(
             "This entry takes back a payment that is not booked on {reference}. Book the direct "
-            "debit or payment first. If the entry is a cost of the community, use --ignore.",
+            "debit or payment first. {remedy}",
             reference=wanted[0],
+            remedy=Message("If the entry is a cost of the community, use --ignore.").in_browser(
+                Message("If the entry is a cost of the community, book it as a cost.")
+            ),
         )
         raise _reject(name, text)
     books.change(entry.id, State.BOOKED, allocation)

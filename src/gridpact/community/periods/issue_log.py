@@ -97,6 +97,8 @@ def require_issued(office: Office, period: str = "") -> bool:
             text = Message(
                 "Closing this period was interrupted. Close it again: `{command}`",
                 command=command_line("close", office.folder, name),
+            ).in_browser(
+                Message("Billing this period was interrupted. Continue it on the Billing page.")
             )
             raise InputError([Problem(name, text)])
     return True

@@ -120,6 +120,10 @@ def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list
         text = Message(
             "The period is not closed, or PDFs are missing. Close it: `{command}`",
             command=command_line("close", office.folder, period),
+        ).in_browser(
+            Message(
+                "The period is not billed, or PDFs are missing. Complete it on the Billing page."
+            )
         )
         raise InputError([Problem(period, text)])
     if unknown := sorted(set(again) - numbers):

@@ -139,14 +139,25 @@ def _explain(office: Office, reason: str, final: datetime) -> Message:
     return {
         "tariff": Message(
             "The price authority has set no tariff yet. Start its node: `{command}`", command=node
+        ).in_browser(
+            Message(
+                "The market has no tariff for these days yet. Keep the server unlocked and running."
+            )
         ),
         "phases": Message(
             "The operator has not finished the slots. Start its node: `{command}`", command=node
+        ).in_browser(
+            Message("The market has not finished these days. Keep the server unlocked and running.")
         ),
         "readings": Message(
             "The metering operator has not reported all readings. Import the missing ones with "
             "`{command}`, and keep the node running; after the deadline it sends estimates.",
             command=command_line("import", office.folder, "FILE"),
+        ).in_browser(
+            Message(
+                "Readings are missing. Upload them on the Readings page. After the "
+                "deadline, the market estimates them."
+            )
         ),
         "imported": Message(
             "All readings are imported. The node has to run until {day}, {time}, when they become "
@@ -154,14 +165,25 @@ def _explain(office: Office, reason: str, final: datetime) -> Message:
             day=final.date(),
             time=f"{final:%H:%M}",
             command=node,
+        ).in_browser(
+            Message("All readings are imported. They become final on {time}.", time=final)
         ),
         "deadline": Message(
             "The operator's node waits for later readings and carbon figures until {day}, {time}.",
             day=final.date(),
             time=f"{final:%H:%M}",
+        ).in_browser(
+            Message(
+                "The market waits for later readings and carbon figures until {time}.", time=final
+            )
         ),
         "unbalanced": Message(
             "The ledger's records of the members do not add up. Check it with `{command}`.",
             command=shlex.join(["gridpact", "audit", str(office.folder)]),
+        ).in_browser(
+            Message(
+                "The ledger's records of the members do not add up. Run an audit on the "
+                "Network page."
+            )
         ),
     }[reason]

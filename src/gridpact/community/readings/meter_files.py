@@ -154,8 +154,11 @@ def _select_grid_series(
             warnings.append(
                 Message(
                     "{origin} is generation behind the meter, of which an unknown part was fed in, "
-                    "so it is skipped; if it is the feed-in, add --set columns.NAME=export",
+                    "so it is skipped; if it is the feed-in, {remedy}",
                     origin=generation.origin,
+                    remedy=Message("add --set columns.NAME=export").in_browser(
+                        Message("say so under “Map columns”")
+                    ),
                 )
             )
         for net, gross in ((Role.IMPORT, Role.LOAD), (Role.EXPORT, Role.GENERATION)):

@@ -104,6 +104,11 @@ def explain_wait_for_final_values(
         "the provisional values now and correct them on the next invoices, set "
         "wait_for_final_values = false in {file}.",
         file=SETTINGS,
+    ).in_browser(
+        Message(
+            "Import the grid operator's final values. To bill now and correct later, "
+            "turn off “Bill only final readings” in the settings."
+        )
     )
     return [*reasons, remedy] if reasons else []
 

@@ -64,6 +64,17 @@ def require_current(office: Office, period: str) -> None:
             count=len(complete),
             first=complete[0],
             command=command_line("members", office.folder, "FILE"),
+        ).in_browser(
+            Message(
+                "Members, prices or readings have changed since {first} was settled. "
+                "Export the table on the Members page and import it again to settle the "
+                "day anew.",
+                "Members, prices or readings have changed since {count} days were "
+                "settled, starting with {first}. Export the table on the Members page and "
+                "import it again to settle them anew.",
+                count=len(complete),
+                first=complete[0],
+            )
         )
         problems.append(Problem(period, text))
     if problems:

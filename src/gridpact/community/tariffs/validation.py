@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from gridpact.community.tariffs.prices import cents_text, get_price, steps_of
@@ -108,5 +109,13 @@ def _check_margin(key: str, shared: int, delivered: int) -> Iterator[tuple[str, 
                 "the community would pay the difference",
                 delivered=cents_text(delivered),
                 shared=cents_text(shared),
+            ).in_browser(
+                Message(
+                    "Producers would receive {delivered} cents per kWh, but consumers pay "
+                    "only {shared}, so the community would lose money. Both prices are in "
+                    "cents, such as 12.5.",
+                    delivered=Decimal(cents_text(delivered)),
+                    shared=Decimal(cents_text(shared)),
+                )
             ),
         )

@@ -8,6 +8,7 @@ workflow.
 from __future__ import annotations
 
 import io
+from copy import copy
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from decimal import Decimal
@@ -71,11 +72,18 @@ class Message:
     plural: str
     context: str
     parameters: dict[str, Parameter]
+    browser_variant: Message | None
 
     def __init__(
         self, text: str, plural: str = "", /, *, context: str = "", **parameters: Parameter
     ) -> None:
         self.text, self.plural, self.context, self.parameters = text, plural, context, parameters
+        self.browser_variant = None
+
+    def in_browser(self, variant: Message) -> Message:
+        """Add the text that web pages show instead, if this one names a command or a flag."""
+        self.browser_variant = variant
+        return self
 
     def __str__(self) -> str:
         return self.translate(SOURCE_LANGUAGE)
@@ -146,6 +154,16 @@ class Translator(Formatter):
         if context:
             return catalogue.npgettext(context, text, plural, number)
         return catalogue.ngettext(text, plural, number)
+
+
+def select_browser_variant(message: Message) -> Message:
+    """Return a message as web pages show it, with the variants of the messages in it."""
+    selected = copy(message.browser_variant or message)
+    selected.parameters = {
+        name: select_browser_variant(value) if isinstance(value, Message) else value
+        for name, value in selected.parameters.items()
+    }
+    return selected
 
 
 def list_languages() -> list[str]:

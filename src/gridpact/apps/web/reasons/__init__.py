@@ -2,6 +2,7 @@
 
 A `Message` is translated through the gettext catalogue. Plain English strings are matched against
 the patterns in `de.toml`; that table shrinks as their sources are converted to messages.
+`en.toml` replaces the advice in such strings that applies only to the command line.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import re
 import tomllib
 from contextlib import suppress
+from dataclasses import replace
 from datetime import date
 from decimal import Decimal
 from functools import cache, lru_cache
@@ -17,7 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from gridpact.core.errors import Problem, Translatable
 from gridpact.core.text.markup import tag
-from gridpact.core.text.translation import SOURCE_LANGUAGE
+from gridpact.core.text.translation import SOURCE_LANGUAGE, Message, select_browser_variant
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -57,19 +59,21 @@ class _Template(NamedTuple):
 def reason(words: Words, said: Problem | Translatable | str) -> str:
     """Translate a message; if it has no translation, mark it up as English."""
     problem = said if isinstance(said, Problem) else Problem("", said)
-    english = ": ".join(filter(None, (problem.where, problem.message)))
-    if words.language == SOURCE_LANGUAGE:
-        return english
     message = _translate_source(words, problem.message_source)
     if message is None:
-        return tag("span", english, lang="en")
+        return tag("span", reason(replace(words, language=SOURCE_LANGUAGE), problem), lang="en")
     where = _translate_source(words, problem.where_source) or problem.where
-    return ": ".join(filter(None, (where, message)))
+    # Pages have no flags, such as the `--date` at which the commands locate a problem.
+    return f"{where}: {message}" if where and not where.startswith("--") else message
 
 
 def _translate_source(words: Words, source: str | Translatable) -> str | None:
+    if isinstance(source, str) and words.language == SOURCE_LANGUAGE:
+        return BETWEEN.join(_translate_part(words, part) or part for part in source.split(BETWEEN))
     if isinstance(source, str):
         return _translate_text(words, source) if source else ""
+    if isinstance(source, Message):
+        source = select_browser_variant(source)
     return source.translate(words.language, words.country)
 
 
@@ -116,10 +120,10 @@ def _load_templates(language: str) -> list[_Template]:
     """Return a language's patterns, most specific (longest literal text) first."""
     catalogue = _read_catalogue(language)
     patterns = dict(VALUES)
-    for kind, terms in catalogue["terms"].items():
+    for kind, terms in catalogue.get("terms", {}).items():
         any_term = "|".join(map(re.escape, terms))
         patterns[kind] = f"(?:{any_term})(?:, (?:{any_term}))*"
-    texts = catalogue["texts"] | catalogue["others"]
+    texts = catalogue["texts"] | catalogue.get("others", {})
     return [
         _Template(_compile_pattern(text, patterns), re.findall(VALUE, text), texts[text])
         for text in sorted(texts, key=lambda text: -len(re.sub(VALUE, "", text)))
@@ -141,5 +145,5 @@ def _compile_pattern(text: str, patterns: Mapping[str, str]) -> re.Pattern[str]:
 
 @cache
 def _read_catalogue(language: str) -> dict[str, Any]:
-    """Read a language's catalogue; all languages but English have one."""
+    """Read a language's catalogue."""
     return tomllib.loads((files(__name__) / f"{language}.toml").read_text(encoding="utf-8"))

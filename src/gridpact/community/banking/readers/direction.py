@@ -99,6 +99,11 @@ def _apply_debit_mark(layout: Layout, rows: Sequence[Row], debit_mark: str) -> l
         message = Message(
             "The value {mark} of --debit-mark must occur in exactly one column. Check the word.",
             mark=shown(debit_mark),
+        ).in_browser(
+            Message(
+                "The word {mark} must occur in exactly one column. Check its spelling.",
+                mark=shown(debit_mark),
+            )
         )
         raise rejection(rows[0].place, message)
     return [-1 if row.cell(columns[0]).casefold() in words else 1 for row in rows]
@@ -121,6 +126,13 @@ def _question_unsigned(
                 "--direction in for none, or --direction out for all.",
                 column=shown(layout.title(column) or column + 1),
                 values=shown(", ".join(values)),
+            ).in_browser(
+                Message(
+                    "No amount has a sign, and column {column} with {values} may state the "
+                    "direction.",
+                    column=shown(layout.title(column) or column + 1),
+                    values=shown(", ".join(values)),
+                )
             )
             return rejection(rows[0].place, message)
     amount = layout.amount_columns[0]
@@ -156,7 +168,7 @@ def _question(row: Row, doubt: Message) -> InputError:
         "{doubt} Are amounts without a sign money in or money out? "
         "Add --direction in or --direction out, or download CAMT.053.",
         doubt=doubt,
-    )
+    ).in_browser(doubt)
     return rejection(row.place, message)
 
 

@@ -63,6 +63,13 @@ class ReadOptions:
                 "If both belong to the community, add --account {account}.",
                 account=re.sub(r"[^\w/.-]", "", account),
                 own=self.own_iban,
+            ).in_browser(
+                Message(
+                    "This is a statement of account {account}, but the community's account is "
+                    "{own}.",
+                    account=re.sub(r"[^\w/.-]", "", account),
+                    own=self.own_iban,
+                )
             )
             raise rejection(place, message)
 

@@ -184,7 +184,7 @@ def _read_days(layout: Layout, rows: Sequence[Row], options: ReadOptions) -> lis
                 "Add one of these: {choices}.",
                 value=shown(cell),
                 choices=", ".join(f"--date-order {order} ({reading[order]})" for order in orders),
-            )
+            ).in_browser(Message("The date {value} is ambiguous.", value=shown(cell)))
             raise rejection(row.place, message)
     return [reading[orders[0]] for reading in readings]
 
@@ -206,7 +206,7 @@ def _choose_decimal_mark(layout: Layout, rows: Sequence[Row], options: ReadOptio
                 "The amount {value} is ambiguous. Is the decimal mark a comma or a point? "
                 "Add --decimal-mark comma or --decimal-mark point.",
                 value=shown(amount.number),
-            )
+            ).in_browser(Message("The amount {value} is ambiguous.", value=shown(amount.number)))
             raise rejection(row.place, message)
     return mark
 
@@ -264,7 +264,7 @@ def _apply_fees(
     message = Message(
         "The row has a fee. Does the amount already include it? "
         "Add --fees included or --fees separate."
-    )
+    ).in_browser(Message("The row has a fee, which its amount may already include."))
     place = next(row.place for row, fee in zip(rows.transactions, fees, strict=True) if fee)
     raise rejection(place, message)
 

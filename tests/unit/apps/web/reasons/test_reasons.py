@@ -278,3 +278,20 @@ def test_a_problem_with_a_message_is_translated_without_the_patterns() -> None:
     assert "<b>" not in tag("p", german)
     assert reason(Words("en", "AT"), problem) == str(problem)
     assert reason(GERMAN, Message("Total")) == "Summe"
+
+
+def test_pages_show_the_browser_variant_of_a_message() -> None:
+    remedy = Message("add --set columns.NAME=export").in_browser(Message("Map columns"))
+    problem = Problem("--date", Message("Correction: {description}", description=remedy))
+    assert reason(Words("en", "AT"), problem) == "Correction: Map columns"
+    assert reason(GERMAN, problem) == "Korrektur: Spalten zuordnen"
+    assert str(problem) == "--date: Correction: add --set columns.NAME=export"
+
+
+@pytest.mark.parametrize("language", ["de", "en"])
+def test_pages_replace_advice_about_flags(language) -> None:
+    advice = [text for text in CATALOGUE["texts"] if re.search(" --[a-z]|`gridpact", text)]
+    assert advice
+    for text in advice:
+        shown = reason(Words(language, "AT"), "correct it; " + VALUE.sub("7", text))
+        assert not re.search("--|gridpact|<span", shown)
