@@ -4,22 +4,20 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
-from datetime import UTC, date, datetime, time
-from functools import cache
+from datetime import date
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, cast
+from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.books.tables import Table, format_cell
 from gridpact.community.invoicing.labels import REHEARSAL, list_tax_numbers, mark_rehearsal
-from gridpact.community.invoicing.pdf import HOME, draw_payment_code, format_address
+from gridpact.community.invoicing.pdf import draw_payment_code, format_address
 from gridpact.community.periods.documents import community_of
+from gridpact.community.typesetting import typeset
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-
-    import typst
 
     from gridpact.community.invoicing.types import Party
     from gridpact.community.office import Office
@@ -69,12 +67,7 @@ def write_pdf(office: Office, letter: Letter) -> bytes:
         "page": translator.gettext("Page {page} of {pages}", page="{page}", pages="{pages}"),
     }
     try:
-        pdf = _load_compiler().compile(
-            format="pdf",
-            sys_inputs={"page": json.dumps(page)},
-            pdf_standards="a-3b",
-            timestamp=datetime.combine(letter.day, time(), UTC),
-        )
+        return typeset(Path(__file__).with_name("page.typ"), {"page": json.dumps(page)}, letter.day)
     except typst.TypstError as error:
         text = Message(
             "The PDF cannot be written: {reason}. Change the text, or install a font that has it.",
@@ -83,7 +76,6 @@ def write_pdf(office: Office, letter: Letter) -> bytes:
         raise InputError(
             [Problem(recipient.name if recipient else str(letter.title), text)]
         ) from error
-    return cast("bytes", pdf)
 
 
 def _lay_out(
@@ -113,11 +105,3 @@ def _lay_out(
         "numeric": numeric,
         "wide": numeric.index(True) - 1,  # the last text column takes the spare width
     }
-
-
-@cache
-def _load_compiler() -> typst.Compiler:
-    import typst
-
-    fonts = typst.Fonts(font_paths=[HOME / "fonts"])
-    return typst.Compiler(Path(__file__).with_name("page.typ"), font_paths=fonts)

@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 from typing import NoReturn, cast
 from xml.parsers import expat
 
-from gridpact.community.invoicing.pdf import load_fonts
+from gridpact.community.typesetting import load_fonts
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.text.translation import Message
 

@@ -6,30 +6,24 @@ import io
 import json
 import re
 from collections.abc import Mapping
-from datetime import UTC, date, datetime
+from datetime import date
 from decimal import Decimal
-from functools import cache
 from pathlib import Path
-from threading import Lock
-from typing import TYPE_CHECKING, Any, Literal, cast
+from typing import Any, Literal
 
 from gridpact.community.invoicing import labels
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.references import is_creditor_reference
 from gridpact.community.invoicing.types import Document, Line, Party
 from gridpact.community.invoicing.validation import check_document
+from gridpact.community.typesetting import typeset
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.formatting import NO_BREAK
 from gridpact.core.text.translation import Energy, Message, Translator
 
-if TYPE_CHECKING:
-    import typst
-
 HOME = Path(__file__).parent
 DAYS_MAX = 62
 """More days than this are shown as months."""
-_COMPILING = Lock()
-"""The compiler takes one document at a time, but a server previews while it issues."""
 
 
 class MissingFontError(InputError):
@@ -95,13 +89,7 @@ def _draw(document: Document, logo: bytes, file_format: Literal["pdf", "png"]) -
     # Typst's inputs are strings, so the logo travels as a JSON array of bytes.
     inputs = {"page": json.dumps(page_of(document)), "logo": json.dumps(list(logo))}
     try:
-        with _COMPILING:
-            result = _compiler().compile(
-                format=file_format,
-                sys_inputs=inputs,
-                pdf_standards="a-3b",
-                timestamp=datetime.combine(document.issued, datetime.min.time(), UTC),
-            )
+        return typeset(HOME / "page.typ", inputs, document.issued, file_format)
     except typst.TypstError as error:
         name = f"document {document.number or 'preview'}"
         problem = Problem(name, f"{error.message}; change it, or install a font that has it")
@@ -109,22 +97,6 @@ def _draw(document: Document, logo: bytes, file_format: Literal["pdf", "png"]) -
             text = re.sub(r"\\u\{(\w+)\}", lambda code: chr(int(code[1], 16)), match[1])
             raise MissingFontError(problem, text) from error
         raise InputError([problem]) from error
-    return result[0] if isinstance(result, list) else cast("bytes", result)
-
-
-@cache
-def load_fonts() -> typst.Fonts:
-    """Read the fonts once. Those of the system only help where ours lack a character."""
-    import typst
-
-    return typst.Fonts(font_paths=[HOME / "fonts"])
-
-
-@cache
-def _compiler() -> typst.Compiler:
-    import typst
-
-    return typst.Compiler(HOME / "page.typ", font_paths=load_fonts())
 
 
 def page_of(document: Document, *, with_payment: bool = True) -> dict[str, Any]:

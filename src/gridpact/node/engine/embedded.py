@@ -10,6 +10,7 @@ import asyncio
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import Self
 
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Verdict
@@ -63,7 +64,7 @@ class EmbeddedEngine(LocalEngine):
     @classmethod
     async def start(
         cls, store: LedgerStore, header_time: Callable[[], int] = simulated_time
-    ) -> EmbeddedEngine:
+    ) -> Self:
         """Load the application at the store's height and start accepting transactions.
 
         Raises:

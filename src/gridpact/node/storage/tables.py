@@ -283,7 +283,8 @@ class LedgerTables:
         # Hashes are not stored, but each record contains its parent's, so SQLite can scan for it.
         whole_bytes = bytes.fromhex(prefix[: len(prefix) // 2 * 2])
         query = "SELECT height - 1 FROM blocks WHERE instr(record, ?) LIMIT 100"
-        for height in (self.height(), *(row[0] for row in self._rows(query, whole_bytes))):
+        parents: list[int] = [row[0] for row in self._rows(query, whole_bytes)]
+        for height in (self.height(), *parents):
             stored = self.record_bytes(height)
             if stored is not None and record_hash(self.record(height)).hex().startswith(prefix):
                 return height
