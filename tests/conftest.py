@@ -9,6 +9,7 @@ from __future__ import annotations
 import gc
 import os
 from collections.abc import Callable, Generator, Iterator
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -43,6 +44,7 @@ def pytest_collection() -> Generator[None, object, object]:
         return (yield)
     finally:
         gc.freeze()
+        gc.set_threshold(50_000, 20, 50)  # as `gridpact.apps.cli.main` does for every command
         gc.enable()
 
 
@@ -59,6 +61,17 @@ def _log_as_at_first() -> Iterator[None]:
     """Commands run in the tests' process and set up its log: no other test may notice."""
     yield
     structlog.reset_defaults()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _cheap_password_hashes() -> Iterator[None]:
+    """Hash passwords with Argon2id at its lowest cost, which saves 0.1 s for each sign-in."""
+    from nacl.pwhash import argon2id
+
+    cheap = partial(argon2id.str, opslimit=argon2id.OPSLIMIT_MIN, memlimit=argon2id.MEMLIMIT_MIN)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(argon2id, "str", cheap)
+        yield
 
 
 @pytest.fixture

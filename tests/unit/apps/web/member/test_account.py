@@ -10,7 +10,6 @@ from threading import Thread
 
 import pytest
 from litestar.testing import TestClient
-from nacl.pwhash import argon2id
 from tests.support.community_folder import SUN, set_email
 from tests.unit.apps.web.conftest import PASSWORD, join, sign_in
 from tests.unit.apps.web.office_client import words_of
@@ -22,13 +21,6 @@ from gridpact.apps.web.sites import open_site
 from gridpact.community.office import SETTINGS
 
 ADDRESS, MAIL_PASSWORD, NEW = "https://energie.example.org", "nur-für-den-Test§", "apple tree 2026"
-
-
-@pytest.fixture(autouse=True)
-def _cheap_hashes(monkeypatch):
-    hash_password = argon2id.str
-    limits = argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN
-    monkeypatch.setattr(argon2id, "str", lambda password: hash_password(password, *limits))
 
 
 @pytest.fixture(scope="module")
