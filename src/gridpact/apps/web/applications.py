@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 from litestar import Response, Router, get, post
@@ -86,7 +87,7 @@ def _read_applicant(form: Form, settings: Settings, context: RequestContext) -> 
     fields |= {key: form.read_text(key) for key in ("iban", "holder", "plant")}
     directions: dict[str, tuple[str, str]] = {}
     for direction in ("consumption", "generation"):
-        if point := form.read_text(direction, max_length=60):
+        if point := _read_point(form, direction, settings.country):
             directions[key_of(point)] = point, "both" if key_of(point) in directions else direction
     if not directions:
         form.reject("consumption", Message("Enter at least one metering point."))
@@ -102,6 +103,17 @@ def _read_applicant(form: Form, settings: Settings, context: RequestContext) -> 
     except InputError as error:
         form.add_problems(error, names)
     return fields
+
+
+def _read_point(form: Form, name: str, country: str) -> str:
+    """Return a metering point. Applicants tend to enter the meter's serial number instead."""
+    point = form.read_text(name, max_length=60)
+    if not point or country != "AT":
+        return point
+    point = key_of(point).upper()
+    if not re.fullmatch("AT[0-9A-Z]{31}", point):
+        form.reject(name, Message("A metering point has 33 characters and begins with AT."))
+    return point
 
 
 def _render_form(request: WebRequest, form: Form, status: int = 200) -> Response[str]:

@@ -169,7 +169,7 @@ def _taxes(document: Document) -> Iterator[tuple[str, Message]]:
             Message(
                 "empty, as is vat_id; a business has one of them, "
                 "a private person has VAT category O"
-            ),
+            ).in_browser(Message("Enter a tax number or a VAT ID. A business needs one of them.")),
         )
     if "AE" in categories and not (buyer.vat_id or buyer.register_id):
         yield "buyer.vat_id", Message("empty; a buyer who owes the VAT by reverse charge needs it")
@@ -194,6 +194,7 @@ def _required_fields(
         return
     required = profile.required
     is_small = abs(document.total_cents) <= round(100 * required.buyer_above)
+    law = required.law or Message("the tax profile")
     for role, names in (("seller", required.seller), ("buyer", [] if is_small else required.buyer)):
         if missing := [name for name in names if not getattr(getattr(document, role), name)]:
             yield (
@@ -201,6 +202,8 @@ def _required_fields(
                 Message(
                     "empty; fill in {fields}, as {law} requires",
                     fields=", ".join(missing),
-                    law=required.law or Message("the tax profile"),
+                    law=law,
+                ).in_browser(
+                    Message("Complete the address and tax details, as {law} requires.", law=law)
                 ),
             )

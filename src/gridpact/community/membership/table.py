@@ -157,6 +157,7 @@ class MemberReader:
         self, country: str, profile: TaxProfile, has_vat_id: bool, warnings: list[Message]
     ) -> None:
         self._country, self._has_vat_id, self._warnings = country, has_vat_id, warnings
+        self._businesses = {status for status, rule in profile.vat.items() if rule.category != "O"}
         self._statuses = {
             plain_name(word): status
             for status, rule in profile.vat.items()
@@ -180,7 +181,7 @@ class MemberReader:
             vat_id=text("vat_id"),
             tax_number=text("tax_number"),
             iban=find_row(rows, "iban").read(
-                "iban", cells.parse_iban, "", "an IBAN with all its digits"
+                "iban", cells.parse_iban, "", "an IBAN without missing or mistyped digits"
             ),
             bic=text("bic"),
             email=text("email"),
@@ -189,11 +190,21 @@ class MemberReader:
             "last_used", cells.parse_day, FIRST_DATE, cells.DAY_RULE
         )
         active = tuple(holding for holding in holdings if holding.takes_part)
+        mandate, delivers = self._read_mandate(party, rows), any(item.gives for item in active)
+        status = self._read_vat_status(party, rows, delivers=delivers)
+        if delivers and status in self._businesses and not (party.vat_id or party.tax_number):
+            self._warnings.append(
+                Message(
+                    "{name} feeds in as a business, and needs a tax number or a VAT ID before "
+                    "the first credit note.",
+                    name=name,
+                )
+            )
         return Member(
             party,
             active,
-            self._read_mandate(party, rows),
-            self._read_vat_status(party, rows, delivers=any(holding.gives for holding in active)),
+            mandate,
+            status,
             tuple(holding for holding in holdings if not holding.takes_part),
             text("holder"),
             last_used if last_used > FIRST_DATE else None,

@@ -224,9 +224,10 @@ def _hold_payouts(
         "{count} payouts wait for direct debits that are not booked yet, such as {item}. "
         "Book the statement that has them, then write the files again.",
         count=len(transactions) - len(ready),
-        item=locate(earliest),
+        item=f"{earliest.member.name}, {earliest.documents[-1]}",
     )
-    return ready, [Problem("payout_after_collection", text)]
+    setting = Message("payout_after_collection").in_browser(Message("Payouts"))
+    return ready, [Problem(setting, text)]
 
 
 def _hold_early_debits(

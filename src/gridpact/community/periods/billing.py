@@ -37,6 +37,7 @@ ENERGY_LINES = {
     "invoice": Message("Energy from the community"),
     "self_billed": Message("Energy delivered to the community"),
 }
+SHARED_ROUNDING = Message("Only the total is rounded, so a row can be one cent higher or lower.")
 VAT_IN_COMPARISON = {
     "invoice": Message("These prices include VAT and are compared with our prices plus VAT."),
     "self_billed": Message("The comparison adds VAT to this price and to ours."),
@@ -177,6 +178,8 @@ class Writer:
         """Write a member's invoice or credit note."""
         translator = self.translator
         cents = round_to_cents([row.amount_nano for row in rows])
+        if cents != [round_to_cents([row.amount_nano])[0] for row in rows]:
+            notes = [*notes, translator.render(SHARED_ROUNDING)]
         energy_rows = (row for row in rows if row.unit == "kWh" and row.item in (UNSET, "energy"))
         energy_wh = sum(row.quantity_milli for row in energy_rows)
         comparison_notes = self._note_comparisons(kind, compared) if energy_wh > 0 else []

@@ -15,6 +15,7 @@ from gridpact.community.bill_items import classify_line, get_day, get_energy_wh,
 from gridpact.community.invoicing.types import Day, Document, Party, Vat
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.ledger_days import energy_of, member_day
+from gridpact.community.membership.fields import LABELS
 from gridpact.community.office import MARKET, SETTINGS
 from gridpact.community.periods.billing import (
     ENERGY_LINES,
@@ -151,12 +152,27 @@ def _check(document: Document, member: str, profile: TaxProfile) -> None:
     try:
         check_document(dataclasses.replace(document, number=member, reference=member), profile)
     except InputError as error:
-        own = f"document {member}, {'seller' if document.kind == 'invoice' else 'buyer'}."
         problems = [
-            Problem(problem.where.replace(own, f"{SETTINGS}, [sender] "), problem.message_source)
+            Problem(_locate(problem.where, member, document.kind), problem.message_source)
             for problem in error.problems
         ]
         raise InputError(problems) from error
+
+
+def _locate(where: str, member: str, kind: str) -> str | Message:
+    """Name the setting or the member's field that a field of a document comes from."""
+    field = where.removeprefix(f"document {member}, ")
+    role, _, key = field.partition(".")
+    if role not in {"seller", "buyer"}:
+        return where
+    label = LABELS.get(key.replace("post_code", "postcode"), key)
+    if (role == "seller") == (kind == "invoice"):
+        return Message("{file}, [sender] {key}", file=SETTINGS, key=key).in_browser(
+            Message("Settings, {field}", field=label)
+        )
+    return Message("document {name}, {field}", name=member, field=field).in_browser(
+        Message("Member {name}, {field}", name=member, field=label)
+    )
 
 
 def _sum_days(lines: Sequence[BillLine]) -> dict[date, int]:

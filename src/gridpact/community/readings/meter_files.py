@@ -185,17 +185,26 @@ def _describe_unassigned(series: MeterSeries, candidates: Sequence[Holding]) -> 
     consumption, feed_in = Message("consumption"), Message("feed-in")
     quantity, other = (feed_in, consumption) if series.role in _EXPORTS else (consumption, feed_in)
     energy = Energy(int(series.energy_wh.sum()))
+    file, _, column = series.origin.partition(", column ")
+    origin = Message("{file}, column {column}", file=file, column=column) if column else file
     if not candidates:
         return Message(
             "{origin}: {quantity} of {energy} is skipped, because it belongs to no member",
-            origin=series.origin,
+            origin=origin,
             quantity=quantity,
             energy=energy,
+        ).in_browser(
+            Message(
+                "{origin}: {energy} is skipped, because it belongs to no member. "
+                "You can choose its meter under “Map columns”.",
+                origin=origin,
+                energy=energy,
+            )
         )
     return Message(
         "{origin}: {quantity} of {energy} is skipped, because the member table lists {point} for "
         "{other} only",
-        origin=series.origin,
+        origin=origin,
         quantity=quantity,
         energy=energy,
         point=candidates[0].point,

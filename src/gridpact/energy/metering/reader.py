@@ -197,7 +197,12 @@ def _describe(
     sender = "confirmed format" if is_remembered else profile.sender
     minutes = " and ".join(f"{file.interval_s / 60:g}" for file in files)
     meters = len({info.meter for info in layouts.series.values()})
-    roles = ", ".join(dict.fromkeys(info.role for info in layouts.series.values()))
+    roles = ", ".join(
+        dict.fromkeys(
+            info.role if info.role_is_stated else "direction not stated"
+            for info in layouts.series.values()
+        )
+    )
     units = {UNIT_NAMES[c.unit] for file in files for c in file.layout.channels if c.unit}
     text = (
         f"{table.name}: {sender}; {meters} {'meter' if meters == 1 else 'meters'} "

@@ -82,6 +82,11 @@ def test_whoever_has_to_mend_something_is_told_where(office: Office) -> None:
         ["community.toml, [sender] street"],
         ["document Ada Moser, seller.tax_number", "document Ada Moser, seller.street"],
     ]
+    places = [error.value.problems[0].where_source for error in (invoice, credit_note)]
+    assert [str(place.browser_variant) for place in places] == [
+        "Settings, Street and number",
+        "Member Ada Moser, Tax number",
+    ]
 
 
 def test_the_grid_pays_a_farmer_the_same_vat(office: Office) -> None:
@@ -99,3 +104,14 @@ def test_energy_that_is_taken_back_is_compared_with_nothing(office: Office) -> N
     (paper,) = documents_of(office, read_people(office.folder)[0], "2026-11", lines()[2:4], TODAY)
     assert (paper.total_cents, paper.elsewhere_cents) == (-72, None)
     assert not any("Verglichen" in note for note in paper.notes)
+
+
+@pytest.mark.parametrize(("energy_wh", "has_note"), [(1000, False), (1034, True)])
+def test_a_note_explains_a_row_that_rounding_has_moved(office, energy_wh, has_note) -> None:
+    """Two rows of 12.408 cents add up to 25 cents."""
+    rows = [
+        BillLine(midnight_s(day), LineKind.PURCHASE, correction, "", energy_wh, 240_000, 0)
+        for day, correction in (("2026-11-01", 0), ("2026-10-09", 1))
+    ]
+    (invoice,) = documents_of(office, read_people(office.folder)[0], "2026-11", rows, TODAY)
+    assert any("nur die Summe" in note for note in invoice.notes) == has_note

@@ -98,3 +98,16 @@ def test_mistakes_are_shown_at_their_fields(office, tmp_path):
         answer = submit(office, page, fields)
         assert (answer.status_code, error in answer.text) == (422, True), error
     assert office.get(f"{page.url}?file=-1").status_code == 404
+
+
+def test_the_form_starts_from_what_is_detected_and_answered(office, tmp_path):
+    lines = [f"02.12.2026;{hour:02}:00;{hour % 5 + 1}" for hour in range(24)]
+    (tmp_path / "a.csv").write_text("\n".join(["Datum;Uhrzeit;K1", *lines]) + "\n")
+    question = send_files(office, PATH, tmp_path / "a.csv")
+    assert "Which totals are right?" in question.text
+    selected = [
+        set(re.findall(r'value="([^"]*)" selected', office.get(f"{question.url}/{path}").text))
+        for path in ("mapping", "mapping?choice=0")
+    ]
+    assert "Uhrzeit" in selected[0] & selected[1]
+    assert [bool({"kwh", "wh"} & values) for values in selected] == [False, True]

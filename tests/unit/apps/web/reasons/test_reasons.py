@@ -154,7 +154,7 @@ DAY = f"Zeit;{ADA};{SUN}\n" + "".join(f"05.12.2026 {n:02}:00;1,000;0,000\n" for 
         (
             MEMBERS,
             f"{TABLE}Ben; {BEN};Verbrauch;31.02.2026\n",
-            "x.csv:4: von '31.02.2026' ist nicht möglich; möglich: ein Tag wie 30.11.2026; bitte",
+            "x.csv:4: von '31.02.2026' ist ungültig; erwartet wird: ein Tag wie 30.11.2026; bitte",
         ),
         (
             MEMBERS,
@@ -173,9 +173,9 @@ def test_files_are_refused_in_german(office, tmp_path, page, text, said) -> None
 
 def test_skipped_energy_and_amounts_are_shown_in_german(office, tmp_path) -> None:
     said = words_of(send_files(office, READINGS, day_file(tmp_path, date(2026, 12, 2), ben=True)))
-    assert f"{BEN}: Verbrauch von 24 kWh wird nicht übernommen" in said
+    assert f"Spalte {BEN}: 24 kWh werden nicht übernommen" in said
     assert "Energie je Mitglied in kWh" in said
-    assert "Format automatisch erkannt; 3 Zähler (Bezug" in said
+    assert "Format automatisch erkannt; 3 Zähler (Richtung nicht in der Datei)" in said
 
 
 def test_what_a_member_table_changes_is_told_in_german(office, tmp_path) -> None:

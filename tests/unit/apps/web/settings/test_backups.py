@@ -120,3 +120,9 @@ def test_the_demo_takes_no_path_or_server_and_gives_no_key(own, office, tmp_path
     pages += [office.post(f"/office/settings/mail{end}", data=data) for end in ("", "/test")]
     assert all("The demo sends no e-mail" in page.text for page in pages)
     assert not (tmp_path / "other").exists()
+
+
+def test_a_backup_needs_no_schedule(own, office):
+    submit(office, office.get(PATH), "Back up now")
+    assert len(list_backups(own, own.with_name(f"{own.name}-backups"))) == 1
+    assert not read_schedule(own).is_daily

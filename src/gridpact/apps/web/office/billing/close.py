@@ -63,7 +63,11 @@ def preview_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
     try:
         documents = _load_preview(snapshot, name, today, issue_date) if form.is_valid else []
     except InputError as error:
-        form.add_problems(error, {"--date": "date"})
+        problems = [  # The page's title names the period.
+            Problem("", problem.message_source) if problem.where == name else problem
+            for problem in error.problems
+        ]
+        form.add_problems(InputError(problems), {"--date": "date"})
     rows = build_rows(documents)
     page = select_page(
         request, sorted(rows, key=lambda row: not row.corrected_days), DocumentRow.describe

@@ -77,6 +77,8 @@ class OpenAmount(NamedTuple):
             return Message("Refund", context="verb"), self.path
         if self.can_remind:
             return SEND_REMINDER, f"{PATH}/reminders?member={self.member}"
+        if self.state == "to_pay" and self.party.iban:  # That page says why the payout is held.
+            return Message("Show next payouts"), f"{PATH}/files"
         return Message("Record cash payment"), self.path
 
 

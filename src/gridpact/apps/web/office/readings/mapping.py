@@ -91,7 +91,10 @@ def _open_table(
         raise NotFoundException
     confirmed = list(load_formats(snapshot.office.folder).values())
     options = ReadOptions(snapshot.office.settings.time_zone, confirmed=confirmed)
-    mapper = ColumnMapper(tables[sheet], [person.member for person in snapshot.members], options)
+    # With several tables, an answer may belong to the question about another one.
+    choices = request.query_params.getall("choice", []) if len(paths) == len(tables) == 1 else []
+    members = [person.member for person in snapshot.members]
+    mapper = ColumnMapper(tables[sheet], members, options, choices)
     sheets = [(table.name, f"?file={file}&sheet={index}") for index, table in enumerate(tables)]
     return mapper, sheets, paths[0].with_name(_MAPPINGS)
 

@@ -27,6 +27,7 @@ from gridpact.energy.metering.profile import (
 )
 from gridpact.energy.metering.rows import load_rows
 from gridpact.energy.metering.settings import apply_settings
+from gridpact.energy.metering.types import AmbiguousFormatError
 from gridpact.energy.tables.problems import ProblemLog
 
 if TYPE_CHECKING:
@@ -58,9 +59,14 @@ class ColumnMapper:
 
     Column N has the fields `meter-N` and `direction-N`. If a column names each row's meter, the
     Nth unknown name in it has the field `name-N`.
+
+    Args:
+        choices: the index of the user's answer to each of the detection's questions.
     """
 
-    def __init__(self, table: Table, members: Sequence[Member], options: ReadOptions) -> None:
+    def __init__(
+        self, table: Table, members: Sequence[Member], options: ReadOptions, choices: Sequence[str]
+    ) -> None:
         self.table = table
         self.meters = {
             holding.point: (member.name, holding)
@@ -73,7 +79,7 @@ class ColumnMapper:
         options = dataclasses.replace(options, meter_of=self._finder.identify_column)
         with suppress(InputError):
             known = recognise(table, options)
-            self._base = known[0] if known else propose(table, options)
+            self._base = known[0] if known else _propose(table, options, choices)
 
     @property
     def has_simple_rows(self) -> bool:
@@ -238,3 +244,15 @@ class ColumnMapper:
     def _find_rule(self, name: str) -> ColumnRule | None:
         rules = (rule for rule in self._base.columns if not rule.where)
         return next((rule for rule in rules if matches(rule.name, name)), None)
+
+
+def _propose(table: Table, options: ReadOptions, choices: Sequence[str]) -> FormatProfile:
+    """Detect a table's profile with the user's answers; without them, only its time columns."""
+    try:
+        return propose(table, options)
+    except AmbiguousFormatError as error:
+        answers = {str(index): item for index, item in enumerate(error.interpretations)}
+    answer = answers.get(choices[0]) if choices else None
+    settings = {**options.settings, **(answer or answers["0"]).settings}
+    profile = _propose(table, dataclasses.replace(options, settings=settings), choices[1:])
+    return profile if answer else FormatProfile(SENDER, TimeFormat(profile.time.columns), ())

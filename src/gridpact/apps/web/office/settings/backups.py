@@ -70,10 +70,11 @@ def save_schedule(request: WebRequest) -> Response[Any]:
 
 @post("/settings/backups/run", sync_to_thread=True)
 def back_up_now(request: WebRequest) -> Response[Any]:
-    """Make a backup in the target folder."""
+    """Make a backup in the target folder; without a schedule, in the one that the form proposes."""
     context, folder = get_context(request), _get_real_folder(request)
     if (schedule := schedules.read_schedule(folder)) is None:
-        raise InputError([Problem("", Message("Choose a folder for backups first."))])
+        schedule = Schedule(_propose_target(folder), False)
+        schedules.save_schedule(folder, schedule)
 
     def work(_: Callable[[int, int], None]) -> JobResult:
         schedules.run_backup(folder, schedule, _read_time(context.site))
@@ -189,8 +190,12 @@ def _find_backup(request: WebRequest, name: str) -> Path:
     raise NotFoundException
 
 
+def _propose_target(folder: Path) -> str:
+    return f"{folder.resolve()}-backups"
+
+
 def _fill_form(folder: Path) -> Form:
-    schedule = schedules.read_schedule(folder) or Schedule(f"{folder.resolve()}-backups", True)
+    schedule = schedules.read_schedule(folder) or Schedule(_propose_target(folder), True)
     flags = {"daily": schedule.is_daily, "thin": schedule.thin}
     values = {"target": schedule.target, "time": f"{schedule.time_of_day:%H:%M}"}
     return Form(values | {name: "on" for name, is_set in flags.items() if is_set})
