@@ -346,3 +346,14 @@ def test_a_business_of_eegfaktura_gets_a_status_or_a_question(
     (member,) = table.members
     assert (member.vat, member.party.vat_id, table.unused) == (status, vat_id, [])
     assert warning in str(table.warnings[0])
+
+
+@pytest.mark.parametrize(
+    ("status", "number", "warns"),
+    [("Landwirt", "", True), ("Landwirt", "12 345/6789", False), ("privat", "", False)],
+)
+def test_a_producing_business_needs_a_tax_number(tmp_path, status, number, warns) -> None:
+    path = tmp_path / "members.csv"
+    header = "Name;Zählpunkt;Richtung;USt-Status;Steuernummer"
+    path.write_text(f"{header}\nGeorg;{ROOF};Erzeugung;{status};{number}\n", encoding="utf-8")
+    assert any("needs a tax number" in str(text) for text in read_members(path).warnings) == warns
