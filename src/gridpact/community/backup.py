@@ -19,7 +19,7 @@ from gridpact.community.membership.directory import seal_for_office
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.periods.mail import SENT, Sent
-from gridpact.community.restore import mark_as_backup
+from gridpact.community.restore import MARK, mark_as_backup
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.files import OWNER_ONLY, write_durably, written_aside
 from gridpact.core.text.translation import Message
@@ -93,6 +93,9 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
 
 def thin_out(folder: Path, target: Path) -> list[Path]:
     """Delete the backups of a community that the retention does not keep, and return them."""
+    # The backup of a restored, older state must not displace that day's newer one.
+    if (folder / MARK).exists():
+        return []
     backups = list_backups(folder, target)
     expired = [backups[time] for time in surplus(backups)]
     for path in expired:

@@ -167,3 +167,11 @@ def test_only_own_backups_go(tmp_path: Path) -> None:
         (path / "ledger" / "genesis.json").write_text("other" if path == others[0] else "own")
     assert thin_out(tmp_path / "c", tmp_path) == own[:1]
     assert sorted(tmp_path.iterdir()) == sorted([tmp_path / "c", own[1], *others])
+
+
+def test_an_unconfirmed_restore_deletes_no_newer_backup(office, tmp_path):
+    usb, times = tmp_path / "usb", [NOW + timedelta(hours=hours) for hours in range(3)]
+    older, newer = (back_up(office.folder, usb, time)[0] for time in times[:2])
+    office = restore(office, older)
+    back_up(office.folder, usb, times[2])
+    assert (thin_out(office.folder, usb), newer.is_dir()) == ([], True)
