@@ -28,10 +28,12 @@ from gridpact.community.database.connection import read_database, write_database
 from gridpact.community.office import KEY, LEDGER, SETTINGS, Office
 from gridpact.community.payments.balances import account_items, dues, entries_of, payable_items
 from gridpact.community.payments.batches import files_for_bank, prepare
+from gridpact.community.payments.cash import record_cash_payment
 from gridpact.community.payments.imports import undo_import
 from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close
 from gridpact.community.restore import confirm_restore
+from gridpact.core.errors import InputError
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.node import audit_ledger
 from gridpact.node.signer.keyfile import unlock
@@ -385,3 +387,30 @@ def test_undoing_the_parts_brings_back_a_total_that_was_confirmed_as_their_dupli
         treasurer.pay(arguments)
     assert undo_import(treasurer.office, range(2, 4), (), unlock(treasurer.folder / KEY)) == 2
     treasurer.check(UNPAID, bank=192, suspense=-192)
+
+
+def test_a_return_waits_again_when_the_import_of_its_debit_is_undone(treasurer):
+    treasurer.write("a.csv", f"16;;{treasurer.collect()};1,92")
+    treasurer.write_camt("b.xml", (-396, remit("2026-0001", "AM04")))
+    treasurer.pay("b.xml")
+    treasurer.pay("a.csv")
+    undo_import(treasurer.office, range(2, 3), [1], unlock(treasurer.folder / KEY))
+    treasurer.check(UNPAID, bank=-396, bank_charges=0, suspense=396)
+    assert list_debits(treasurer) == []  # the batch counts as under way again
+    treasurer.pay("a.csv")
+    treasurer.check([96, 0, -160], bank=-204, bank_charges=300, suspense=0)
+
+
+def test_cash_follows_the_open_amount_but_never_a_sepa_file(treasurer):
+    key = unlock(treasurer.folder / KEY)
+    record_cash_payment(treasurer.office, "2026-0003", 60, TODAY, "", key)
+    treasurer.collect()
+    with pytest.raises(InputError, match="in a SEPA file"):
+        record_cash_payment(treasurer.office, "2026-0001", 96, TODAY, "", key)
+    treasurer.check([96, 96, -100], cash=-60, bank=0)
+    assert [due.cents for due in dues(treasurer.office) if due.sent] == [96, 96, -100]
+
+
+def test_a_caller_cannot_change_the_cached_items(treasurer):
+    account_items(treasurer.office).clear()
+    treasurer.check(UNPAID)

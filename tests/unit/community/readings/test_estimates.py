@@ -23,6 +23,7 @@ from gridpact.apps.cli import app
 from gridpact.community.ledger_days import energy_of
 from gridpact.community.office import KEY, LEDGER, Office
 from gridpact.community.periods.close import close
+from gridpact.community.readings.gap_filling import plan_gap_filling
 from gridpact.community.readings.importer import import_of
 from gridpact.core.errors import InputError
 from gridpact.node import audit_ledger
@@ -109,3 +110,11 @@ def test_a_gap_in_the_file_of_one_day_takes_the_week_before_from_the_ledger(
     }
     assert taken[ADA.lower()].taken_wh == [1000] * 24
     assert taken[ADA.lower()].estimated == [12]
+
+
+def test_gaps_are_filled_only_on_the_chosen_days(office: Office) -> None:
+    take(office, day_file(office.folder.parent, FIRST))
+    plan = plan_gap_filling(office, NOVEMBER[2], NOVEMBER[2])
+    office.write(plan.tasks, unlock(office.folder / KEY))
+    assert plan.settled == [NOVEMBER[2]]
+    assert [day for day in NOVEMBER if energy_of(office, "m1", day)] == [FIRST, NOVEMBER[2]]

@@ -72,3 +72,9 @@ def test_an_earlier_first_day_settles_the_stored_readings(folder):
     new = stored._replace(text=stored.text.replace("2026-10-30", "2026-10-29"))
     assert save_settings(Office.open(folder), new, unlock(folder / KEY), lambda *_: None) == 1
     assert bill(Office.open(folder), "m1", "2026-10").total_nano == -24_000 * MIDDLE_MICRO
+
+
+def test_readings_of_the_first_trading_day_are_left_to_the_market(folder):
+    run("community", "advance", folder, day(2))
+    run("community", "import", folder, day_file(folder.parent, day(1)))
+    assert not Office.open(folder).is_shared(day(1))
