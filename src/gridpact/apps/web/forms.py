@@ -15,6 +15,7 @@ from gridpact.apps.web.request_context import WebRequest
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
 
+PREVIEW_UPDATED = Message("The preview now has your change. Check it, and confirm again.")
 _REQUIRED = Message("Fill in this field.")
 _NUMBER = re.compile(r"-?([0-9]{1,12}([.,][0-9]{0,12})?|[.,][0-9]{1,12})")
 _CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b-\x1f\x7f]")
@@ -56,6 +57,14 @@ class Form:
                 self.reject(name, Problem("", problem.message_source))
             else:
                 self.problems.append(problem)
+
+    def differs_from_preview(self, *names: str) -> bool:
+        """Return whether a field was edited after the preview that the form confirms was shown."""
+        previewed = {name: self.values.get(f"previewed-{name}") for name in names}
+        return any(
+            text is not None and self.values.setdefault(name, text) != text
+            for name, text in previewed.items()
+        )
 
     def read_text(
         self, name: str, *, required: bool = False, max_length: int = 200, multiline: bool = False

@@ -17,6 +17,7 @@ from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.data.snapshot import CommunitySource
 from gridpact.apps.web.demo.routes import build_demo_parts
 from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.manual import MANUAL
 from gridpact.apps.web.market.routes import build_market_parts
 from gridpact.apps.web.member.routes import build_member_parts
 from gridpact.apps.web.network.routes import NETWORK
@@ -89,6 +90,7 @@ def build_site(
             *build_demo_parts(folder),
             *([] if folder.community is None else [LAST_STEPS]),
             APPLYING,
+            MANUAL,
             SIGNING_IN,
             PASSKEYS,
             PASSWORD_RESET,

@@ -217,6 +217,25 @@ class Matcher:
             cents = -returned_cents
         return Payment(row, ((reference, cents or row.cents),))
 
+    def allocate_oldest_first(self, row: BankRow, references: Sequence[str]) -> Payment | None:
+        """Divide a payment among one member's unpaid invoices; the newest takes any excess.
+
+        Returns:
+            None for outgoing money, and unless all references are such invoices.
+        """
+        items = [self.items[reference] for reference in references if reference in self.items]
+        if len(items) < len(references) or len({item.member.id for item in items}) != 1:
+            return None
+        if row.net_cents <= 0 or any(item.open_cents <= 0 for item in items):
+            return None
+        *older, newest = sorted(items, key=lambda item: (item.due, item.documents))
+        parts, rest_cents = [], row.net_cents
+        for item in older:
+            parts.append((item.reference, min(item.open_cents, rest_cents)))
+            rest_cents -= parts[-1][1]
+        parts.append((newest.reference, rest_cents))
+        return Payment(row, tuple(part for part in parts if part[1]))
+
     def limit_return(self, payment: Payment) -> Payment | None:
         """Reduce a return to the booked payment that it takes back; the rest is a bank charge.
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.community.books.records import charges_vat, sign_of
-from gridpact.community.database.journal import Account
+from gridpact.community.database.journal import REVERSAL, Account
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
@@ -179,6 +179,10 @@ def _compute_balances(records: Records, year: int) -> list[AccountBalance]:
             # Income and costs start each year at zero.
             for account, cents in ((row.debit, row.cents), (row.credit, -row.cents)):
                 opening[Account.RETAINED_RESULT if account in RESULT_ACCOUNTS else account] += cents
+        elif row.day.year == year and row.text == REVERSAL:
+            # As negative turnover, so that the bank account's totals equal its statements'.
+            debited[row.credit] -= row.cents
+            credited[row.debit] -= row.cents
         elif row.day.year == year:
             debited[row.debit] += row.cents
             credited[row.credit] += row.cents

@@ -9,7 +9,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import BankRow, Payment
-from gridpact.community.database.journal import Account, post
+from gridpact.community.database.journal import REVERSAL, Account, post
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -165,7 +165,7 @@ def _reverse_postings(db: Connection, entry_id: int, day: date) -> None:
         " sum(iif(debit < credit, cents, -cents)) FROM journal WHERE entry_id = ? GROUP BY 1, 2, 3"
     )
     for debit, credit, reference, cents in db.execute(query, (entry_id,)).fetchall():
-        post(db, day, credit, debit, cents, reference=reference, source=entry_id, text="reversal")
+        post(db, day, credit, debit, cents, reference=reference, source=entry_id, text=REVERSAL)
 
 
 def _list_postings(entry: Entry) -> list[tuple[Account, Account, int, str | None]]:

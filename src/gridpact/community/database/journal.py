@@ -13,6 +13,9 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from sqlite3 import Connection
 
+REVERSAL = "reversal"
+"""The text of a row that takes back an earlier booking of its bank entry."""
+
 
 class Account(StrEnum):
     """The chart of accounts."""

@@ -5,6 +5,7 @@ Each variant is a whole message, because other languages inflect the words aroun
 
 from __future__ import annotations
 
+from fractions import Fraction
 from typing import TYPE_CHECKING, Literal
 
 from gridpact.core.text.translation import Energy, Message, Translator
@@ -123,7 +124,9 @@ def summarize(document: Document, translator: Translator) -> list[str]:
     summary = _summarize_invoice if document.kind == "invoice" else _summarize_credit_note
     shared_wh = sum(day.community_wh for day in document.days)
     total_wh = shared_wh + sum(day.grid_wh for day in document.days)
-    share = 100 * shared_wh // total_wh if shared_wh else None
+    share = round(Fraction(100 * shared_wh, total_wh)) if shared_wh else None
+    if share == 100 and shared_wh < total_wh:
+        share = 99
     elsewhere_cents = document.elsewhere_cents
     extra_cents = 0 if elsewhere_cents is None else elsewhere_cents - document.energy_cents
     amount = translator.format_cents(abs(extra_cents))

@@ -59,6 +59,7 @@ def assign(books: Reconciliation, name: str, ids: Sequence[int], targets: Iterab
     entry = _require_single_payment(books.entries[ids[0]])
     books.change(entry.id, State.UNDONE)
     allocation = books.matcher.allocate(entry.row, wanted)
+    allocation = allocation or books.matcher.allocate_oldest_first(entry.row, wanted)
     if allocation is None:
         text = Message(
             "The open amounts of {references} do not add up to this entry's amount.",

@@ -121,7 +121,7 @@ def send_export(request: WebRequest) -> Response[bytes]:
                 if view.value(metering_key(context.member)) is None:
                     raise NoMemberError
             data = export_participant(context.folder.path / LEDGER, context.member)
-        text = json.dumps(data, indent=1)
+        text = json.dumps(data, indent=1, ensure_ascii=False)
     return download(text.encode(), f"{context.member}-{context.today}.json", "application/json")
 
 

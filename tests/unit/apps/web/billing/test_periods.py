@@ -36,11 +36,17 @@ def mail(own):
 def test_a_correction_can_be_followed_from_either_period(own, tmp_path):
     take(Office.open(own), day_file(tmp_path, date(2026, 11, 3), sun=0.5))
     with clicking(own, today=date(2027, 1, 5)) as office:
-        press(office, office.get("/office/readings/estimates"), "Save estimates")
+        estimates = office.get("/office/readings/estimates")
+        edited = press(office, estimates, "Save estimates", last="2026-12-30")
+        assert "confirm again" in edited.text
+        press(office, estimates, "Save estimates")
         for day in ("2027-01-06", "2026-12-31", "soon"):
             page = office.get(f"{DECEMBER}/preview?date={day}")
             assert (page.status_code, "Issue 2" in page.text) == (422, False)
-        page = office.get(f"{DECEMBER}/preview?date=2027-01-02")
+        page = press(
+            office, office.get(f"{DECEMBER}/preview"), "Issue 2 documents", date="2027-01-02"
+        )
+        assert "confirm again" in page.text  # An edited date is previewed first.
         text = words_of(page).replace("\N{MINUS SIGN}", "-").replace(" \N{EN DASH}", "")
         assert "Ada Moser · Invoice · 3 November 2026 · 4.000 kWh Receives €0.48" in text
         assert "Invoice Correction 248.0 €29.76 -€0.48 €29.28" in text

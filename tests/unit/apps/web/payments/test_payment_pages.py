@@ -3,18 +3,22 @@
 import io
 import re
 from dataclasses import replace
+from datetime import date
 from html import unescape
 from threading import Thread
 
+import pytest
 from pypdf import PdfReader
 from tests.support.community_folder import set_email
-from tests.support.sepa_office import BEN_IBAN, configure
+from tests.support.sepa_office import BEN_IBAN, close_month, configure
 from tests.unit.apps.web.office_client import clicking, ended, press, send_files, words_of
 from tests.unit.apps.web.payments.conftest import TODAY, read_journal, sum_account, write_statement
 from tests.unit.community.banking.test_sepa import checked
 from tests.unit.community.periods.test_mail import MailServer
 
 from gridpact.apps.web.office.payments import listing
+from gridpact.community.books.records import read_records
+from gridpact.community.books.result import compute_result
 from gridpact.community.database.journal import Account
 from gridpact.community.office import Office
 from gridpact.community.payments.balances import account_items, booked_until
@@ -117,7 +121,7 @@ def test_an_ambiguous_file_gets_a_question_and_a_broken_one_an_error(office, jun
 
 def test_unmatched_entries_are_assigned_refunded_categorized_and_undone(office, june, tmp_path):
     page = import_rows(office, tmp_path, *ROWS)
-    assert "IBAN matches Name is similar The member then gets €2.04." in words_of(page)
+    assert "IBAN matches Name is similar The member is then owed €2.04" in words_of(page)
     reminders = office.get(REMINDERS)
     assert "May have paid" in words_of(reminders)
     assert not find_letters(reminders)
@@ -256,3 +260,25 @@ def test_a_read_only_server_shows_previews_but_books_nothing(june, tmp_path):
         assert import_rows(office, tmp_path, *ROWS).status_code == 422
         assert office.get("/office/reports/2026/journal.csv").status_code == 200
     assert read_journal(june) == before
+
+
+@pytest.mark.parametrize(
+    ("amount", "paid"), [("+0,50", [50, 0]), ("+1,00", [96, 4]), ("+90,00", [96, 8904])]
+)
+def test_a_members_invoices_are_paid_oldest_first(june, tmp_path, amount, paid):
+    close_month(Office.open(june), 7)
+    with clicking(june, today=date(2026, 8, 20)) as office:
+        import_rows(office, tmp_path, ("Family", amount))
+        targets = ["2026-0004", "2026-0001"]
+        press(office, office.get(f"{PATH}/entries/E1"), "Match with the selection", target=targets)
+    items = {item.documents[-1]: item for item in account_items(Office.open(june))}
+    assert [items[number].paid_cents for number in sorted(targets)] == paid
+
+
+def test_matching_an_entry_adds_no_turnover_to_the_bank_account(office, june, tmp_path):
+    import_rows(office, tmp_path, ("Grant", "+1200,00"))
+    office.post(f"{PATH}/entries/E1/assign", data={"target": "-"})
+    balances = compute_result(read_records(Office.open(june)), 2026).balances
+    (bank,) = [row for row in balances if row.account is Account.BANK]
+    assert (bank.debit_cents, bank.credit_cents) == (120_000, 0)
+    assert sum_account(june, Account.OTHER_INCOME) == -120_000

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
+from urllib.parse import urlencode
 
 import msgspec
 from litestar import Response, get, post
@@ -13,7 +14,7 @@ from litestar.params import FromPath
 from litestar.response import Redirect
 
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import Form, build_form, get_form
+from gridpact.apps.web.forms import PREVIEW_UPDATED, Form, build_form, get_form
 from gridpact.apps.web.office.billing.amounts import (
     DocumentRow,
     build_rows,
@@ -23,7 +24,7 @@ from gridpact.apps.web.office.billing.amounts import (
 from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.office.table_page import select_page
-from gridpact.apps.web.rendering import download, render
+from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.invoicing import Document, write_pdf
 from gridpact.community.ledger_days import settled_day
@@ -112,6 +113,9 @@ def download_draft(
 def close_period(request: WebRequest, name: FromPath[str]) -> Redirect:
     """Issue a period's documents, or the remaining ones after an interruption."""
     context, form = get_context(request), get_form(request)
+    if form.differs_from_preview("date"):
+        query = urlencode({"date": form.values["date"]})
+        return redirect(request, f"{PATH}/{name}/preview?{query}", PREVIEW_UPDATED)
     today, digest, issue_date = context.today, form.values.get("seen"), form.read_date("date")
     if not form.is_valid:
         raise InputError([Problem("", _CHANGED)])

@@ -23,8 +23,8 @@ from gridpact.core.units import SECONDS_PER_DAY
 ACCESS = f"{PATH}/access"
 _DAYS = INVITED_S // SECONDS_PER_DAY
 _LOCAL = Message(
-    "Others cannot open this link, because it works only on this computer. Start the server with "
-    "a public HTTPS address in --url (see 'gridpact manual serving'), and invite again."
+    "Others cannot open this link, because it works only on this computer. Ask whoever runs the "
+    "server to give it a public HTTPS address, and then invite again."
 )
 
 

@@ -84,9 +84,9 @@ def _explain(finances: Finances, row: BankRow, item: OpenItem) -> Suggestion:
     rest_cents = item.open_cents - dict(payment.parts)[item.reference]
     amount = finances.as_money(abs(rest_cents))
     if rest_cents > 0:
-        effect = Message("The member then owes {amount}.", amount=amount)
+        effect = Message("The member then owes {amount} on this document.", amount=amount)
     elif rest_cents < 0:
-        effect = Message("The member then gets {amount}.", amount=amount)
+        effect = Message("The member is then owed {amount} on this document.", amount=amount)
     else:
         effect = Message("Nothing is open then.")
     return Suggestion(item, reasons, effect)

@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
+from urllib.parse import urlencode
 
 from litestar import Response, get, post
 from litestar.response import Redirect
 
 from gridpact.apps.web.data.jobs import JobResult
-from gridpact.apps.web.forms import Form, build_form, get_form
+from gridpact.apps.web.forms import PREVIEW_UPDATED, Form, build_form, get_form
 from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.office.readings.tasks import PATH
 from gridpact.apps.web.office.readings.upload import list_ranges, summarize_totals
-from gridpact.apps.web.rendering import render
+from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.readings.completeness import assess_days
 from gridpact.community.readings.gap_filling import GapFilling, plan_gap_filling
@@ -63,8 +64,11 @@ def preview_estimates(request: WebRequest) -> Response[str]:
 @post("/readings/estimates", sync_to_thread=True)
 def store_estimates(request: WebRequest) -> Redirect:
     """Store the estimates, and settle the days that they complete."""
-    context = get_context(request)
-    days_range = _read_range(get_form(request), context.today - timedelta(1))
+    context, form = get_context(request), get_form(request)
+    if form.differs_from_preview("first", "last"):
+        query = urlencode({name: form.values.get(name, "") for name in ("first", "last")})
+        return redirect(request, f"{PATH}/estimates?{query}", PREVIEW_UPDATED)
+    days_range = _read_range(form, context.today - timedelta(1))
     if days_range is None:
         raise InputError([Problem("", Message("Choose days that are over."))])
 

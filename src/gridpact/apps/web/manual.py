@@ -1,0 +1,50 @@
+"""The manual's pages, so that a page can link to them for users who have no terminal."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any
+
+from litestar import Response, get
+from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
+from markdown_it import MarkdownIt
+from markupsafe import Markup
+
+from gridpact.apps.manual.generated.pages import read_markdown
+from gridpact.apps.manual.sources import manual_pages
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.rendering import render
+from gridpact.apps.web.request_context import WebRequest, only
+from gridpact.apps.web.site import Part
+
+_IMAGE_TYPES = {".png": "image/png", ".svg": "image/svg+xml"}
+_COMMANDS = "docs/reference/commands.md"
+"""Only the command line can generate the sections of this page."""
+
+
+@get("/manual/{name:path}", guards=[only(*Role)], include_in_schema=False, sync_to_thread=True)
+def show_manual(request: WebRequest, name: FromPath[str]) -> Response[Any]:
+    """Show a page or an image. Addresses follow the manual's folders, so its links work."""
+    source = f"docs{name}"
+    if (path := manual_pages().get(source)) is None:
+        raise NotFoundException
+    if path.suffix in _IMAGE_TYPES:
+        return Response(path.read_bytes(), media_type=_IMAGE_TYPES[path.suffix])
+    title, body = _convert_page(source)
+    return render(request, "manual.html", title=title, body=body)
+
+
+@cache
+def _convert_page(source: str) -> tuple[str, Markup]:
+    path = manual_pages()[source]
+    if source == _COMMANDS:
+        text = f"{path.read_text('utf-8')}\nRun `gridpact manual commands` for all commands."
+    else:
+        text = read_markdown(source, path, None)
+    heading, _, text = text.partition("\n")
+    html = MarkdownIt("commonmark", {"html": False}).enable("table").render(text)
+    return heading.lstrip("# "), Markup(html)  # noqa: S704 - the parser escapes HTML
+
+
+MANUAL = Part([show_manual])
