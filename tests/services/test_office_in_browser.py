@@ -115,7 +115,9 @@ def test_two_months_with_a_correction_are_billed(folder: Path, november: Path, p
         issue_invoices(phone, "Receives €0.48")
 
         phone.context.clear_cookies()
-        ada = site.accounts.invited(site.accounts.invite("ada", Role.MEMBER, "m1", NOON_S), NOON_S)
+        ada = site.accounts.find_invited(
+            site.accounts.invite("ada", Role.MEMBER, "m1", NOON_S), NOON_S
+        )
         token = site.accounts.begin_session(ada, NOON_S)
         phone.context.add_cookies([{"name": "session", "value": token, "url": served.address}])
         phone.goto(f"{served.address}/me/invoices")

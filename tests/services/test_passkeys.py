@@ -10,7 +10,7 @@ from tests.support.community_folder import new_office
 from tests.support.served_site import serving
 
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.passkeys.store import passkeys_of
+from gridpact.apps.web.passkeys.store import list_passkeys
 from gridpact.apps.web.sites import open_site
 
 pytestmark = pytest.mark.service
@@ -51,7 +51,7 @@ def test_a_member_signs_in_with_a_passkey(folder: Path, browser: Browser) -> Non
         phone.wait_for_url("**/account")
         replay = {"data": sign_in_request.value.post_data_json, "headers": {"origin": address}}
         assert phone.request.post(sign_in_request.value.url, **replay).status == 403
-        (passkey,) = passkeys_of(site.accounts.file, site.accounts.everyone()[0].id)
+        (passkey,) = list_passkeys(site.accounts.file, site.accounts.list_all()[0].id)
         assert passkey.uses > 1
 
         changed = {**device, "isUserVerified": False}

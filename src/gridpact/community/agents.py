@@ -198,7 +198,7 @@ def plan_site_instructions(office: Office, person: Person, plant_w: int) -> dict
 def send_instructions(
     office: Office, tables: Iterable[tuple[Person, Mapping[str, Any]]], key: SigningKey
 ) -> None:
-    """Store the instructions of those members for whom the office can sign.
+    """Store the instructions of the members whose keys the office holds.
 
     Raises:
         InputError: instructions are invalid, or the ledger rejected them.

@@ -107,7 +107,7 @@ class Account(msgspec.Struct, frozen=True):
     days: list[DayTotals]
     """Totals of the settled slots of each day, before later corrections."""
     schedule: list[Dispatch]
-    """What to trade and to run from now on, in the markets `microgrid` and `blocks`."""
+    """The planned trades and device dispatch, in the markets `microgrid` and `blocks`."""
 
 
 class MemberState(msgspec.Struct, frozen=True):

@@ -33,7 +33,7 @@ SEED = 2026
 
 _INTERVALS_PER_DAY = SECONDS_PER_DAY // simbench.INTERVAL_S
 _PROFILE_SHIFT_S = 522 * 7 * SECONDS_PER_DAY
-"""From SimBench's year 2016 to 2026, which keeps weekdays and the dates of the clock changes."""
+"""Shift from SimBench's year 2016 to 2026, which keeps weekdays and the clock changes."""
 _SUN_SHIFT_DAYS = 26
 """The sun comes from a few weeks later, so that trading begins amid five clear days."""
 _STREET_OF_FIRST_BUS = {

@@ -67,7 +67,7 @@ class Trader:
             local_readings=self._take_unread,
         )
         self._is_confirmed = False
-        """Whether the last batch won its nonces, so that no earlier one is pending."""
+        """Whether the ledger accepted the nonces of the last batch, so that none is pending."""
 
     async def run(self, server: Server) -> None:
         """Trade until the task is cancelled."""
@@ -81,7 +81,7 @@ class Trader:
             await asyncio.sleep(pause_s)
 
     async def trade(self, server: Server) -> float:
-        """Send what the agent requests now; return the real seconds until the next round."""
+        """Send the agent's requests; return the real seconds until the next round."""
         signer = self._signer
         state = await signer.fetch(server, STATE_PATH, MemberState)
         view = _Snapshot(genesis_from_bytes(state.genesis), state.entries)

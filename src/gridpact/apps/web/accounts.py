@@ -59,7 +59,7 @@ class Role(StrEnum):
 
 
 class Account(NamedTuple):
-    """A person who may sign in."""
+    """A user account."""
 
     id: int
     name: str
@@ -84,7 +84,7 @@ class Accounts:
         """Close the file."""
         self._db.close()
 
-    def everyone(self) -> list[Account]:
+    def list_all(self) -> list[Account]:
         """Return all accounts, sorted by name."""
         return [_account_from_row(row) for row in self._all(f"{_SELECT} ORDER BY name", ())]
 
@@ -128,7 +128,7 @@ class Accounts:
         with self._lock, self._db:
             return self._token(account.id, "reset", now_s + RESET_S)
 
-    def invited(self, token: str, now_s: int) -> Account | None:
+    def find_invited(self, token: str, now_s: int) -> Account | None:
         """Return the account of a valid invitation or reset token, or None."""
         return self._holder(token, "invitation", now_s) or self._holder(token, "reset", now_s)
 
@@ -140,7 +140,7 @@ class Accounts:
         """
         check_password(password)
         hashed = argon2id.str(password.encode())
-        account = self.invited(token, now_s)
+        account = self.find_invited(token, now_s)
         if account is None:
             return None
         with self._lock, self._db:
@@ -172,7 +172,7 @@ class Accounts:
         """Return whether an account has a password, which guests do not."""
         return bool(self._all(f"{_SELECT} WHERE id = ? AND password != x''", (account.id,)))
 
-    def with_password(self, name: str, password: str) -> Account | None:
+    def authenticate(self, name: str, password: str) -> Account | None:
         """Return the account that matches the name and password, or None.
 
         An unknown name takes just as long, so timing does not reveal who is a member.

@@ -8,7 +8,7 @@ from typing import Any
 from litestar import Response, Router, get, post
 
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.rate_limit import TooManyTriesError
+from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part
@@ -43,11 +43,11 @@ def submit_application(request: WebRequest) -> Response[Any]:
         return _render_form(request, form, 422)
     try:
         address = request.client.host if request.client else ""
-        context.site.application_tries.begin(
+        context.site.application_limiter.begin(
             fields["email"].casefold(), address, context.site.now_s()
         )
         store_application(folder, fields, consent, context.now)
-    except TooManyTriesError as error:
+    except RateLimitError as error:
         form.problems.append(
             Message(
                 "Too many applications were sent from here. Try again in {count} minute.",

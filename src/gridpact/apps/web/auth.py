@@ -23,7 +23,7 @@ from gridpact.apps.web.accounts import (
 from gridpact.apps.web.addresses import own_path
 from gridpact.apps.web.errors import render_error
 from gridpact.apps.web.forms import get_form
-from gridpact.apps.web.rate_limit import TooManyTriesError
+from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import make_cookie, redirect, render
 from gridpact.apps.web.request_context import (
     BROWSER,
@@ -76,21 +76,21 @@ async def sign_in(request: WebRequest, data: URLEncodedBody[SignIn]) -> Response
     site = get_context(request).site
     browser = request.cookies.get(BROWSER, "")
     if site.accounts.knows_browser(browser, data.name, site.now_s()):
-        tried = browser, ""
+        attempt = browser, ""
     else:
-        tried = data.name.strip().casefold(), request.client.host if request.client else ""
+        attempt = data.name.strip().casefold(), request.client.host if request.client else ""
     try:
-        site.tries.begin(*tried, site.now_s())
-    except TooManyTriesError as error:
+        site.password_limiter.begin(*attempt, site.now_s())
+    except RateLimitError as error:
         return _render_sign_in(request, data.back, describe_wait(error), status=429)
     account = await get_running_loop().run_in_executor(
-        HASHING, site.accounts.with_password, data.name, data.password
+        HASHING, site.accounts.authenticate, data.name, data.password
     )
     if account is None:
         problem = Message("The name or the password is wrong.")
         return _render_sign_in(request, data.back, problem, status=403)
-    site.tries.succeed(*tried)
-    return signed_in(request, account, data.back)
+    site.password_limiter.succeed(*attempt)
+    return start_session(request, account, data.back)
 
 
 @get("/invitation/{token:str}")
@@ -106,7 +106,7 @@ async def accept_invitation(
     """Set a password and begin a session."""
     context = get_context(request)
     accounts, now_s = context.site.accounts, context.site.now_s()
-    if accounts.invited(token, now_s) is None or _is_shared_demo(context):
+    if accounts.find_invited(token, now_s) is None or _is_shared_demo(context):
         return _render_invitation(request, token)
     try:
         account = await get_running_loop().run_in_executor(
@@ -115,14 +115,14 @@ async def accept_invitation(
     except InputError:
         get_form(request).reject("password", PASSWORD_RULE)
         return _render_invitation(request, token)
-    return signed_in(request, account, "") if account else _render_invitation(request, token)
+    return start_session(request, account, "") if account else _render_invitation(request, token)
 
 
 @post("/sign-out")
 async def sign_out(request: WebRequest) -> Redirect:
     """End the session."""
     get_context(request).site.accounts.end_session(request.cookies.get(SESSION, ""))
-    return signed_out(request)
+    return end_session(request)
 
 
 @get("/language/{key:str}")
@@ -134,7 +134,7 @@ async def choose_language(
     return Redirect(own_path(back), cookies=cookies, status_code=303)
 
 
-def describe_wait(error: TooManyTriesError) -> Message:
+def describe_wait(error: RateLimitError) -> Message:
     """Say when the next attempt is allowed."""
     return Message(
         "Too many attempts. Try again in {count} minute.",
@@ -156,7 +156,7 @@ def is_guest(context: RequestContext) -> bool:
     return context.folder.is_demo and account is not None and not accounts.has_password(account)
 
 
-def signed_in(
+def start_session(
     request: WebRequest, account: Account, back: str, confirmation: Message | None = None
 ) -> Redirect:
     """Start a session and redirect to the requested page or the role's landing page."""
@@ -171,7 +171,7 @@ def signed_in(
     return response
 
 
-def signed_out(request: WebRequest) -> Redirect:
+def end_session(request: WebRequest) -> Redirect:
     """Clear the session cookie and redirect to the home page."""
     return Redirect("/", cookies=[make_cookie(request, SESSION, "", 0)], status_code=303)
 
@@ -194,7 +194,7 @@ def _render_invitation(request: WebRequest, token: str) -> Response[Any]:
     site, form = get_context(request).site, get_form(request)
     if _is_shared_demo(get_context(request)):
         return render_error(request, Message("Guests of the demo cannot set passwords."), 403)
-    account = site.accounts.invited(token, site.now_s())
+    account = site.accounts.find_invited(token, site.now_s())
     if account is None:
         return render(request, "access/expired.html", status=404)
     return render(

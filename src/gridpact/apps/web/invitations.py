@@ -40,7 +40,7 @@ def invite(
     if role is Role.MEMBER:
         person = person_named(people, name, "NAME")
         member, name = person.id, _choose_sign_in_name(accounts, person)
-    for existing in accounts.everyone():
+    for existing in accounts.list_all():
         if existing.name.casefold() == name.casefold() and (existing.role, existing.member) != (
             role,
             member,
@@ -52,7 +52,7 @@ def invite(
 
 def _choose_sign_in_name(accounts: Accounts, person: Person) -> str:
     """Return the member's existing sign-in name, or else an unused one."""
-    everyone, party = accounts.everyone(), person.member.party
+    everyone, party = accounts.list_all(), person.member.party
     own_names = (
         account.name
         for account in everyone

@@ -19,7 +19,7 @@ from gridpact.apps.web.accounts import Account, Role
 from gridpact.apps.web.auth import describe_wait
 from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.rate_limit import TooManyTriesError
+from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context
 from gridpact.apps.web.site import Part
@@ -48,8 +48,8 @@ async def request_reset(request: WebRequest) -> Response[str]:
         return await sync_to_thread(_render_page, request, form, 422)
     try:
         client = request.client.host if request.client else ""
-        context.site.reset_tries.begin(name, client, context.site.now_s())
-    except TooManyTriesError as error:
+        context.site.reset_limiter.begin(name, client, context.site.now_s())
+    except RateLimitError as error:
         form.reject("name", describe_wait(error))
         return await sync_to_thread(_render_page, request, form, 429)
     response = render(request, "access/password_sent.html")
@@ -77,7 +77,7 @@ def _can_send(request: WebRequest) -> bool:
 def _send_links(context: RequestContext, address: str, name: str) -> None:
     """Send a link for each account that has this sign-in name or e-mail address."""
     site, snapshot = context.site, context.community.read()
-    for account in site.accounts.everyone():
+    for account in site.accounts.list_all():
         recipient = _find_recipient(snapshot, account)
         if recipient and name in {account.name.casefold(), address_of(recipient).casefold()}:
             token = site.accounts.begin_reset(account, site.now_s())

@@ -18,7 +18,7 @@ HOST_BITS = 64
 """Host bits of an IPv6 address. They are ignored, because one client controls a whole /64."""
 
 
-class TooManyTriesError(Exception):
+class RateLimitError(Exception):
     """The client must wait before the next attempt."""
 
     def __init__(self, wait_s: int) -> None:
@@ -26,7 +26,7 @@ class TooManyTriesError(Exception):
         self.wait_s = wait_s
 
 
-class Tries:
+class RateLimiter:
     """Counters of failed attempts by name or known browser, and by address."""
 
     def __init__(self) -> None:
@@ -41,13 +41,13 @@ class Tries:
             now_s: current time in Unix seconds.
 
         Raises:
-            TooManyTriesError: the attempt came too early and is not counted.
+            RateLimitError: the attempt came too early and is not counted.
         """
         counts = [(self._names, name)]
         if address:
             counts.append((self._addresses, _network(address)))
         if (wait_s := max(counter.wait_s(key, now_s) for counter, key in counts)) > 0:
-            raise TooManyTriesError(wait_s)
+            raise RateLimitError(wait_s)
         for counter, key in counts:
             counter.add(key, now_s)
 
@@ -67,7 +67,7 @@ class _Counts:
         """Number of attempts and time of the last one, by key."""
 
     def wait_s(self, key: str, now_s: int) -> int:
-        """Return how long the next try has to wait."""
+        """Return how long the next attempt has to wait."""
         count, last_s = self._known.get(key, (0, now_s))
         more = count - self._free
         if more < 0:

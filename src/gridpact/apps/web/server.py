@@ -114,13 +114,13 @@ def _encode_host(name: str) -> str:
 
 
 def build_app(site: Site, place: Place) -> Litestar:
-    """Create the application that serves a site at a place."""
+    """Create the application that serves a site at a listen address."""
     return make_app(site, place.hosts, "" if is_local(place.address) else place.address)
 
 
 def first_invitation(site: Site) -> str:
     """Return the path of an invitation for the operator; empty when one has an account."""
-    if any(account.role is Role.OPERATOR for account in site.accounts.everyone()):
+    if any(account.role is Role.OPERATOR for account in site.accounts.list_all()):
         return ""
     token = site.accounts.invite("office", Role.OPERATOR, "", site.now_s())
     return f"/invitation/{token}"

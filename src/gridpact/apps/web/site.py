@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.apps.web.passkeys.challenges import Challenges
-from gridpact.apps.web.rate_limit import Tries
+from gridpact.apps.web.rate_limit import RateLimiter
 from gridpact.apps.web.toasts import ToastStore
 
 if TYPE_CHECKING:
@@ -54,10 +54,10 @@ class Site:
     folder: MarketFolder
     count_tasks: Callable[[int], Mapping[str, int]]
     """Returns the number of the office's open tasks by section path, given the wall clock."""
-    tries: Tries = field(default_factory=Tries)
-    reset_tries: Tries = field(default_factory=Tries)
+    password_limiter: RateLimiter = field(default_factory=RateLimiter)
+    reset_limiter: RateLimiter = field(default_factory=RateLimiter)
     """Requests for a password reset, which must not use up the attempts to sign in."""
-    application_tries: Tries = field(default_factory=Tries)
+    application_limiter: RateLimiter = field(default_factory=RateLimiter)
     challenges: Challenges = field(default_factory=Challenges)
     toasts: ToastStore = field(default_factory=ToastStore)
     setup: SetupProgress = field(default_factory=SetupProgress)

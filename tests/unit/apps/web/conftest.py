@@ -34,12 +34,12 @@ def folder(tmp_path_factory) -> Path:
 
 @pytest.fixture(scope="session")
 def site(folder: Path) -> Iterator[Site]:
-    found = open_site(folder)
+    opened = open_site(folder)
     for member, name in NAMES.items():
-        join(found.accounts, name, Role.MEMBER, member)
-    join(found.accounts, "office", Role.OPERATOR)
-    yield found
-    found.accounts.close()
+        join(opened.accounts, name, Role.MEMBER, member)
+    join(opened.accounts, "office", Role.OPERATOR)
+    yield opened
+    opened.accounts.close()
 
 
 def join(accounts: Accounts, name: str, role: Role, member: str = "", now_s: int = 0) -> None:
@@ -48,7 +48,7 @@ def join(accounts: Accounts, name: str, role: Role, member: str = "", now_s: int
 
 @pytest.fixture
 def visitor(site: Site) -> Iterator[TestClient]:
-    """Somebody who has not signed in."""
+    """A client that is not signed in."""
     with TestClient(make_app(site, ["testserver.local"])) as client:
         client.headers["accept-language"] = "en"
         yield client

@@ -1,4 +1,4 @@
-"""The office's pages of a community's folder, as somebody clicks through them."""
+"""A test client for the office's pages, with helpers that act like a browser."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def clicking(
     site = open_site(folder, unlock(folder / KEY) if can_write else None)
     noon = datetime.combine(today, time(12), ZoneInfo("Europe/Vienna"))
     site = replace(site, now_s=lambda: int(noon.timestamp()))
-    account = site.accounts.invited(site.accounts.invite("o", Role.OPERATOR, "", 0), 0)
+    account = site.accounts.find_invited(site.accounts.invite("o", Role.OPERATOR, "", 0), 0)
     assert account is not None
     token = site.accounts.begin_session(account, site.now_s())
     with TestClient(make_app(site, [host]), base_url=f"http://{host}") as client:
@@ -39,7 +39,7 @@ def clicking(
 
 
 def send_files(client: TestClient, page: str, *paths: Path) -> Response:
-    """Send files with the form of a page; return what they would do, or did."""
+    """Upload files with a page's form, and return the preview or the result."""
     files = [("files", (path.name, path.read_bytes())) for path in paths]
     return ended(client, client.post(page, files=files))
 
@@ -47,7 +47,7 @@ def send_files(client: TestClient, page: str, *paths: Path) -> Response:
 def press(client: TestClient, page: Response, text: str, /, **fields: str) -> Response:
     """Press the button with a text; return the page on which its work has ended."""
     form = next(
-        one for one in re.findall(r"(?s)<form.*?</form>", page.text) if f">{text}</b" in one
+        html for html in re.findall(r"(?s)<form.*?</form>", page.text) if f">{text}</b" in html
     )
     action = re.search(r'action="([^"]*)"', form)
     sent = re.findall(r'type="hidden" name="([^"]*)" value="([^"]*)"', form)
@@ -64,7 +64,7 @@ def ended(client: TestClient, page: Response) -> Response:
 
 
 def words_of(page: Response) -> str:
-    """Return what people read, with plain spaces."""
+    """Return the text of a page's main content, with plain spaces."""
     main = page.text.partition('id="content">')[2].partition("</main>")[0]
     text = re.sub(r"<[^>]*>", " ", main)
     return " ".join(unescape(text).split())

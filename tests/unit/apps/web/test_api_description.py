@@ -17,7 +17,7 @@ def test_the_description_has_all_requests(visitor):
 
 @pytest.mark.parametrize("mode", GenerationMode)
 @pytest.mark.parametrize("path", list(PATHS)[1:])
-def test_answers_are_as_described(visitor, path, mode):
+def test_responses_match_the_description(visitor, path, mode):
     description = schemathesis.openapi.from_dict(visitor.get("/api/openapi.json").json())
 
     @settings(max_examples=20)

@@ -11,20 +11,20 @@ from gridpact.apps.web.rate_limit import (
     FREE,
     FREE_OF_ADDRESS,
     LONGEST_PAUSE_S,
-    TooManyTriesError,
-    Tries,
+    RateLimiter,
+    RateLimitError,
 )
 from gridpact.core.errors import InputError
 
 
 @pytest.fixture
 def accounts(tmp_path):
-    found = Accounts(tmp_path / "accounts.sqlite")
-    yield found
-    found.close()
+    store = Accounts(tmp_path / "accounts.sqlite")
+    yield store
+    store.close()
 
 
-def test_an_invitation_holds_once_and_for_its_time(accounts):
+def test_an_invitation_works_once_and_expires(accounts):
     token = accounts.invite("ada", Role.MEMBER, "m1", 0)
     assert accounts.accept(token, PASSWORD, INVITED_S + 1) is None
     assert accounts.accept(token, PASSWORD, INVITED_S).member == "m1"
@@ -34,16 +34,16 @@ def test_an_invitation_holds_once_and_for_its_time(accounts):
 def test_another_invitation_ends_the_first(accounts):
     first = accounts.invite("ada", Role.MEMBER, "m1", 0)
     accounts.invite("Ada", Role.MEMBER, "m1", 0)
-    assert accounts.invited(first, 0) is None
-    assert len(accounts.everyone()) == 1
+    assert accounts.find_invited(first, 0) is None
+    assert len(accounts.list_all()) == 1
 
 
 @pytest.mark.parametrize("password", ["short", "x" * 201])
-def test_a_refused_password_leaves_the_invitation(accounts, password):
+def test_a_rejected_password_keeps_the_invitation_valid(accounts, password):
     token = accounts.invite("ada", Role.MEMBER, "m1", 0)
     with pytest.raises(InputError, match="choose 10 to 200"):
         accounts.accept(token, password, 0)
-    assert accounts.invited(token, 0) is not None
+    assert accounts.find_invited(token, 0) is not None
 
 
 def test_sessions_end(accounts):
@@ -55,7 +55,7 @@ def test_sessions_end(accounts):
     assert accounts.session(second, SIGNED_IN_S + 1) is None
 
 
-def test_the_file_opens_no_session(accounts, tmp_path):
+def test_the_database_holds_no_usable_session_token(accounts, tmp_path):
     account = accounts.accept(accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
     token = accounts.begin_session(account, 0)
     content = (tmp_path / "accounts.sqlite").read_bytes()
@@ -81,7 +81,7 @@ def test_signing_out(ada):
 
 
 def test_signing_out_everywhere(ada, site):
-    account = next(one for one in site.accounts.everyone() if one.name == NAMES["m1"])
+    account = next(user for user in site.accounts.list_all() if user.name == NAMES["m1"])
     elsewhere = site.accounts.begin_session(account, site.now_s())
     known = ada.cookies["browser"]
     assert NAMES["m1"] in ada.get("/account").text
@@ -99,46 +99,46 @@ def test_only_a_sessions_own_token_opens_pages(visitor, site):
         assert visitor.get("/me", follow_redirects=False).status_code == 303
 
 
-def test_others_wrong_passwords_keep_no_member_out(visitor, site):
+def test_wrong_passwords_of_others_do_not_lock_a_member_out(visitor, site):
     """In a browser where somebody has signed in before, only its own tries count."""
     own = sign_in(visitor, NAMES["m2"]).cookies["browser"]
     visitor.cookies.clear()
     assert sign_in(visitor, NAMES["m2"], "wrong password").status_code == 403
     for _ in range(FREE - 1):
-        site.tries.begin(NAMES["m2"], "192.0.2.7", site.now_s())
+        site.password_limiter.begin(NAMES["m2"], "192.0.2.7", site.now_s())
     assert sign_in(visitor, NAMES["m2"]).status_code == 429
     visitor.cookies["browser"] = own
     assert sign_in(visitor, NAMES["m1"], "wrong password").status_code == 403
     assert sign_in(visitor, f" {NAMES['m2'].upper()}").status_code == 303
     for _ in range(FREE):
-        site.tries.begin(own, "", site.now_s())
+        site.password_limiter.begin(own, "", site.now_s())
     assert sign_in(visitor, NAMES["m2"]).status_code == 429
-    site.tries.succeed(NAMES["m2"], "")  # for the tests that come later
+    site.password_limiter.succeed(NAMES["m2"], "")  # for the tests that come later
 
 
 def test_pauses_grow_to_an_hour():
-    tries, now_s, waits = Tries(), 0, []
+    limiter, now_s, waits = RateLimiter(), 0, []
     for _ in range(20):
         try:
-            tries.begin("ada", "", now_s)
-        except TooManyTriesError as error:
+            limiter.begin("ada", "", now_s)
+        except RateLimitError as error:
             waits.append(error.wait_s)
             now_s += error.wait_s
-            tries.begin("ada", "", now_s)
+            limiter.begin("ada", "", now_s)
     assert waits[:3] == [60, 120, 240]
     assert max(waits) == waits[-1] == LONGEST_PAUSE_S
 
 
 def test_a_clock_that_was_set_back_makes_no_pause_longer():
-    tries = Tries()
-    tries.begin("ada", "", 7200)
-    tries.begin("ada", "", 3600)
+    limiter = RateLimiter()
+    limiter.begin("ada", "", 7200)
+    limiter.begin("ada", "", 3600)
     for _ in range(FREE - 2):
-        tries.begin("ada", "", 7200)
+        limiter.begin("ada", "", 7200)
     for now_s in (3600, 3600 + FIRST_PAUSE_S - 1):
-        with pytest.raises(TooManyTriesError, match=f"in {3600 + FIRST_PAUSE_S - now_s} s"):
-            tries.begin("ada", "", now_s)
-    tries.begin("ada", "", 3600 + FIRST_PAUSE_S)
+        with pytest.raises(RateLimitError, match=f"in {3600 + FIRST_PAUSE_S - now_s} s"):
+            limiter.begin("ada", "", now_s)
+    limiter.begin("ada", "", 3600 + FIRST_PAUSE_S)
 
 
 @pytest.mark.parametrize(
@@ -146,18 +146,18 @@ def test_a_clock_that_was_set_back_makes_no_pause_longer():
     [("192.0.2.7", "192.0.2.8"), ("2001:db8:0:1::1", "2001:db8:0:2::1"), ("unknown", "")],
 )
 def test_many_names_from_one_address_have_to_wait(same, other):
-    tries = Tries()
+    limiter = RateLimiter()
     for place in range(FREE_OF_ADDRESS):
-        tries.begin(f"name {place}", same, 0)
+        limiter.begin(f"name {place}", same, 0)
     near = f"{same}:2" if ":" in same else same
-    with pytest.raises(TooManyTriesError):
-        tries.begin("ada", near.replace("::1:2", "::2"), 0)
-    tries.succeed("name 0", same)
-    tries.begin("ada", same, 0)
-    tries.begin("ada", other, 0)
+    with pytest.raises(RateLimitError):
+        limiter.begin("ada", near.replace("::1:2", "::2"), 0)
+    limiter.succeed("name 0", same)
+    limiter.begin("ada", same, 0)
+    limiter.begin("ada", other, 0)
 
 
-def test_another_sites_form_is_refused(ada):
+def test_cross_site_forms_are_rejected(ada):
     foreign = {"origin": "https://example.org"}
     assert ada.post("/sign-out", headers=foreign).status_code == 403
     assert ada.get("/me").status_code == 200

@@ -1,4 +1,4 @@
-"""The bench of pages: a server is started, asked and stopped."""
+"""The web benchmark, which starts a server, requests pages and stops it."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from gridpact.apps.web.bench import bench_web
 
 
 @pytest.mark.slow
-def test_members_look_at_their_pages() -> None:
+def test_the_benchmark_requests_member_pages() -> None:
     figures = bench_web(days=1, members=4, visits=3)["4 members x 1 days"]
     assert figures["requests"] == 4 * 3
     assert 0 < figures["median_ms"] <= figures["p99_ms"]

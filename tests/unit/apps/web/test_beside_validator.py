@@ -57,23 +57,23 @@ class Validator:
 @pytest.fixture
 def members(tmp_path) -> Workload:
     """Two members on a ledger with an open slot."""
-    found = Workload(1, 2, chain="two-valleys")
+    market = Workload(1, 2, chain="two-valleys")
 
     async def begin() -> None:
-        engine = await EmbeddedEngine.create(tmp_path / "ledger", found.genesis)
-        await found.open_market(engine, 1)
+        engine = await EmbeddedEngine.create(tmp_path / "ledger", market.genesis)
+        await market.open_market(engine, 1)
         await engine.close()
 
     asyncio.run(begin())
-    return found
+    return market
 
 
 @pytest.fixture
 def client(members: Workload, tmp_path: Path) -> Iterator[TestClient]:
     site = open_site(tmp_path)
-    with TestClient(make_app(site, ["testserver.local"])) as found:
-        found.headers["accept-language"] = "en"
-        yield found
+    with TestClient(make_app(site, ["testserver.local"])) as browser:
+        browser.headers["accept-language"] = "en"
+        yield browser
     site.accounts.close()
 
 
@@ -83,30 +83,30 @@ def validator(client: TestClient, tmp_path: Path) -> Iterator[Validator]:
 
     async def start() -> Validator:
         store = LedgerStore.open(tmp_path / "ledger")
-        found = Validator(await EmbeddedEngine.start(store))
-        await found.door.start(door_path(tmp_path))
-        return found
+        running = Validator(await EmbeddedEngine.start(store))
+        await running.door.start(door_path(tmp_path))
+        return running
 
     async def stop() -> None:
-        await found.door.close()
-        await found.engine.close()
+        await running.door.close()
+        await running.engine.close()
 
-    found = client.blocking_portal.call(start)
-    yield found
+    running = client.blocking_portal.call(start)
+    yield running
     client.blocking_portal.call(stop)
 
 
 def hand_in(client: TestClient, signed: Sequence[Signed]):
     sent = [
-        {"envelope": b64encode(one).decode(), "payload": b64encode(two).decode()}
-        for one, two in signed
+        {"envelope": b64encode(envelope).decode(), "payload": b64encode(payload).decode()}
+        for envelope, payload in signed
     ]
     return client.post("/api/ledger/transactions", json={"transactions": sent})
 
 
 def verdicts(answer) -> list[str]:
     assert answer.status_code == 200, answer.text
-    return [one["verdict"] for one in answer.json()["outcomes"]]
+    return [outcome["verdict"] for outcome in answer.json()["outcomes"]]
 
 
 def reason(answer) -> str:
@@ -115,19 +115,19 @@ def reason(answer) -> str:
     return problem["message"]
 
 
-def test_signed_orders_come_to_the_ledger(client, validator, members):
+def test_signed_orders_reach_the_ledger(client, validator, members):
     assert "two-valleys" in client.get("/").text
     assert verdicts(hand_in(client, members.orders(3))) == ["accepted"] * 3
     assert "Block height 3" in words_of(client.get("/network"))
 
 
-def test_a_validator_that_is_away_is_named_at_once(client, members):
+def test_an_unreachable_validator_is_reported_at_once(client, members):
     assert "does not run" in reason(hand_in(client, members.orders(1)))
     assert client.post("/api/ledger/values", json={"keys": ["clock"]}).json()["values"] != [None]
     assert "Block height 2" in words_of(client.get("/network"))
 
 
-def test_without_a_quorum_nobody_waits_for_ever_and_nothing_is_lost(
+def test_without_a_quorum_requests_time_out_and_nothing_is_lost(
     client, validator, members, monkeypatch
 ):
     orders = members.orders(2)
@@ -139,7 +139,7 @@ def test_without_a_quorum_nobody_waits_for_ever_and_nothing_is_lost(
     assert verdicts(hand_in(client, orders)) == ["accepted"] * 2
 
 
-def test_another_transaction_with_a_used_nonce_is_refused(client, validator, members):
+def test_another_transaction_with_a_used_nonce_is_rejected(client, validator, members):
     (order,) = members.orders(1)
     assert verdicts(hand_in(client, [order])) == ["accepted"]
     members.wallet.resume(members.members[0], members.wallet.next_nonce(members.members[0]) - 2)
@@ -217,7 +217,7 @@ def test_a_member_checks_its_bill_against_the_code_of_another_validator(
     ("folder", "message"),
     [("", "holds several validators"), ("val-1", "start its validator first")],
 )
-def test_a_folder_that_cannot_be_served_is_refused(tmp_path, folder, message):
+def test_a_folder_that_cannot_be_served_is_rejected(tmp_path, folder, message):
     (tmp_path / "val-1").mkdir()
     (tmp_path / "val-1" / "node.json").write_text("{}")
     (port,) = free_ports("127.0.0.1", 1)

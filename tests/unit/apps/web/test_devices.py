@@ -7,7 +7,7 @@ import tomllib
 
 import pytest
 
-from gridpact.apps.web.data.device_store import KEPT_S, Devices, Seen
+from gridpact.apps.web.data.device_store import KEPT_S, DeviceReading, Devices
 from gridpact.community.office import INTERVAL_S, MARKET
 from gridpact.core.model import Quality, Verdict
 from gridpact.ledger.kernel.envelope import SALT_BYTES, envelope_signed_by, sealed_payload
@@ -46,9 +46,9 @@ class Device:
 
 @pytest.fixture
 def devices(tmp_path):
-    found = Devices(tmp_path / "devices.sqlite", "Sonnfeld", CHAIN, lambda: NOW_S)
-    yield found
-    found.close()
+    store = Devices(tmp_path / "devices.sqlite", "Sonnfeld", CHAIN, lambda: NOW_S)
+    yield store
+    store.close()
 
 
 def hand_in(devices, signed):
@@ -60,8 +60,8 @@ def test_a_reading_counts_once_and_can_be_corrected(devices):
     assert hand_in(devices, device.reading()) == Verdict.ACCEPTED
     assert hand_in(devices, device.reading(wh=900)) == Verdict.VERSION_STALE
     assert hand_in(devices, device.reading(version=2, wh=300)) == Verdict.ACCEPTED
-    assert devices.seen("m1", 0) == [Seen(BEFORE_S, 300, 0)]
-    assert devices.seen("m2", 0) == []
+    assert devices.list_readings("m1", 0) == [DeviceReading(BEFORE_S, 300, 0)]
+    assert devices.list_readings("m2", 0) == []
 
 
 @pytest.mark.parametrize(
@@ -74,9 +74,9 @@ def test_a_reading_counts_once_and_can_be_corrected(devices):
         ({"market": "rural"}, Verdict.UNKNOWN_MARKET),
     ],
 )
-def test_what_a_market_would_refuse_is_refused(devices, others, verdict):
+def test_readings_are_validated_as_in_a_market(devices, others, verdict):
     assert hand_in(devices, Device(devices.connect("m1")).reading(**others)) == verdict
-    assert devices.seen("m1", 0) == devices.seen("m2", 0) == []
+    assert devices.list_readings("m1", 0) == devices.list_readings("m2", 0) == []
 
 
 def test_only_the_devices_own_key_signs_and_only_once(devices):
@@ -94,16 +94,16 @@ def test_only_the_devices_own_key_signs_and_only_once(devices):
     assert hand_in(devices, device.reading()) == Verdict.UNKNOWN_SENDER
 
 
-def test_what_is_no_reading_is_refused(devices):
+def test_other_transaction_types_are_rejected(devices):
     envelope, sealed = Device(devices.connect("m1")).reading()
     assert hand_in(devices, (envelope[:-1], sealed)) == Verdict.MALFORMED_ENVELOPE
     assert hand_in(devices, (envelope, sealed[:-1] + b"\1")) == Verdict.PAYLOAD_MISMATCH
 
 
-def test_a_member_connects_a_device_and_ends_it(ada):
-    found = tomllib.loads(ada.post("/me/device").text)
-    assert (found["server"], found["owner"]) == ("http://testserver.local", "m1")
-    assert len(bytes.fromhex(found["key"])) == 32
+def test_a_member_connects_and_disconnects_a_device(ada):
+    device = tomllib.loads(ada.post("/me/device").text)
+    assert (device["server"], device["owner"]) == ("http://testserver.local", "m1")
+    assert len(bytes.fromhex(device["key"])) == 32
     assert "Disconnect" in ada.get("/me/device").text
     ada.post("/me/device/end")
     assert "Disconnect" not in ada.get("/me/device").text

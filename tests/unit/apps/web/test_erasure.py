@@ -1,4 +1,4 @@
-"""Forgotten members cannot sign in, and their devices report no longer."""
+"""Erased members cannot sign in, and their devices can no longer report."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from gridpact.community.membership.directory import read_people, write_people
 from gridpact.community.membership.types import Member, Person
 
 
-def test_accounts_sessions_and_devices_of_forgotten_members_go(tmp_path):
+def test_erasure_deletes_accounts_sessions_and_devices(tmp_path):
     folder = new_office(tmp_path).folder
     with (
         closing(Accounts(folder / FILE)) as accounts,
@@ -25,16 +25,16 @@ def test_accounts_sessions_and_devices_of_forgotten_members_go(tmp_path):
         for member in ("m1", "m2"):
             join(accounts, member, Role.MEMBER, member)
             devices.connect(member)
-        sessions = [accounts.begin_session(one, 0) for one in accounts.everyone()]
+        sessions = [accounts.begin_session(account, 0) for account in accounts.list_all()]
         ada, sun = read_people(folder)
         write_people(folder, [Person(ada.id, "", "", Member(Party(id=ada.id, name=""), ())), sun])
         remove_forgotten(folder)
-        assert [one.member for one in accounts.everyone()] == ["m2"]
-        assert [accounts.session(one, 0) is None for one in sessions] == [True, False]
-        assert accounts.with_password("m1", PASSWORD) is None
-        assert [devices.has_device(one) for one in ("m1", "m2")] == [False, True]
+        assert [account.member for account in accounts.list_all()] == ["m2"]
+        assert [accounts.session(token, 0) is None for token in sessions] == [True, False]
+        assert accounts.authenticate("m1", PASSWORD) is None
+        assert [devices.has_device(member) for member in ("m1", "m2")] == [False, True]
 
 
-def test_forgetting_needs_no_pages(tmp_path):
+def test_erasure_works_without_web_data(tmp_path):
     remove_forgotten(tmp_path)
     assert not list(tmp_path.iterdir())

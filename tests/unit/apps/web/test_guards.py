@@ -18,7 +18,7 @@ MARKUP = "<script>alert(1)</script>"
 
 
 @pytest.mark.parametrize("path", ["/", "/nowhere", "/me", "/office", "/api/market", "/api/nowhere"])
-def test_all_answers_say_what_pages_may_do(visitor, path):
+def test_all_responses_have_security_headers(visitor, path):
     answer = visitor.get(path, follow_redirects=False)
     assert answer.headers["content-security-policy"].startswith("default-src 'none'")
     assert answer.headers["cache-control"] == "no-store"
@@ -26,9 +26,9 @@ def test_all_answers_say_what_pages_may_do(visitor, path):
 
 
 @pytest.mark.parametrize("path", ["/", "/nowhere", "/me", "/check"])
-def test_head_gets_what_get_gets(visitor, path):
-    found, whole = (ask(path, follow_redirects=False) for ask in (visitor.head, visitor.get))
-    assert (found.status_code, found.headers) == (whole.status_code, whole.headers)
+def test_head_responds_like_get(visitor, path):
+    head, whole = (ask(path, follow_redirects=False) for ask in (visitor.head, visitor.get))
+    assert (head.status_code, head.headers) == (whole.status_code, whole.headers)
 
 
 @pytest.mark.parametrize(
@@ -40,13 +40,13 @@ def test_head_gets_what_get_gets(visitor, path):
         (b'{"keys": ["readings/a"]}', "keys[0]", "is not public"),
     ],
 )
-def test_programs_are_told_which_field_is_wrong(visitor, sent, where, message):
+def test_api_errors_name_the_invalid_field(visitor, sent, where, message):
     (problem,) = visitor.post("/api/ledger/values", content=sent).json()["problems"]
     assert problem["where"] == where
     assert message in problem["message"]
 
 
-def test_large_requests_are_refused_before_they_are_read(visitor, ada):
+def test_large_requests_are_rejected_before_they_are_read(visitor, ada):
     for path in ("/sign-in", "/api/ledger/values"):
         size = {"content-length": f"{BODY_BYTES_MAX + 1}"}
         assert visitor.post(path, content=b"", headers=size).status_code == 413
@@ -72,7 +72,7 @@ def test_names_with_markup_are_text_on_all_pages(tmp_path):
     with TestClient(make_app(site, ["testserver.local"])) as client:
         for role, member, first in ((Role.MEMBER, "m1", "/me"), (Role.OPERATOR, "", "/office")):
             name = f"{MARKUP}{role}"
-            account = site.accounts.invited(site.accounts.invite(name, role, member, 0), 0)
+            account = site.accounts.find_invited(site.accounts.invite(name, role, member, 0), 0)
             client.cookies["session"] = site.accounts.begin_session(account, site.now_s())
             paths = [first, "/account", f"/sign-in?back=%22%3E{MARKUP}", f"/{MARKUP}"]
             for path in paths:  # grows by the links of each page
@@ -89,10 +89,10 @@ def test_names_with_markup_are_text_on_all_pages(tmp_path):
 
 
 def test_nobody_reads_others_documents(ada, visitor, folder):
-    numbers = [one.stem for one in folder.glob("documents/*/*.pdf")]
-    answers = {one: ada.get(f"/documents/{one}.pdf").status_code for one in numbers}
+    numbers = [path.stem for path in folder.glob("documents/*/*.pdf")]
+    answers = {number: ada.get(f"/documents/{number}.pdf").status_code for number in numbers}
     assert sorted(answers.values()) == [200, 404]
-    (others,) = (one for one, status in answers.items() if status == 404)
+    (others,) = (number for number, status in answers.items() if status == 404)
     for path in (f"..%2F{others}", f"2026-11%2F{others}.pdf", f"{others}.PDF", f"{others}%00.pdf"):
         assert ada.get(f"/documents/{path}").status_code == 404
     for path in ("/office", "/record", "/record/ledger.zip", "/office/members"):

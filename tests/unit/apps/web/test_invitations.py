@@ -1,4 +1,4 @@
-"""Whom `gridpact community invite` lets in, and which accounts it leaves alone."""
+"""Invitations with `gridpact community invite`, which must not change other accounts."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ def people(folder):
 
 @pytest.fixture
 def accounts(tmp_path):
-    found = Accounts(tmp_path / "accounts.sqlite")
-    yield found
-    found.close()
+    store = Accounts(tmp_path / "accounts.sqlite")
+    yield store
+    store.close()
 
 
 @pytest.mark.parametrize("name", ["m1", "ada moser", " Ada Moser "])
 def test_a_member_is_invited_by_any_of_its_names(accounts, people, name):
-    found, path = invite(accounts, people, name, Role.MEMBER, 0)
+    sign_in_name, path = invite(accounts, people, name, Role.MEMBER, 0)
     account = accounts.accept(path.rpartition("/")[2], PASSWORD, 0)
-    assert (account.name, account.member) == (found, "m1")
+    assert (account.name, account.member) == (sign_in_name, "m1")
 
 
 def test_a_member_whose_name_is_taken_gets_another(accounts, people):
     join(accounts, "ada moser", Role.AUDITOR)
     assert invite(accounts, people, "m1", Role.MEMBER, 0)[0] == "Ada Moser m1"
     assert invite(accounts, people, "m1", Role.MEMBER, 0)[0] == "Ada Moser m1"
-    assert {(one.name, one.role) for one in accounts.everyone()} == {
+    assert {(account.name, account.role) for account in accounts.list_all()} == {
         ("ada moser", Role.AUDITOR),
         ("Ada Moser m1", Role.MEMBER),
     }
@@ -44,21 +44,21 @@ def test_a_member_whose_name_is_taken_gets_another(accounts, people):
 
 def test_an_invitation_changes_no_account_of_another_kind(accounts, people):
     join(accounts, "office", Role.OPERATOR)
-    before = accounts.everyone()
+    before = accounts.list_all()
     for name, role in (("Office", Role.AUDITOR), ("nobody", Role.MEMBER), (" ", Role.AUDITOR)):
         with pytest.raises(InputError):
             invite(accounts, people, name, role, 0)
-    assert accounts.everyone() == before
+    assert accounts.list_all() == before
 
 
 @pytest.mark.parametrize(("role", "home"), [("office", Role.OPERATOR), ("auditor", Role.AUDITOR)])
-def test_the_command_invites_who_is_no_member(folder, role, home):
+def test_the_command_invites_operators_and_auditors(folder, role, home):
     command = ["invite", str(folder), f"new {role}", "--role", role, "--url", "https://a.example/"]
     said = CliRunner().invoke(community, command).stdout
     link, _, token = said.split()[-1].rpartition("/")
     assert link == "https://a.example/invitation"
     accounts = Accounts(folder / FILE)
-    account = accounts.invited(token, 0)
+    account = accounts.find_invited(token, 0)
     assert account is not None
     assert (account.name, account.role, account.member) == (f"new {role}", home, "")
     accounts.close()

@@ -1,4 +1,4 @@
-"""A market that people watch and trade in: by pages, and by programs that sign for themselves."""
+"""The pages and the HTTP API of a live simulation."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def clocks() -> list[SteppedClock]:
 
 @pytest.fixture
 def guest(tmp_path, clocks) -> Iterator[TestClient]:
-    """Somebody who watches four homes from 8 o'clock."""
+    """A visitor of a simulation with four homes, at 8:00."""
 
     def clock_at(start_s: int) -> SteppedClock:
         clocks.append(SteppedClock(start_s))
@@ -46,11 +46,11 @@ def pass_hours(client: TestClient, clocks: list[SteppedClock], hours: int) -> No
     client.blocking_portal.call(clock.go_to, clock.now_s + hours * HOUR_S)
 
 
-def test_there_is_no_home_of_another_name(guest):
+def test_an_unknown_home_is_not_found(guest):
     assert guest.post("/homes/home-9").status_code == 404
 
 
-def test_programs_read_what_everybody_may_know(guest):
+def test_the_api_returns_public_entries(guest):
     market = guest.get("/api/market").json()
     assert (market["slot_length_s"], market["currency"]) == (HOUR_S, "EUR")
     keys = {"keys": ["party/home-1.meter", "clock", "party/nobody"]}
@@ -60,14 +60,14 @@ def test_programs_read_what_everybody_may_know(guest):
     assert nobody is None
 
 
-def test_programs_do_not_read_what_members_own(guest):
+def test_the_api_rejects_private_keys(guest):
     answer = guest.post("/api/ledger/values", json={"keys": ["clock", "bill/home-1/2024-03-09"]})
     assert answer.status_code == 422
     (problem,) = answer.json()["problems"]
     assert problem["where"] == "keys[1]"
 
 
-def test_what_is_no_transaction_is_refused_by_name(guest):
+def test_malformed_transactions_are_rejected_by_field(guest):
     sent = {"transactions": [{"envelope": base64.b64encode(b"hello").decode()}]}
     (outcome,) = guest.post("/api/ledger/transactions", json=sent).json()["outcomes"]
     assert outcome["verdict"] == "malformed_envelope"

@@ -1,4 +1,4 @@
-"""A backup that was made while people used the pages serves them, and the community goes on."""
+"""A backup made while the web app was in use can be restored and served."""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ import msgspec
 from litestar import get
 from litestar.exceptions import NotAuthorizedException
 
-from gridpact.apps.web.api.problems import refusal
+from gridpact.apps.web.api.problems import describe_rejection
 from gridpact.apps.web.data.forecast import ForecastHour, forecast
 from gridpact.apps.web.data.history.types import Totals
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -68,7 +68,7 @@ class Household(msgspec.Struct):
     PATH,
     sync_to_thread=True,
     include_in_schema=True,
-    responses={401: refusal("The token is missing or was revoked.")},
+    responses={401: describe_rejection("The token is missing or was revoked.")},
 )
 def read_household(request: WebRequest) -> Household:
     """Read your own energy and forecast, with the header `Authorization: Bearer TOKEN`."""

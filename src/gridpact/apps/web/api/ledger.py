@@ -48,7 +48,7 @@ class Sent(msgspec.Struct, forbid_unknown_fields=True):
 
     envelope: Base64
     payload: Base64 = b""
-    """Sealed; empty for kinds without one."""
+    """The sealed payload; empty for transaction types without one."""
 
 
 class Transactions(msgspec.Struct, forbid_unknown_fields=True):
@@ -58,21 +58,21 @@ class Transactions(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class Outcome(msgspec.Struct):
-    """What became of a transaction."""
+    """The result of a transaction."""
 
     id: str
     verdict: str
-    """`accepted`, or why it was refused."""
+    """`accepted`, or the reason for the rejection."""
 
 
 class Outcomes(msgspec.Struct):
-    """What became of each transaction, in the order in which they came."""
+    """The results of the transactions, in the order of the request."""
 
     outcomes: list[Outcome]
 
 
 def ledger_api(describe: Callable[[], Market], engine: Callable[[], EnginePort]) -> Part:
-    """Make the addresses for devices and other programs."""
+    """Return the routes for devices and other programs."""
 
     @get("/api/market", include_in_schema=True)
     async def market() -> Market:
@@ -81,24 +81,24 @@ def ledger_api(describe: Callable[[], Market], engine: Callable[[], EnginePort])
 
     @post("/api/ledger/values", status_code=200, include_in_schema=True, responses=RESPONSES)
     async def values(data: JSONBody[Keys]) -> Values:
-        """Read what everybody may know."""
+        """Read public entries of the state."""
         _require_public(data.keys)
         state_values = await engine().values(data.keys)
         return Values([None if value is None else encode(value) for value in state_values])
 
     @post("/api/ledger/transactions", status_code=200, include_in_schema=True, responses=RESPONSES)
     async def transactions(data: JSONBody[Transactions]) -> Outcomes:
-        """Hand in signed transactions, and wait until each is durable or refused."""
+        """Submit signed transactions, and wait until each is durable or rejected."""
         return Outcomes(await _submit_all(engine(), data.transactions))
 
     return Part([market, values, transactions])
 
 
 def _require_public(keys: Sequence[str]) -> None:
-    """Refuse keys of what only some may know; InputError names them."""
+    """Raise InputError for each key of a private entry."""
     problems = [
-        Problem(f"keys[{place}]", f"{key!r} is not public; allowed: {', '.join(sorted(PUBLIC))}")
-        for place, key in enumerate(keys)
+        Problem(f"keys[{index}]", f"{key!r} is not public; allowed: {', '.join(sorted(PUBLIC))}")
+        for index, key in enumerate(keys)
         if key.partition("/")[0] not in PUBLIC
     ]
     if problems:

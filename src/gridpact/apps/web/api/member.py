@@ -16,7 +16,7 @@ from litestar.params import JSONBody
 
 from gridpact.apps.client import messages
 from gridpact.apps.client.messages import Challenge, MemberState, SignedRequest
-from gridpact.apps.web.api.problems import RESPONSES, refusal
+from gridpact.apps.web.api.problems import RESPONSES, describe_rejection
 from gridpact.apps.web.data.ledger import LedgerSource
 from gridpact.apps.web.passkeys.challenges import Challenges
 from gridpact.apps.web.site import Part
@@ -35,7 +35,7 @@ from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import LedgerView, StoreView
 
 Result = TypeVar("Result")
-_SIGNED = RESPONSES | {403: refusal("The challenge or the signature is not valid.")}
+_SIGNED = RESPONSES | {403: describe_rejection("The challenge or the signature is not valid.")}
 _DAY = re.compile(r"\d{4}-\d\d-\d\d")
 _SLOT = re.compile(r"\d{10}")
 

@@ -14,11 +14,11 @@ if TYPE_CHECKING:
 
 
 BODY = "data"
-"""What Litestar calls the body as a whole."""
+"""Litestar's name for the whole request body."""
 
 
 class ProblemText(msgspec.Struct):
-    """One thing that is wrong."""
+    """A validation error."""
 
     where: str
     """Field, such as `keys[0]`; `data` for the whole body, `request` for the whole request."""
@@ -26,30 +26,30 @@ class ProblemText(msgspec.Struct):
 
 
 class Problems(msgspec.Struct):
-    """All that is wrong with a request."""
+    """All validation errors of a request."""
 
     problems: list[ProblemText]
 
 
-def refusal(reason: str) -> ResponseSpec:
-    """Describe an answer that names problems."""
+def describe_rejection(reason: str) -> ResponseSpec:
+    """Describe an error response for OpenAPI."""
     return ResponseSpec(Problems, description=reason)
 
 
 RESPONSES = {
-    400: refusal("The request is not of the form above."),
-    422: refusal("The request asks for what is not allowed."),
+    400: describe_rejection("The request is not of the form above."),
+    422: describe_rejection("The request is well-formed but not allowed."),
 }
-"""What every request with a body may answer."""
+"""The error responses of every request with a body."""
 
 
 def input_problems(error: InputError) -> Problems:
-    """Return what is wrong with an input."""
+    """Convert an InputError into a response body."""
     return Problems([ProblemText(problem.where, problem.message) for problem in error.problems])
 
 
 def request_problems(error: HTTPException) -> Problems:
-    """Return why a request was refused, by field where it has the wrong form."""
+    """Convert an HTTP error into a response body, with one problem for each invalid field."""
     fields = error.extra if isinstance(error.extra, list) else []
     problems = [ProblemText(field.get("key", BODY), field["message"]) for field in fields]
     if problems == [ProblemText(BODY, "'data'")]:  # Litestar's word for no body at all

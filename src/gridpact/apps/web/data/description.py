@@ -6,13 +6,13 @@ import msgspec
 
 
 class Market(msgspec.Struct, frozen=True):
-    """What a device needs to know of a market before it signs anything."""
+    """The market parameters that a device needs for signing."""
 
     name: str
     market: str
     """Id on the ledger."""
     genesis: str
-    """Name of the chain, hexadecimal; signatures hold for this one only."""
+    """Chain id in hexadecimal; signatures are valid on this chain only."""
     currency: str
     slot_length_s: int
     now_s: int

@@ -44,7 +44,7 @@ CREATE TABLE IF NOT EXISTS readings (
 """
 
 
-class Seen(NamedTuple):
+class DeviceReading(NamedTuple):
     """A device's reading of one interval."""
 
     start_s: int
@@ -101,11 +101,11 @@ class Devices:
             self._db.execute("DELETE FROM devices WHERE member = ?", (member,))
             self._db.execute("DELETE FROM readings WHERE member = ?", (member,))
 
-    def seen(self, member: str, since_s: int) -> list[Seen]:
+    def list_readings(self, member: str, since_s: int) -> list[DeviceReading]:
         """Return a member's readings that start at or after `since_s`."""
         query = "SELECT start_s, import_wh, export_wh FROM readings WHERE member = ?"
         rows = self._all(f"{query} AND start_s >= ? ORDER BY start_s", member, since_s)
-        return [Seen(*row) for row in rows]
+        return [DeviceReading(*row) for row in rows]
 
     async def submit(self, envelope: bytes, payload: bytes) -> Verdict:
         """Validate a reading as a market would, and store it."""

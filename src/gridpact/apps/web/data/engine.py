@@ -44,13 +44,13 @@ class TimelyEngine:
         self.genesis_hash = genesis_hash
         self._home = home
         self._remote = RemoteEngine([door_path(home)])
-        self._asking: set[asyncio.Task[Any]] = set()
+        self._requests: set[asyncio.Task[Any]] = set()
         self._was_there = False
         """Whether the socket was probed in this loop iteration, which covers a whole batch."""
 
     async def close(self) -> None:
         """Close the connection. Submitted transactions remain with the validator."""
-        for task in self._asking:
+        for task in self._requests:
             task.cancel()
         await self._remote.close()
 
@@ -123,8 +123,8 @@ class TimelyEngine:
         # The task continues after a timeout, because the remote engine keeps a transaction until
         # its receipt arrives.
         task = asyncio.create_task(asking)
-        self._asking.add(task)
-        task.add_done_callback(self._ended)
+        self._requests.add(task)
+        task.add_done_callback(self._discard_request)
         await asyncio.wait({task}, timeout=PATIENCE_S)
         if not task.done():
             raise ServiceUnavailableException(
@@ -137,7 +137,7 @@ class TimelyEngine:
         except LocalApiError as error:
             raise ServiceUnavailableException(f"{self._home.name}: {error}") from error
 
-    def _ended(self, task: asyncio.Task[Any]) -> None:
-        self._asking.discard(task)
+    def _discard_request(self, task: asyncio.Task[Any]) -> None:
+        self._requests.discard(task)
         if not task.cancelled():
             task.exception()  # mark it as retrieved, even after a timeout

@@ -94,8 +94,8 @@ class Snapshot:
     def documents(self) -> dict[str, list[tuple[str, ClosedBill]]]:
         """Documents of each member with their billing period, the latest first."""
         by_member: dict[str, list[tuple[str, ClosedBill]]] = {number: [] for number in self.people}
-        for period, papers in sorted(self.plans.items(), reverse=True):
-            for bill in papers:
+        for period, bills in sorted(self.plans.items(), reverse=True):
+            for bill in bills:
                 by_member[bill.member].append((period, bill))
         return by_member
 

@@ -76,7 +76,7 @@ class Uploads:
         return self._sets[key]
 
     def remove(self, key: str) -> None:
-        """Delete a set."""
+        """Delete an upload."""
         self._sets.pop(key, None)
         shutil.rmtree(self._folder / key, ignore_errors=True)
 

@@ -13,8 +13,8 @@ from litestar.params import FromPath
 
 from gridpact.apps.demo.village import read_registers_wh
 from gridpact.apps.web.accounts import Role
-from gridpact.apps.web.api.problems import refusal
-from gridpact.apps.web.auth import signed_in
+from gridpact.apps.web.api.problems import describe_rejection
+from gridpact.apps.web.auth import start_session
 from gridpact.apps.web.demo.homes import Home, list_homes
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.rendering import render
@@ -61,7 +61,7 @@ def take_over(request: WebRequest, name: FromPath[str]) -> Response[Any]:
 @get(
     "/api/homes/{name:str}/meter",
     include_in_schema=True,
-    responses={404: refusal("There is no such home.")},
+    responses={404: describe_rejection("There is no such home.")},
 )
 async def read_meter(request: WebRequest, name: FromPath[str]) -> MeterRegisters:
     """Show what a simulated home's meter shows, for a program that plays its device."""
@@ -87,4 +87,6 @@ def _find_home(request: WebRequest, name: str) -> Home:
 def _sign_in(request: WebRequest, name: str, role: Role, member: str) -> Response[Any]:
     # Each guest has an account of its own, so that one who sets a password locks nobody out.
     accounts = get_context(request).site.accounts
-    return signed_in(request, accounts.guest(f"{name} (guest {token_hex(3)})", role, member), "")
+    return start_session(
+        request, accounts.guest(f"{name} (guest {token_hex(3)})", role, member), ""
+    )

@@ -46,7 +46,7 @@ class MarketDay:
     exchanges: Sequence[Exchange] = ()
     """Measured if the day has readings, and otherwise contracted."""
     tariffs: Mapping[int, SlotTariff] = field(default_factory=dict)
-    """By start of the slot; empty on a day that is shared by a key."""
+    """Tariffs by the start of their slot; empty on a day that is shared by a key."""
 
     @property
     def span_s(self) -> tuple[int, int]:

@@ -37,7 +37,7 @@ class Home(NamedTuple):
 
 
 class Powers(NamedTuple):
-    """What a map shows of a slot."""
+    """The state of the grid in one slot, as the map shows it."""
 
     places: list[Place]
     loads_w: dict[str, tuple[float, float]] | None

@@ -18,15 +18,15 @@ from gridpact.apps.web.auth import (
     HASHING,
     PASSWORD_RULE,
     describe_wait,
+    end_session,
     is_guest,
     require_account,
-    signed_in,
-    signed_out,
+    start_session,
 )
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.member.access import MEMBERS_ONLY, NoMemberError, find_person
-from gridpact.apps.web.passkeys.store import passkeys_of
-from gridpact.apps.web.rate_limit import TooManyTriesError
+from gridpact.apps.web.passkeys.store import list_passkeys
+from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.invoicing.pdf import format_address
@@ -70,26 +70,26 @@ async def change_password(request: WebRequest) -> Response[Any]:
     attempt = f"\0account {account.id}", ""
     try:
         check_password(new)
-        site.tries.begin(*attempt, site.now_s())
+        site.password_limiter.begin(*attempt, site.now_s())
     except InputError:
         form.reject("password", PASSWORD_RULE)
-    except TooManyTriesError as error:
+    except RateLimitError as error:
         form.reject("current", describe_wait(error))
-    if form.is_valid and not await run(HASHING, site.accounts.with_password, account.name, current):
+    if form.is_valid and not await run(HASHING, site.accounts.authenticate, account.name, current):
         form.reject("current", Message("This is not your current password."))
     if not form.is_valid:
         return await sync_to_thread(_render_account, request, form)
-    site.tries.succeed(*attempt)
+    site.password_limiter.succeed(*attempt)
     await run(HASHING, site.accounts.change_password, account, new)
     confirmation = Message("Your password is changed. You are signed out everywhere else.")
-    return signed_in(request, account, PATH, confirmation)
+    return start_session(request, account, PATH, confirmation)
 
 
 @post(f"{PATH}/sign-out", guards=SIGNED_IN, sync_to_thread=True)
 def sign_out_everywhere(request: WebRequest) -> Response[Any]:
     """End all sessions of the current user."""
     get_context(request).site.accounts.end_sessions(require_account(request))
-    return signed_out(request)
+    return end_session(request)
 
 
 @post(f"{PATH}/token", guards=MEMBERS_ONLY, status_code=200, sync_to_thread=True)
@@ -148,6 +148,6 @@ def _render_account(request: WebRequest, form: Form) -> Response[str]:
         unlimited=(FIRST_DATE, LAST_DATE),
         contact=contact,
         token_created=created_s and datetime.fromtimestamp(created_s, context.now.tzinfo).date(),
-        passkey_count=len(passkeys_of(context.site.accounts.file, account.id)),
+        passkey_count=len(list_passkeys(context.site.accounts.file, account.id)),
         min_length=PASSWORD_LETTERS,
     )

@@ -14,7 +14,7 @@ from gridpact.core.text.translation import Message, Money
 from gridpact.core.units import money_nano
 
 HOURS_SHOWN = 10
-"""As many bars as can carry their price on a phone."""
+"""Number of bars that fit on a phone with their prices."""
 WASH_WH = 2000
 
 

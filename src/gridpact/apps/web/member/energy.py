@@ -74,7 +74,7 @@ class EnergyReader:
     def _read_device_days(self) -> dict[date, list[Slot]]:
         days: dict[date, list[Slot]] = defaultdict(list)
         community = self._context.folder.community
-        readings = community.devices.seen(self._member, 0) if community else []
+        readings = community.devices.list_readings(self._member, 0) if community else []
         for start_s, import_wh, export_wh in readings:
             day = datetime.fromtimestamp(start_s, self._context.now.tzinfo).date()
             if self._settled is None or day > self._settled[1]:

@@ -28,7 +28,7 @@ class Position:
     end_s: int
     side: Side
     energy_wh: int
-    """For a trade, 0 means that the order found no match."""
+    """Energy of the order or trade. For a trade, 0 means that the order found no match."""
     price_micro_per_kwh: int | None = None
     """The mean price of a trade."""
     limit_micro_per_kwh: int | None = None

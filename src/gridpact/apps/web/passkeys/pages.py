@@ -19,13 +19,13 @@ from webauthn.helpers.structs import (
 )
 
 from gridpact.apps.web.accounts import Account, Role
-from gridpact.apps.web.auth import is_guest, require_account, signed_in
+from gridpact.apps.web.auth import is_guest, require_account, start_session
 from gridpact.apps.web.passkeys.store import (
     Passkey,
-    keep_passkey,
-    passkey_with,
-    passkeys_of,
+    find_passkey,
+    list_passkeys,
     remove_passkeys,
+    save_passkey,
 )
 from gridpact.apps.web.rendering import redirect
 from gridpact.apps.web.request_context import WebRequest, get_context, only
@@ -47,7 +47,7 @@ ITSELF = AuthenticatorSelectionCriteria(
 async def new_passkey_options(request: WebRequest) -> dict[str, Any]:
     """Return the WebAuthn registration options."""
     site, account = get_context(request).site, _current_account(request)
-    passkeys = passkeys_of(site.accounts.file, account.id)
+    passkeys = list_passkeys(site.accounts.file, account.id)
     options = webauthn.generate_registration_options(
         rp_id=_host(request),
         rp_name=site.name,
@@ -79,7 +79,7 @@ async def add_passkey(request: WebRequest, data: JSONBody[dict[str, Any]]) -> Re
         registration.credential_public_key,
         registration.sign_count,
     )
-    keep_passkey(get_context(request).site.accounts.file, passkey)
+    save_passkey(get_context(request).site.accounts.file, passkey)
     return Redirect(ACCOUNT, status_code=303)
 
 
@@ -109,7 +109,7 @@ async def sign_in_with_passkey(
     """Verify a passkey assertion and start a session."""
     accounts = get_context(request).site.accounts
     try:
-        passkey = passkey_with(accounts.file, base64url_to_bytes(data.get("id", "")))
+        passkey = find_passkey(accounts.file, base64url_to_bytes(data.get("id", "")))
         if passkey is None:
             raise PermissionDeniedException
         authentication = webauthn.verify_authentication_response(
@@ -123,11 +123,11 @@ async def sign_in_with_passkey(
         )
     except (WebAuthnException, ValueError, RecursionError) as error:
         raise PermissionDeniedException from error
-    keep_passkey(accounts.file, passkey._replace(uses=authentication.new_sign_count))
+    save_passkey(accounts.file, passkey._replace(uses=authentication.new_sign_count))
     account = next(
-        candidate for candidate in accounts.everyone() if candidate.id == passkey.account
+        candidate for candidate in accounts.list_all() if candidate.id == passkey.account
     )
-    return signed_in(request, account, back)
+    return start_session(request, account, back)
 
 
 def _current_account(request: WebRequest) -> Account:

@@ -22,21 +22,21 @@ class Passkey(NamedTuple):
     """The authenticator's signature counter, which reveals cloned keys; 0 if unsupported."""
 
 
-def passkeys_of(file: Path, account: int) -> list[Passkey]:
+def list_passkeys(file: Path, account: int) -> list[Passkey]:
     """Return all passkeys of an account."""
     with _open_database(file) as db:
         rows = db.execute("SELECT * FROM passkeys WHERE account = ?", (account,)).fetchall()
     return [Passkey(*row) for row in rows]
 
 
-def passkey_with(file: Path, id_: bytes) -> Passkey | None:
+def find_passkey(file: Path, id_: bytes) -> Passkey | None:
     """Find a passkey."""
     with _open_database(file) as db:
         row = db.execute("SELECT * FROM passkeys WHERE id = ?", (id_,)).fetchone()
     return None if row is None else Passkey(*row)
 
 
-def keep_passkey(file: Path, passkey: Passkey) -> None:
+def save_passkey(file: Path, passkey: Passkey) -> None:
     """Insert a passkey, or update its signature counter."""
     with _open_database(file) as db:
         db.execute(

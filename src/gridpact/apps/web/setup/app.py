@@ -17,7 +17,7 @@ from gridpact.apps.web.auth import choose_language
 from gridpact.apps.web.errors import explain_bug
 from gridpact.apps.web.setup import pages
 from gridpact.apps.web.setup.last_steps import RECOVERY
-from gridpact.apps.web.setup.wizard import Founded, Wizard
+from gridpact.apps.web.setup.wizard import SetupResult, Wizard
 from gridpact.node.signer.keyfile import SigningKey
 
 
@@ -52,7 +52,7 @@ class SetupApp:
         """Serve a request, or the server's lifespan."""
         await self._current(scope, receive, send)
 
-    async def _hand_over(self, founded: Founded) -> None:
+    async def _hand_over(self, founded: SetupResult) -> None:
         """Start the real site, and route all further requests to it."""
         app = await sync_to_thread(self._open_site, founded.key)
         progress = app.state.site.setup

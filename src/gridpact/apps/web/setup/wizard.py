@@ -33,8 +33,8 @@ _SETTINGS = ("vat", "netting", "payout_after_collection")
 """Top-level settings that the wizard asks for and that the example text does not take."""
 
 
-class Founded(NamedTuple):
-    """What the real site needs to take over from the wizard."""
+class SetupResult(NamedTuple):
+    """The result of the wizard, from which the community's site starts."""
 
     key: SigningKey
     recovery_code: str
@@ -120,7 +120,7 @@ class Wizard:
         zone = answers["time_zone"] or ZONES.get(self.profile.country, "")
         return answers | {"time_zone": zone, "country": self.profile.country}
 
-    def create(self, translator: Translator) -> Founded:
+    def create(self, translator: Translator) -> SetupResult:
         """Create the folder, with the office's account, in one atomic step."""
         answers, results = self.read_answers(translator), []
         passphrase = self.given_passphrase or self.values["passphrase"].encode()
@@ -128,7 +128,7 @@ class Wizard:
         def finish(aside: Path) -> None:
             key, code = unlock(aside / KEY, passphrase), new_code(aside / KEY, passphrase)
             session = _open_account(aside, answers["account"], self.values["password"])
-            results.append(Founded(key, code, session))
+            results.append(SetupResult(key, code, session))
 
         with TemporaryDirectory() as temporary:
             text, profile = self._write_settings(answers), self._write_profile(Path(temporary))
@@ -226,4 +226,4 @@ def _open_account(folder: Path, name: str, password: str) -> str:
     with closing(accounts.Accounts(folder / accounts.FILE)) as store:
         invitation = store.invite(name, accounts.Role.OPERATOR, "", now_s)
         store.accept(invitation, password, now_s)
-        return store.begin_session(store.everyone()[0], now_s)
+        return store.begin_session(store.list_all()[0], now_s)

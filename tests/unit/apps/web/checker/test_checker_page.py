@@ -40,7 +40,7 @@ def test_a_server_shows_the_page_with_the_pages_own_policy(visitor: TestClient) 
     assert answer.headers["content-security-policy"] == "frame-ancestors 'none'"
 
 
-def test_every_language_says_the_same() -> None:
+def test_all_languages_have_the_same_keys() -> None:
     """With the same room for names and amounts."""
     room = {
         language: {key: sorted(re.findall(r"\{\w+\}", text)) for key, text in words.items()}
@@ -50,7 +50,7 @@ def test_every_language_says_the_same() -> None:
     assert all(keys == room["en"] for keys in room.values())
 
 
-def test_every_word_is_there_and_used() -> None:
+def test_every_translation_key_exists_and_is_used() -> None:
     source = "".join(
         path.read_text("utf-8") for path in [*HOME.glob("scripts/*.js"), HOME / "page.html"]
     )

@@ -113,7 +113,7 @@ def test_a_demo_guest_gets_a_device_but_no_password_or_passkey(own):
         token = site.accounts.invite("guest-m1", "member", "m1", site.now_s())
         for path in ("/account/password", "/account/passkey/options", f"/invitation/{token}"):
             assert client.post(path, data=data).status_code == 403
-        assert not any(map(site.accounts.has_password, site.accounts.everyone()))
+        assert not any(map(site.accounts.has_password, site.accounts.list_all()))
 
 
 @pytest.mark.slow

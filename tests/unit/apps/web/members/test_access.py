@@ -45,16 +45,16 @@ def test_a_members_access_is_removed(office):
     token = read_token(office.post("/office/members/m1/invitation"))
     page = submit(office, office.get("/office/members/m1"), "Remove access")
     assert "has not been invited" in words_of(page)
-    assert accounts.invited(token, 0) is None
+    assert accounts.find_invited(token, 0) is None
 
 
 def test_staff_are_invited_and_removed(office):
     accounts, page = office.app.state.site.accounts, office.get("/office/members/access")
     token = read_token(office.post("/office/auditors", data={"name": "anna"}))
-    anna = accounts.invited(token, 0)
+    anna = accounts.find_invited(token, 0)
     assert anna.role is Role.AUDITOR
     office.post("/office/members/m1/invitation")
-    before = accounts.everyone()
+    before = accounts.list_all()
     for name in ("ada moser", " ", "anna"):
         assert list_invalid_fields(submit(office, page, "Invite", {"name": name})) == ["name"]
     own = next(account for account in before if account.role is Role.OPERATOR)
@@ -63,12 +63,12 @@ def test_staff_are_invited_and_removed(office):
         == 422
     )
     office.post(f"/office/members/access/{anna.id}/remove", data={"name": "somebody else"})
-    assert accounts.everyone() == before
+    assert accounts.list_all() == before
     session = accounts.begin_session(anna, 0)
     submit(office, office.get("/office/members/access"), "Remove access")
-    assert (accounts.session(session, 0), accounts.invited(token, 0)) == (None, None)
+    assert (accounts.session(session, 0), accounts.find_invited(token, 0)) == (None, None)
     assert (
-        accounts.invited(read_token(submit(office, page, "Invite", {"name": "eva"})), 0).role
+        accounts.find_invited(read_token(submit(office, page, "Invite", {"name": "eva"})), 0).role
         is Role.OPERATOR
     )
 

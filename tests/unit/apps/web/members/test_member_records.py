@@ -73,7 +73,7 @@ def test_a_member_is_added_after_a_preview_and_erased(own, office):
     ]
     assert "Member 3 was erased" in submit(office, page, "Erase permanently", {"number": "3"}).text
     assert read_people(own)[2].is_forgotten
-    assert not any(account.member for account in office.app.state.site.accounts.everyone())
+    assert not any(account.member for account in office.app.state.site.accounts.list_all())
     assert office.get("/office/members/m3").status_code == 404
 
 

@@ -89,9 +89,9 @@ def test_the_downloaded_ledger_passes_an_audit_elsewhere(auditor, folder, tmp_pa
     answer = auditor.get("/record/ledger.zip")
     assert answer.headers["content-type"] == "application/zip"
     ZipFile(io.BytesIO(answer.content)).extractall(tmp_path)
-    found, own = (audit_ledger(place / "ledger") for place in (tmp_path, folder))
-    assert found.ok
-    assert found.record_hash == own.record_hash
+    downloaded, own = (audit_ledger(place / "ledger") for place in (tmp_path, folder))
+    assert downloaded.ok
+    assert downloaded.record_hash == own.record_hash
 
 
 def test_members_cannot_audit(ada):

@@ -1,4 +1,4 @@
-"""What the office's pages say and refuse, on a community with one invoiced month."""
+"""Guards of the office's pages, on a community with one invoiced month."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_without_the_key_pages_say_how_to_get_it(own, tmp_path):
     assert Office.open(own).entries == before
 
 
-def test_other_addresses_take_a_megabyte(office, tmp_path):
+def test_other_routes_accept_at_most_a_megabyte(office, tmp_path):
     large = tmp_path / "large.csv"
     large.write_bytes(b"x" * 2**20 * 2)
     assert send_files(office, "/office/readings", large).status_code == 422

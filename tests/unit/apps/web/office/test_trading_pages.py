@@ -62,7 +62,7 @@ def test_a_member_sees_a_day_that_the_server_has_billed(own):
     asyncio.run(watcher.bill_final_days())
     with clicking(own) as client:
         accounts = Accounts(own / FILE)
-        ada = accounts.invited(accounts.invite("ada", Role.MEMBER, "m1", 0), 0)
+        ada = accounts.find_invited(accounts.invite("ada", Role.MEMBER, "m1", 0), 0)
         client.cookies["session"] = accounts.begin_session(ada, 2**32)
         accounts.close()
         text = words_of(client.get("/me"))

@@ -10,7 +10,7 @@ from tests.unit.apps.web.conftest import PASSWORD
 
 from gridpact.apps.web.accounts import Accounts, Role
 from gridpact.apps.web.passkeys.challenges import VALID_S, Challenges
-from gridpact.apps.web.passkeys.store import Passkey, keep_passkey, passkeys_of
+from gridpact.apps.web.passkeys.store import Passkey, list_passkeys, save_passkey
 
 
 def test_a_challenge_is_for_one_account_once_and_for_minutes():
@@ -44,17 +44,17 @@ WRONG = [
 
 @pytest.mark.parametrize("sent", WRONG)
 def test_what_no_passkey_has_signed_is_refused(ada, site, sent):
-    account = next(candidate for candidate in site.accounts.everyone() if candidate.member == "m1")
-    keep_passkey(site.accounts.file, Passkey(bytes(3), account.id, b"", 0))
+    account = next(candidate for candidate in site.accounts.list_all() if candidate.member == "m1")
+    save_passkey(site.accounts.file, Passkey(bytes(3), account.id, b"", 0))
     for path in ("/sign-in/passkey", "/account/passkey"):
         assert ada.post(path, json=sent).status_code == 403
-    assert len(passkeys_of(site.accounts.file, account.id)) == 1
+    assert len(list_passkeys(site.accounts.file, account.id)) == 1
 
 
 def test_another_password_ends_passkeys(tmp_path):
     accounts = Accounts(tmp_path / "accounts.sqlite")
     account = accounts.accept(accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
-    keep_passkey(accounts.file, Passkey(b"1", account.id, b"", 0))
+    save_passkey(accounts.file, Passkey(b"1", account.id, b"", 0))
     accounts.accept(accounts.invite("ada", Role.MEMBER, "m1", 0), PASSWORD, 0)
-    assert passkeys_of(accounts.file, account.id) == []
+    assert list_passkeys(accounts.file, account.id) == []
     accounts.close()

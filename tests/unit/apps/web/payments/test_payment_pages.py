@@ -51,9 +51,11 @@ def find_letters(page):
 
 def test_open_amounts_are_searched_filtered_and_paged(office, monkeypatch):
     page = office.get(PATH)
-    assert "Members owe €1.92 and get €1.60" in words_of(page)
+    assert "Members owe €1.92 and receive €1.60" in words_of(page)
     assert "Ben &lt;b&gt;Kern" in page.text
-    assert "1 of 1 · Members owe €0.00 and get €1.60" in words_of(office.get(f"{PATH}?q=1,60+SUN"))
+    assert "1 of 1 · Members owe €0.00 and receive €1.60" in words_of(
+        office.get(f"{PATH}?q=1,60+SUN")
+    )
     assert "Sun GmbH" not in words_of(office.get(f"{PATH}?filter=overdue"))
     assert "Nothing found" in words_of(office.get(f"{PATH}?q=nobody&filter=x&page=-1"))
     monkeypatch.setattr(listing, "PAGE_ROWS", 2)
@@ -80,7 +82,7 @@ def test_a_statement_is_booked_once_after_its_preview_and_can_be_undone(office, 
     assert "3 rows are no longer in the books" in press(office, booked, "Undo").text
     assert (sum_account(june, Account.BANK), list_open(june)) == (0, [96, -160, 96])
     assert "2 payments need matching" in import_rows(office, tmp_path, *ROWS).text
-    assert "undone already" in press(office, booked, "Undo").text
+    assert "already undone" in press(office, booked, "Undo").text
     assert (sum_account(june, Account.BANK), list_open(june)) == (-1484, [0, -160, 96])
 
 
@@ -125,7 +127,7 @@ def test_unmatched_entries_are_assigned_refunded_categorized_and_undone(office, 
     reminders = office.get(REMINDERS)
     assert "May have paid" in words_of(reminders)
     assert not find_letters(reminders)
-    assert "Entry E2 was assigned" in press(office, page, "Match").text
+    assert "Entry E2 was matched" in press(office, page, "Match").text
     press(office, page, "Match")
     moved = office.post(f"{PATH}/entries/E2/assign", data={"target": "2026-0001"})
     assert OUTDATED in words_of(moved)

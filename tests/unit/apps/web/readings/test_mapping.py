@@ -101,8 +101,8 @@ def test_mistakes_are_shown_at_their_fields(office, tmp_path):
 
 
 def test_the_form_starts_from_what_is_detected_and_answered(office, tmp_path):
-    lines = [f"02.12.2026;{hour:02}:00;{hour % 5 + 1}" for hour in range(24)]
-    (tmp_path / "a.csv").write_text("\n".join(["Datum;Uhrzeit;K1", *lines]) + "\n")
+    lines = [f"02.12.2026;{hour:02}:00;{hour % 5 + 10};{hour % 3 + 20}" for hour in range(24)]
+    (tmp_path / "a.csv").write_text("\n".join([f"Datum;Uhrzeit;{ADA};{SUN}", *lines]) + "\n")
     question = send_files(office, PATH, tmp_path / "a.csv")
     assert "Which totals are right?" in question.text
     selected = [

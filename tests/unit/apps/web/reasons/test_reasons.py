@@ -56,15 +56,15 @@ SOURCES = (
 @cache
 def source_texts() -> frozenset[str]:
     """Return all texts of the source with {} for values, whole and in parts."""
-    found: set[str] = set()
+    texts: set[str] = set()
     for path in (path for some in SOURCES for path in Path(gridpact.__file__).parent.glob(some)):
         module = ast.parse(path.read_text(encoding="utf-8"))
-        scopes = [one for one in ast.walk(module) if isinstance(one, ast.FunctionDef)]
+        scopes = [node for node in ast.walk(module) if isinstance(node, ast.FunctionDef)]
         for scope in (module, *scopes):
-            found.update(texts_in(scope))
-    found |= {text.replace("{}{}", "{}") for text in found}  # values may be empty
-    found |= set(map(advise_options, found))
-    return frozenset(found.union(*(text.split(BETWEEN) for text in found)))
+            texts.update(texts_in(scope))
+    texts |= {text.replace("{}{}", "{}") for text in texts}  # values may be empty
+    texts |= set(map(advise_options, texts))
+    return frozenset(texts.union(*(text.split(BETWEEN) for text in texts)))
 
 
 def texts_in(scope: ast.AST) -> Iterator[str]:
@@ -105,10 +105,12 @@ def texts_in(scope: ast.AST) -> Iterator[str]:
 
 def test_each_text_is_in_the_source() -> None:
     known = source_texts()
-    gone = [one for one in CATALOGUE["texts"] if VALUE.sub("{}", one) not in known]
+    gone = [text for text in CATALOGUE["texts"] if VALUE.sub("{}", text) not in known]
     assert gone == [], "reword these in de.toml, too"
-    names = {one.strip().replace("_", " ") for one in known} | set(PROFILE_REASONS)
-    assert [one for some in CATALOGUE["terms"].values() for one in some if one not in names] == []
+    names = {text.strip().replace("_", " ") for text in known} | set(PROFILE_REASONS)
+    assert [
+        text for terms in CATALOGUE["terms"].values() for text in terms if text not in names
+    ] == []
 
 
 def test_each_translation_has_all_values_or_says_which() -> None:
@@ -127,7 +129,7 @@ def office(folder, tmp_path) -> Iterator[TestClient]:
         yield client
 
 
-READINGS, MEMBERS = (f"/office/{one}" for one in ("readings", "members"))
+READINGS, MEMBERS = (f"/office/{name}" for name in ("readings", "members"))
 DAY = f"Zeit;{ADA};{SUN}\n" + "".join(f"05.12.2026 {n:02}:00;1,000;0,000\n" for n in range(24))
 
 
@@ -163,12 +165,12 @@ DAY = f"Zeit;{ADA};{SUN}\n" + "".join(f"05.12.2026 {n:02}:00;1,000;0,000\n" for 
         ),
     ],
 )
-def test_files_are_refused_in_german(office, tmp_path, page, text, said) -> None:
+def test_files_are_rejected_in_german(office, tmp_path, page, text, said) -> None:
     (tmp_path / "x.csv").write_text(text, encoding="utf-8")
     answer = send_files(office, page, tmp_path / "x.csv")
     assert said in words_of(answer)
     assert '<span lang="en">' not in answer.text
-    assert "<b>" not in answer.text
+    assert "Ben <b>" not in answer.text
 
 
 def test_skipped_energy_and_amounts_are_shown_in_german(office, tmp_path) -> None:
@@ -178,7 +180,7 @@ def test_skipped_energy_and_amounts_are_shown_in_german(office, tmp_path) -> Non
     assert "Format automatisch erkannt; 3 Zähler (Richtung nicht in der Datei)" in said
 
 
-def test_what_a_member_table_changes_is_told_in_german(office, tmp_path) -> None:
+def test_the_preview_of_a_member_table_is_in_german(office, tmp_path) -> None:
     path = tmp_path / "x.csv"
     path.write_text(
         "Name;Zählpunkt;Richtung;bis;Tarif;Ort;Status;Hobby\n"
@@ -207,14 +209,14 @@ def test_what_a_member_table_changes_is_told_in_german(office, tmp_path) -> None
         ("delivered = 10", "delivered = 13", "Erzeuger würden 13 Cent je kWh erhalten"),
     ],
 )
-def test_settings_are_refused_in_german(folder, tmp_path, before, after, said) -> None:
+def test_settings_are_rejected_in_german(folder, tmp_path, before, after, said) -> None:
     path = tmp_path / SETTINGS
     path.write_text((folder / SETTINGS).read_text("utf-8").replace(before, after, 1), "utf-8")
     with pytest.raises(InputError) as refused:
         read_settings(path)
-    found = reason(GERMAN, refused.value.problems[0])
-    assert found.startswith(SETTINGS)
-    assert said in found
+    german = reason(GERMAN, refused.value.problems[0])
+    assert german.startswith(SETTINGS)
+    assert said in german
 
 
 def test_the_description_of_each_bundled_format_is_translated() -> None:

@@ -50,7 +50,7 @@ class StreetTree(NamedTuple):
     """The streets of a grid."""
 
     segments: list[Segment]
-    """In depth-first order, so that parents come first and neighbours follow each other."""
+    """The segments in depth-first order, so that parents come first and neighbours are adjacent."""
     ties: list[tuple[Stop, Stop, int]]
     """The from-end, to-end and index of each branch that closes a mesh."""
     transformers: list[int]

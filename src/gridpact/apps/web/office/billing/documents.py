@@ -19,7 +19,7 @@ from gridpact.apps.web.office.billing.amounts import (
     sum_documents,
 )
 from gridpact.apps.web.office.billing.mail import describe_delivery
-from gridpact.apps.web.office.billing.periods import PATH, Period, State, periods_of
+from gridpact.apps.web.office.billing.periods import PATH, Period, State, iterate_periods
 from gridpact.apps.web.office.table_page import select_page
 from gridpact.apps.web.rendering import download, redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -38,7 +38,7 @@ def show_period(request: WebRequest, name: FromPath[str]) -> Response[str]:
     """List a period's documents and their delivery."""
     context = get_context(request)
     snapshot = context.community.read()
-    periods = {period.name: period for period in periods_of(snapshot, context.today)}
+    periods = {period.name: period for period in iterate_periods(snapshot, context.today)}
     if name not in periods or not periods[name].bills:
         return redirect(request, PATH)
     period, documents = periods[name], periods[name].documents

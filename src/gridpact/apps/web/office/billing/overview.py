@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from litestar import Response, get
 
 from gridpact.apps.web.office.billing.amounts import Totals, sum_documents
-from gridpact.apps.web.office.billing.periods import Period, State, list_open_days, periods_of
+from gridpact.apps.web.office.billing.periods import Period, State, iterate_periods, list_open_days
 from gridpact.apps.web.office.billing.tasks import list_tasks
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -35,7 +35,7 @@ def list_periods(request: WebRequest) -> Response[str]:
     snapshot = context.community.read()
     rows = [
         _Row(period, sum_documents(period.documents), _list_obstacles(snapshot, period))
-        for period in _merge_waiting(periods_of(snapshot, context.today))
+        for period in _merge_waiting(iterate_periods(snapshot, context.today))
     ]
     issued = [row for row in rows if row.period.documents]
     return render(

@@ -66,7 +66,7 @@ class Period(NamedTuple):
         return [document for bill in self.bills for document in bill.documents]
 
 
-def periods_of(snapshot: Snapshot, today: date) -> Iterator[Period]:
+def iterate_periods(snapshot: Snapshot, today: date) -> Iterator[Period]:
     """Return the periods from the first one with readings to today's, the latest first."""
     office, settings = snapshot.office, snapshot.office.settings
     plans = snapshot.plans

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.apps.web.office.billing.periods import PATH, Period, State, periods_of
+from gridpact.apps.web.office.billing.periods import PATH, Period, State, iterate_periods
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.periods.mail import by_hand, letters_of
 from gridpact.core.text.translation import Message
@@ -21,7 +21,7 @@ RECENT = 3
 
 def list_tasks(snapshot: Snapshot, now: datetime) -> list[Task]:
     """List the periods to bill, the oldest first, and the documents to deliver."""
-    periods = list(periods_of(snapshot, now.date())) if snapshot.members else []
+    periods = list(iterate_periods(snapshot, now.date())) if snapshot.members else []
     tasks = [task for period in reversed(periods) if (task := _find_step(period))]
     if not any(period.state is State.INTERRUPTED for period in periods):
         for period in [period for period in periods if period.documents][:RECENT]:

@@ -88,7 +88,7 @@ def remove_account(request: WebRequest, account_id: FromPath[int]) -> Response[A
     """Delete an account and end its sessions."""
     context = get_context(request)
     accounts = context.site.accounts
-    account = next((item for item in accounts.everyone() if item.id == account_id), None)
+    account = next((item for item in accounts.list_all() if item.id == account_id), None)
     # SQLite reuses ids, so a page that was left open could name another person's account.
     if account is None or account.name != get_form(request).values.get("name"):
         return redirect(request, ACCESS, Message("This account no longer exists."))
@@ -108,7 +108,7 @@ def _render_access(request: WebRequest, form: Form) -> Response[str]:
         "office/members/access.html",
         status=200 if form.is_valid else 422,
         form=form,
-        accounts=[account for account in accounts.everyone() if account.role is not Role.MEMBER],
+        accounts=[account for account in accounts.list_all() if account.role is not Role.MEMBER],
         activated=accounts.list_activated(),
         can_mail=can_mail(context),
     )

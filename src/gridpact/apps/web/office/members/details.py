@@ -72,7 +72,7 @@ def show_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]:
             if row.day.year == year or row.open_cents
         ],
         application=find_approved(office.folder, member_id),
-        accounts=[account for account in accounts.everyone() if account.member == member_id],
+        accounts=[account for account in accounts.list_all() if account.member == member_id],
         activated=accounts.list_activated(),
         can_mail=can_mail(context, member.party),
         limits=describe(fill_instructions(office, person).values) if has_agents(office) else None,

@@ -22,7 +22,7 @@ from gridpact.community.readings.completeness import assess_days
 from gridpact.core.text.translation import Message
 
 Status = Literal["overdue", "missing", "pending", "upcoming", "active", "former"]
-"""In the order in which they are listed."""
+"""Member statuses, in the order of the list."""
 _CHIPS: dict[Status, tuple[Message, str]] = {
     "overdue": (Message("Overdue"), "bad"),
     "missing": (Message("Readings missing"), "wait"),

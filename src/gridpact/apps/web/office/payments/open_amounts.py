@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 PATH = "/office/payments"
 SEND_REMINDER = Message("Send reminder")
 State = Literal["overdue", "overpaid", "cancelled", "to_pay", "open", "at_bank"]
-"""In the order in which they are listed."""
+"""States of an open amount, in the order of the list."""
 _CHIPS: dict[State, tuple[Message, str]] = {
     "overdue": (Message("Overdue"), "bad"),
     "overpaid": (Message("Overpaid"), "wait"),

@@ -26,7 +26,7 @@ _SIGNS = {"income": 1, "cost": -1}
 
 
 class CategoryFields(NamedTuple):
-    """What the fields of a category offer."""
+    """The options of the category fields."""
 
     names: list[str]
     """The categories in use."""

@@ -1,4 +1,4 @@
-"""The check that a confirmation applies to what its preview has shown."""
+"""The check that nothing has changed between a preview and its confirmation."""
 
 from __future__ import annotations
 

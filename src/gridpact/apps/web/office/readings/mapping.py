@@ -1,4 +1,4 @@
-"""The page on which the office says what the columns of a meter file mean."""
+"""The page that maps the columns of a meter file to times and meters."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 SAMPLE_ROWS = 6
 OPTIONS_MAX = 20_000
-"""With more options in all lists of meters together, the page has text fields instead."""
+"""Maximum number of options in all meter lists together; above it, the page has text fields."""
 _MAPPINGS = ".mappings.json"
 """Stored beside an upload, whose own files never have a name that starts with a dot."""
 

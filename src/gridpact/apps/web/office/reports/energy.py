@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from gridpact.core.text.translation import Translator
 
 NAMED_MONTHS_MAX = 6
-"""With more months, a phone has room only for their initials."""
+"""Maximum number of month names that fit on a phone; more months get initials."""
 
 
 def name_months(months: Sequence[date], translator: Translator) -> list[tuple[float, str]]:

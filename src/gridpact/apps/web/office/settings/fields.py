@@ -15,7 +15,7 @@ from gridpact.core.text.translation import Message, Translator
 from gridpact.energy.tables.calendar import FIRST_DATE
 
 ENTRY = "NAME"
-"""In a key, this stands for the name of a fee, a tariff or a price by time of day."""
+"""Placeholder in a key for the name of a fee, a tariff or a price by time of day."""
 SINCE = "since"
 """Name of the field with the first day of changed values."""
 
@@ -28,7 +28,7 @@ class Dating(Enum):
     STARTS = auto()
     """It has no value before its first day."""
     REQUIRED = auto()
-    """As STARTS, but it cannot be written without a day."""
+    """The value applies from its first day, as with STARTS, and that day is required."""
     SINGLE = auto()
     """It has exactly one day."""
 

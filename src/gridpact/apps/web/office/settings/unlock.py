@@ -11,7 +11,7 @@ from litestar.concurrency import sync_to_thread
 from gridpact.apps.web.auth import HASHING
 from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.forms import Form, get_form
-from gridpact.apps.web.rate_limit import TooManyTriesError
+from gridpact.apps.web.rate_limit import RateLimitError
 from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.community.office import KEY
@@ -38,9 +38,9 @@ async def unlock_server(request: WebRequest) -> Response[Any]:
     context, form = get_context(request), get_form(request)
     site, passphrase = context.site, form.values.get("passphrase", "")
     try:
-        site.tries.begin(_ATTEMPTS, "", site.now_s())
+        site.password_limiter.begin(_ATTEMPTS, "", site.now_s())
         await get_running_loop().run_in_executor(HASHING, _unlock, context.community, passphrase)
-    except TooManyTriesError as error:
+    except RateLimitError as error:
         message = Message(
             "Too many attempts. Try again in {count} minute.",
             "Too many attempts. Try again in {count} minutes.",
@@ -50,7 +50,7 @@ async def unlock_server(request: WebRequest) -> Response[Any]:
     except InputError:
         form.reject("passphrase", Message("This passphrase does not open the office's key."))
     else:
-        site.tries.succeed(_ATTEMPTS, "")
+        site.password_limiter.succeed(_ATTEMPTS, "")
         return redirect(request, "/office", Message("The server is unlocked."))
     return await sync_to_thread(_render, request, form)
 
