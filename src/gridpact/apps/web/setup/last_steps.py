@@ -17,8 +17,9 @@ from gridpact.core.text.translation import Message
 RECOVERY, MEMBERS = "/setup/recovery-code", "/setup/members"
 
 
-@get(["/", "/community", "/review"], sync_to_thread=True)
-def resume(request: WebRequest) -> Response[Any]:
+# Litestar would wrap a threaded handler once for each of its paths.
+@get(["/", "/community", "/review"])
+async def resume(request: WebRequest) -> Response[Any]:
     """Lead from the wizard's link to the step that is open, if any."""
     return redirect(request, get_context(request).site.setup.next_path or "/office")
 

@@ -1,0 +1,405 @@
+"""Every route for every role: who may use it, and that no request ends in a server error.
+
+`routes.txt` lists the routes. Valid paths and the fields of forms come from following the links.
+"""
+
+from __future__ import annotations
+
+import re
+import shutil
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+from random import Random
+from typing import NamedTuple
+from urllib.parse import parse_qsl, quote, urlencode, urljoin, urlsplit
+
+import pytest
+from litestar.testing import TestClient
+from lxml import html
+from structlog.testing import capture_logs
+from tests.support import sepa_office, trading_invoices
+from tests.support.community_folder import KEY, day_file, statement, unlock
+from tests.support.waiting import HANG_S
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.data.history.cache import FILE as HISTORY
+from gridpact.apps.web.duties import add_duties
+from gridpact.apps.web.setup.app import SetupApp
+from gridpact.apps.web.setup.wizard import Wizard
+from gridpact.apps.web.site import Part
+from gridpact.apps.web.sites import open_site
+from gridpact.community.membership.applications import set_accepting, store_application
+from gridpact.community.office import LEDGER
+from gridpact.community.payments.bookings import book
+from gridpact.community.periods import mail
+
+HOSTS = ["testserver.local"]
+NOW = datetime(2026, 8, 20, 10, tzinfo=UTC)
+ACCOUNTS = {
+    "owner": (Role.MEMBER, "m1"),
+    "neighbour": (Role.MEMBER, "m2"),
+    "auditor": (Role.AUDITOR, ""),
+    "office": (Role.OPERATOR, ""),
+}
+GROUPS = {
+    "everyone": ("visitor", "token", "link", *ACCOUNTS),
+    "signed-in": tuple(ACCOUNTS),
+    "members": ("owner", "neighbour"),
+}
+MARKUP = "<x-markup>"
+# No value is an absolute path, because the form for backups would create that folder.
+BAD_VALUES = (
+    *("", " ", "0", "-1", "9" * 12, "9" * 30, "1e400", "NaN", "²", "x" * 5000, "m99", MARKUP),
+    *("0000", "0001", "9999", "0001-01", "9999-12", "9999-Q4", "2026-13", "2026-9999"),
+    *("0000-01-01", "0001-01-01", "9999-12-31", "2026-02-30", "9999-12.csv", "0001.csv"),
+    *("a\0b", "a\r\nb", "../x", "..\\x", "http://[", "'\"%{x}", "\N{SUN WITH FACE}ü"),
+)
+FILE_FIELDS = ("files", "logo", "archive")
+JSON = {"content-type": "application/json"}
+DEEP_JSON = b'{"keys":' + b"[" * 100_000
+
+
+class Route(NamedTuple):
+    method: str
+    pattern: str
+    """The path, with `*` for each parameter."""
+
+
+class Request(NamedTuple):
+    path: str
+    query: dict[str, str]
+    fields: dict[str, str]
+
+
+def read_table(kind):
+    """Return the users who may use each route of a kind of folder."""
+    table = {}
+    for line in Path(__file__).with_name("routes.txt").read_text("utf-8").splitlines():
+        if line and not line.startswith("#"):
+            methods, pattern, kinds, *names = line.split()
+            users = [user for name in names for user in GROUPS.get(name, [name])]
+            table |= {Route(one, pattern): users for one in methods.split(",") if kind in kinds}
+    return table
+
+
+class Server:
+    """A served folder, its users, and the requests that its pages offer."""
+
+    def __init__(self, kind, folder, client, app, credentials):
+        self.folder, self.client, self.app, self.table = folder, client, app, read_table(kind)
+        self.site, self.credentials = app.state.get("site"), credentials
+        self.offered: dict[Route, Request] = {}
+        self.failures: list[str] = []
+
+    def list_users(self, route):
+        return [user for user in self.table[route] if user in self.credentials]
+
+    def send(self, user, method, url, headers=None, **body):
+        """Send a request, wait for its job, and record server errors and unescaped markup."""
+        self.client.cookies.clear()
+        headers = self.credentials[user] | (headers or {})
+        with capture_logs() as logs:
+            response = self.client.request(
+                method, url, headers=headers, follow_redirects=False, **body
+            )
+        label = f"{user} {method} {url:.200} {body!r:.600}"
+        if response.status_code == 500:
+            self.failures.append(f"{label}: {repr(logs)[-700:]}")
+        if "html" in response.headers.get("content-type", "") and MARKUP in response.text:
+            self.failures.append(f"{label}: markup is not escaped")
+        if self.site is not None and method == "POST":
+            self.site.folder.audits.wait(HANG_S)
+            community = self.site.folder.community
+            if job := community and community.jobs.running:
+                assert job.ended.wait(HANG_S)
+            if user in self.table.get(Route(method, url.partition("?")[0]), ()) and (
+                "sign-out" in url or "/token" in url
+            ):
+                self.credentials = sign_in_everyone(self.site)
+        return response
+
+    def find_route(self, method, path):
+        matches = (
+            route
+            for route in self.table
+            if route.method == method and re.fullmatch(route.pattern.replace("*", "[^/]+"), path)
+        )
+        return min(matches, key=lambda route: route.pattern.count("*"), default=None)
+
+    def crawl(self, user, *urls):
+        """Open one page of each route that the links reach, and note its forms."""
+        pending, opened = list(urls), set()
+        for url in pending:
+            route = self._note("GET", url, {})
+            if route in opened or user not in self.table[route] or "/language/" in url:
+                continue
+            opened.add(route)
+            if re.search(r"\.(pdf|png|zip|xlsx)$", urlsplit(url).path):
+                continue
+            response = self.send(user, "GET", url)
+            if response.status_code == 404:
+                self.failures.append(f"{user}: the link to {url} is dead")
+            if response.has_redirect_location:
+                pending.append(response.headers["location"])
+            elif "html" in response.headers["content-type"]:
+                page = html.fromstring(response.text)
+                pending += [urljoin(url, link) for link in page.xpath("//a/@href[not(contains(.,':'))]")]
+                for form in page.forms:
+                    names = form.xpath(".//*[@name][not(@type='file')]/@name")
+                    fields = dict.fromkeys(names, "") | dict(form.form_values())
+                    for action in (form.action, *form.xpath(".//@formaction")):
+                        self._note(form.method, urljoin(url, action), fields)
+
+    def _note(self, method, url, fields):
+        parts = urlsplit(url)
+        route = self.find_route(method, parts.path)
+        assert route, f"A page offers {method} {url}, which is no route."
+        known = self.offered.setdefault(route, Request(parts.path, {}, {}))
+        known.query.update(dict(parse_qsl(parts.query)) | known.query)
+        values = known.query if method == "GET" else known.fields
+        values.update(fields | values)
+        return route
+
+    def get_example(self, route):
+        """Return a request that a page offers, or else one with made-up parameters."""
+        return self.offered.get(route) or Request(route.pattern.replace("*", "1"), {}, {})
+
+    def read_files(self):
+        # Readers write to the history, which is a cache, and to SQLite's shared memory.
+        paths = (path for path in self.folder.rglob("*") if path.is_file())
+        return {
+            path: path.read_bytes()
+            for path in paths
+            if not path.name.startswith(HISTORY) and not path.name.endswith("-shm")
+        }
+
+
+def sign_in_everyone(site):
+    """Return the headers with which each user sends requests."""
+    accounts, credentials = site.accounts, {"visitor": {}}
+    for user, (role, member) in ACCOUNTS.items():
+        account = accounts.guest(f"{user} {MARKUP}", role, member)
+        session = accounts.begin_session(account, site.now_s())
+        credentials[user] = {"cookie": f"session={session}"}
+        if user == "owner":
+            token = accounts.create_token(account, site.now_s())
+            credentials["token"] = {"authorization": f"Bearer {token}", "cookie": f"session={token}"}
+    return credentials
+
+
+@contextmanager
+def serve_site(kind, folder):
+    site = add_duties(open_site(folder, None if kind == "V" else unlock(folder / KEY)))
+    # Without background work, only requests change the folder.
+    node = site.folder.node
+    parts = [Part(part.handlers) for part in site.parts] + [Part([], node and node.running)]
+    site = replace(site, parts=parts, now_s=lambda: int(NOW.timestamp()))
+    app = make_app(site, HOSTS)
+    with closing(site.accounts), TestClient(app) as client:
+        server = Server(kind, folder, client, app, sign_in_everyone(site))
+        server.crawl("owner", "/me", "/", "/api")
+        server.crawl("visitor", "/sign-in")
+        server.crawl("auditor", "/record")
+        if kind != "V":
+            server.crawl("office", "/office/members/m1", "/office", *upload_files(server))
+        yield server
+
+
+def upload_files(server):
+    """Return the addresses of the previews of each kind of upload."""
+    parent = server.folder.parent
+    (parent / "members.csv").write_text(sepa_office.TABLE, "utf-8")
+    files = {
+        "/office/members": parent / "members.csv",
+        "/office/readings": day_file(parent, NOW.date().replace(month=7, day=1), sun=3, ben=True),
+        "/office/payments/statements": statement(parent, ("Grant", "7,00")),
+    }
+    responses = (
+        server.send("office", "POST", url, files={"files": (path.name, path.read_bytes())})
+        for url, path in files.items()
+    )
+    previews = [response.headers["location"] for response in responses]
+    return [*previews, f"{previews[1]}/mapping"]
+
+
+@contextmanager
+def serve_wizard(parent):
+    wizard = Wizard(parent / "new", b"a passphrase")
+    wizard.folder.mkdir()
+    # The folder is not empty, so the wizard never ends.
+    (wizard.folder / "notes.txt").touch()
+    app = SetupApp(wizard, HOSTS, pytest.fail)
+    credentials = {"visitor": {"cookie": "setup=x"}, "link": {"cookie": f"setup={wizard.secret}"}}
+    with TestClient(app) as client:
+        server = Server("W", parent, client, app._current, credentials)
+        wizard.values |= {"name": MARKUP, "password": "x" * 10, "password_again": "x" * 10}
+        server.crawl("link", "/setup/review")
+        yield server
+
+
+@pytest.fixture(scope="module")
+def sharing_folder(tmp_path_factory):
+    table = sepa_office.TABLE.replace("Ben Kern", MARKUP).replace("M-3;11.01.2026", ";")
+    office = sepa_office.build_office(tmp_path_factory.mktemp("sharing"), table)
+    sepa_office.close_month(office, 6)
+    sepa_office.Run(office, 7, 10)
+    bank = statement(office.folder.parent, (MARKUP, "5,00"))
+    bank.write_text(bank.read_text("utf-8").replace("10.12.", "10.07."), "utf-8")
+    book(office, [bank], unlock(office.folder / KEY), NOW.date())
+    set_accepting(office.folder, is_on=True)
+    applicant = {"name": MARKUP, "email": "eva@example.org", "point-0": "AT9"}
+    store_application(office.folder, applicant | {"direction-0": "consumption"}, "", NOW)
+    return office.folder
+
+
+@pytest.fixture(scope="module")
+def trading_folder(tmp_path_factory):
+    return trading_invoices.start(tmp_path_factory.mktemp("trading"))
+
+
+@pytest.fixture(scope="module")
+def invoiced_folder(tmp_path_factory):
+    return trading_invoices.invoice_november(tmp_path_factory.mktemp("invoiced"))
+
+
+@contextmanager
+def serve(kind, request, parent, trading="trading_folder"):
+    """Serve a copy of a kind of folder."""
+
+    def refuse(*_, **__):
+        raise ConnectionRefusedError
+
+    if kind != "W":
+        source = request.getfixturevalue("sharing_folder" if kind == "S" else trading)
+        part = LEDGER if kind == "V" else ""
+        shutil.copytree(source / part, parent / "c" / part)
+    with (
+        pytest.MonkeyPatch.context() as patch,
+        serve_wizard(parent) if kind == "W" else serve_site(kind, parent / "c") as server,
+    ):
+        # The forms may store any text as the mail server.
+        patch.setattr(mail, "SMTP", refuse)
+        patch.setattr(mail, "SMTP_SSL", refuse)
+        yield server
+
+
+@pytest.fixture(scope="module", params="STVW")
+def server(request, tmp_path_factory):
+    with serve(request.param, request, tmp_path_factory.mktemp("access")) as served:
+        yield served
+
+
+def is_denied(response):
+    location = response.headers.get("location", "")
+    return response.status_code in {401, 403} or location.startswith("/sign-in?back=")
+
+
+def send_bad_request(server, route, rng):
+    """Send the example of a route with one bad value, or with that value in all fields."""
+    example, value = server.get_example(route), rng.choice(BAD_VALUES)
+    segments, query, fields = example.path.split("/"), dict(example.query), dict(example.fields)
+    stars = [index for index, part in enumerate(route.pattern.split("/")) if part == "*"]
+    places = [(segments, index) for index in stars]
+    places += [(values, name) for values in (query, fields) for name in values]
+    if not places:
+        return
+    values, name = rng.choice(places)
+    if values is segments:
+        segments[name] = quote(value, safe="")
+    elif (chance := rng.random()) < 0.1:
+        del values[name]
+    else:
+        values.update(dict.fromkeys(values if chance < 0.3 else [name], value))
+    user, url = rng.choice(server.list_users(route)), f"{'/'.join(segments)}?{urlencode(query)}"
+    headers = {"accept-language": rng.choice(["de", "en"])}
+    server.send(user, route.method, url, headers, data=fields or None)
+
+
+def check_denied_requests(server):
+    before, admitted = server.read_files(), []
+    for route, users in server.table.items():
+        path, query, fields = server.get_example(route)
+        for user in server.credentials.keys() - users:
+            response = server.send(user, route.method, path, params=query, data=fields or None)
+            # A member does not learn whether another member's document exists.
+            is_hidden = (user, response.status_code) == ("neighbour", 404) and "owner" in users
+            if not is_denied(response) and not is_hidden:
+                admitted.append((user, route, response.status_code))
+    assert not admitted
+    assert server.read_files() == before
+
+
+def check_permitted_requests(server):
+    """Send each route an empty request as each of its users, and then malformed ones."""
+    rng = Random(0)
+    for route in sorted(server.table):  # GET first, because POST may remove what a path names
+        (path, _, fields), users = server.get_example(route), server.list_users(route)
+        for user in users:
+            response = server.send(user, route.method, path)
+            assert not is_denied(response), (user, route)
+            if "owner" in users and "neighbour" not in users:
+                assert response.status_code == 200
+        send_bad_request(server, route, rng)
+        if route.method == "POST":
+            # Files take the place of text, and text takes the place of files.
+            server.send(users[0], "POST", path, files=dict.fromkeys([*fields, "files"], b"\xff"))
+            server.send(users[0], "POST", path, data=dict.fromkeys(FILE_FIELDS, "x"))
+            if not path.startswith("/office"):
+                server.send(users[0], "POST", path, JSON, content=DEEP_JSON)
+    assert not server.failures, "\n".join(server.failures)
+
+
+def test_the_table_lists_every_route(server):
+    routes = {
+        Route(method, re.sub(r"{\w+}", "*", route.path_format))
+        for route in server.app.routes
+        for method in route.methods - {"OPTIONS"}
+        # Litestar always adds routes for the API's public description.
+        if not route.path.startswith("/unused")
+    }
+    assert routes == set(server.table)
+
+
+def test_links_lead_to_pages_that_escape_names(server):
+    assert not server.failures, "\n".join(server.failures)
+
+
+def test_denied_requests_change_nothing(server):
+    check_denied_requests(server)
+
+
+def test_a_real_community_has_no_guests(server):
+    for url in ("/demo/office", "/demo/auditor", "/homes/m1"):
+        assert server.send("visitor", "POST", url).status_code == 404
+    for url in ("/demo", "/api/homes/m1/meter"):
+        assert server.send("visitor", "GET", url).status_code == 404
+
+
+def test_permitted_requests_cause_no_server_error(server):
+    # A market has almost the same routes, and is left to the slow test.
+    if server.site is None or not server.site.folder.has_market:
+        check_permitted_requests(server)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", "TV")
+def test_requests_to_an_invoiced_market_cause_no_server_error(kind, request, tmp_path):
+    with serve(kind, request, tmp_path, "invoiced_folder") as server:
+        check_denied_requests(server)
+        check_permitted_requests(server)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", "STVW")
+def test_many_malformed_requests_cause_no_server_error(kind, request, tmp_path):
+    rng = Random(1)
+    with serve(kind, request, tmp_path, "invoiced_folder") as server:
+        # The pages come last, and so must also show whatever the forms have accepted.
+        for route in sorted(server.table, reverse=True):
+            example = server.get_example(route)
+            for _ in range(4 + len(example.query) + len(example.fields)):
+                send_bad_request(server, route, rng)
+        assert not server.failures, "\n".join(server.failures)
