@@ -23,6 +23,6 @@ def own_path(address: str) -> str:
     >>> own_path("/me?day=2026-11-03"), own_path("//example.org/"), own_path("https://example.org")
     ('/me?day=2026-11-03', '/', '/')
     """
-    parts = urlsplit(address)
-    is_own = address.startswith("/") and not parts.netloc and "\\" not in unquote(address)
-    return quote(address, safe="/?=&%-._~") if is_own and not address.startswith("//") else "/"
+    # Browsers read `//` and `/\` as the start of another host. Quoting disarms tabs and newlines.
+    is_own = address[:1] == "/" and address[:2] != "//" and "\\" not in unquote(address)
+    return quote(address, safe="/?=&%-._~") if is_own else "/"

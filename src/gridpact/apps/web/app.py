@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
-from urllib.parse import urlsplit
 
 from litestar import Litestar, Request, Router
 from litestar.datastructures import MutableScopeHeaders, State
@@ -111,7 +111,9 @@ def reject_foreign(request: Request[Any, Any, Any]) -> None:
     Raises:
         PermissionDeniedException: the Origin is another site, or the Host is not allowed.
     """
-    host = urlsplit(f"//{request.headers.get('host', '')}").hostname
+    host = re.sub(r":[0-9]*$", "", request.headers.get("host", "")).lower()
+    if host.startswith("[") and host.endswith("]"):  # an IPv6 address
+        host = host[1:-1]
     if host not in request.app.state.hosts:
         raise PermissionDeniedException("this server has another name; --url sets it")
     origin = request.headers.get("origin")

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from traceback import format_exception
 from typing import Any
-from urllib.parse import urlencode, urlsplit
+from urllib.parse import urlencode
 
 import structlog
 from litestar import MediaType, Response
@@ -20,6 +21,7 @@ from gridpact.core.text.translation import Message
 
 API = "/api/"
 STARTING = 503
+_ORIGIN = re.compile(r"^https?://[^/]*")
 _FAILED = Message("That did not work")
 _EXPLANATIONS = {
     403: Message("Your account cannot open this page."),
@@ -38,7 +40,7 @@ def render_error(
     title: Message = _FAILED,
 ) -> Response[str]:
     """Render an error page, with a link to the page from which the request came."""
-    referrer = urlsplit(request.headers.get("referer", ""))._replace(scheme="", netloc="")
+    referrer = _ORIGIN.sub("", request.headers.get("referer", ""))
     is_starting = status == STARTING
     return render(
         request,
@@ -48,7 +50,7 @@ def render_error(
         text=text,
         tone="wait" if is_starting else "bad",
         problems=problems or [],
-        back="" if is_starting else own_path(referrer.geturl()),
+        back="" if is_starting else own_path(referrer),
     )
 
 
@@ -89,7 +91,7 @@ def explain_input_error(request: WebRequest, error: InputError) -> Response[Any]
     """
     if request.url.path.startswith(API):
         return Response(input_problems(error), status_code=422)
-    _log.error("cannot read the data of a page", path=request.url.path, reason=str(error))
+    _log.error("cannot read the data of a page", path=_describe_path(request), reason=str(error))
     text = Message("The community's files could not be read. Please tell the office.")
     return render_error(request, text, 500)
 
@@ -97,6 +99,13 @@ def explain_input_error(request: WebRequest, error: InputError) -> Response[Any]
 def explain_bug(request: WebRequest, error: Exception) -> Response[Any]:
     """Log an unexpected exception and respond with status 500, without details."""
     # The logger's own tracebacks show local variables, which may hold passwords.
-    _log.error("request failed", path=request.url.path, exception="".join(format_exception(error)))
+    _log.error(
+        "request failed", path=_describe_path(request), exception="".join(format_exception(error))
+    )
     text = "The server could not complete this request. Its log has the details."
     return Response(text, status_code=500, media_type=MediaType.TEXT)
+
+
+def _describe_path(request: WebRequest) -> str:
+    """Return the path for the log, without the token of an invitation or a password reset."""
+    return re.sub("^/invitation/.*", "/invitation/TOKEN", request.scope["path"], flags=re.DOTALL)

@@ -20,7 +20,7 @@ from litestar.testing import TestClient
 from lxml import html
 from structlog.testing import capture_logs
 from tests.support import sepa_office, trading_invoices
-from tests.support.community_folder import KEY, day_file, statement, unlock
+from tests.support.community_folder import KEY, day_file, unlock
 from tests.support.waiting import HANG_S
 
 from gridpact.apps.web.accounts import Role
@@ -146,7 +146,9 @@ class Server:
                 pending.append(response.headers["location"])
             elif "html" in response.headers["content-type"]:
                 page = html.fromstring(response.text)
-                pending += [urljoin(url, link) for link in page.xpath("//a/@href[not(contains(.,':'))]")]
+                pending += [
+                    urljoin(url, link) for link in page.xpath("//a/@href[not(contains(.,':'))]")
+                ]
                 for form in page.forms:
                     names = form.xpath(".//*[@name][not(@type='file')]/@name")
                     fields = dict.fromkeys(names, "") | dict(form.form_values())
@@ -165,7 +167,8 @@ class Server:
 
     def get_example(self, route):
         """Return a request that a page offers, or else one with made-up parameters."""
-        return self.offered.get(route) or Request(route.pattern.replace("*", "1"), {}, {})
+        path = route.pattern.replace("/members/*", "/members/m1").replace("*", "1")
+        return self.offered.get(route) or Request(path, {}, {})
 
     def read_files(self):
         # Readers write to the history, which is a cache, and to SQLite's shared memory.
@@ -186,7 +189,10 @@ def sign_in_everyone(site):
         credentials[user] = {"cookie": f"session={session}"}
         if user == "owner":
             token = accounts.create_token(account, site.now_s())
-            credentials["token"] = {"authorization": f"Bearer {token}", "cookie": f"session={token}"}
+            credentials["token"] = {
+                "authorization": f"Bearer {token}",
+                "cookie": f"session={token}",
+            }
     return credentials
 
 
@@ -199,13 +205,23 @@ def serve_site(kind, folder):
     site = replace(site, parts=parts, now_s=lambda: int(NOW.timestamp()))
     app = make_app(site, HOSTS)
     with closing(site.accounts), TestClient(app) as client:
-        server = Server(kind, folder, client, app, sign_in_everyone(site))
-        server.crawl("owner", "/me", "/", "/api")
-        server.crawl("visitor", "/sign-in")
-        server.crawl("auditor", "/record")
-        if kind != "V":
-            server.crawl("office", "/office/members/m1", "/office", *upload_files(server))
-        yield server
+        yield Server(kind, folder, client, app, sign_in_everyone(site))
+
+
+def crawl_site(server):
+    server.crawl("owner", "/me", "/", "/api")
+    server.crawl("visitor", "/sign-in")
+    server.crawl("auditor", "/record")
+    if server.site.folder.community is not None:
+        server.crawl("office", "/office/members/m1", "/office", *upload_files(server))
+    assert not server.failures, "\n".join(server.failures)
+
+
+def write_statement(parent, amount):
+    path = parent / "bank.csv"
+    rows = [f"10.07.2026;{text};{amount};EUR" for text in (MARKUP, "2026-0003")]
+    path.write_text("\n".join(["Buchungsdatum;Text;Betrag;Währung", *rows]), "utf-8")
+    return path
 
 
 def upload_files(server):
@@ -215,7 +231,7 @@ def upload_files(server):
     files = {
         "/office/members": parent / "members.csv",
         "/office/readings": day_file(parent, NOW.date().replace(month=7, day=1), sun=3, ben=True),
-        "/office/payments/statements": statement(parent, ("Grant", "7,00")),
+        "/office/payments/statements": write_statement(parent, "0,20"),
     }
     responses = (
         server.send("office", "POST", url, files={"files": (path.name, path.read_bytes())})
@@ -246,9 +262,12 @@ def sharing_folder(tmp_path_factory):
     office = sepa_office.build_office(tmp_path_factory.mktemp("sharing"), table)
     sepa_office.close_month(office, 6)
     sepa_office.Run(office, 7, 10)
-    bank = statement(office.folder.parent, (MARKUP, "5,00"))
-    bank.write_text(bank.read_text("utf-8").replace("10.12.", "10.07."), "utf-8")
-    book(office, [bank], unlock(office.folder / KEY), NOW.date())
+    book(
+        office,
+        [write_statement(office.folder.parent, "0,10")],
+        unlock(office.folder / KEY),
+        NOW.date(),
+    )
     set_accepting(office.folder, is_on=True)
     applicant = {"name": MARKUP, "email": "eva@example.org", "point-0": "AT9"}
     store_application(office.folder, applicant | {"direction-0": "consumption"}, "", NOW)
@@ -266,13 +285,14 @@ def invoiced_folder(tmp_path_factory):
 
 
 @contextmanager
-def serve(kind, request, parent, trading="trading_folder"):
-    """Serve a copy of a kind of folder."""
+def serve(kind, request, parent, *, is_thorough=False):
+    """Serve a copy of a kind of folder. Only in slow tests is a market invoiced and crawled."""
 
     def refuse(*_, **__):
         raise ConnectionRefusedError
 
     if kind != "W":
+        trading = "invoiced_folder" if is_thorough else "trading_folder"
         source = request.getfixturevalue("sharing_folder" if kind == "S" else trading)
         part = LEDGER if kind == "V" else ""
         shutil.copytree(source / part, parent / "c" / part)
@@ -283,6 +303,8 @@ def serve(kind, request, parent, trading="trading_folder"):
         # The forms may store any text as the mail server.
         patch.setattr(mail, "SMTP", refuse)
         patch.setattr(mail, "SMTP_SSL", refuse)
+        if kind == "S" or (is_thorough and kind != "W"):
+            crawl_site(server)
         yield server
 
 
@@ -332,7 +354,7 @@ def check_denied_requests(server):
     assert server.read_files() == before
 
 
-def check_permitted_requests(server):
+def check_permitted_requests(server, *, is_thorough):
     """Send each route an empty request as each of its users, and then malformed ones."""
     rng = Random(0)
     for route in sorted(server.table):  # GET first, because POST may remove what a path names
@@ -343,12 +365,12 @@ def check_permitted_requests(server):
             if "owner" in users and "neighbour" not in users:
                 assert response.status_code == 200
         send_bad_request(server, route, rng)
-        if route.method == "POST":
+        if route.method == "POST" and (is_thorough or not fields):
             # Files take the place of text, and text takes the place of files.
             server.send(users[0], "POST", path, files=dict.fromkeys([*fields, "files"], b"\xff"))
             server.send(users[0], "POST", path, data=dict.fromkeys(FILE_FIELDS, "x"))
-            if not path.startswith("/office"):
-                server.send(users[0], "POST", path, JSON, content=DEEP_JSON)
+        if route.method == "POST" and not path.startswith("/office"):
+            server.send(users[0], "POST", path, JSON, content=DEEP_JSON)
     assert not server.failures, "\n".join(server.failures)
 
 
@@ -363,10 +385,6 @@ def test_the_table_lists_every_route(server):
     assert routes == set(server.table)
 
 
-def test_links_lead_to_pages_that_escape_names(server):
-    assert not server.failures, "\n".join(server.failures)
-
-
 def test_denied_requests_change_nothing(server):
     check_denied_requests(server)
 
@@ -378,25 +396,39 @@ def test_a_real_community_has_no_guests(server):
         assert server.send("visitor", "GET", url).status_code == 404
 
 
+@pytest.mark.parametrize("address", ["http://[", "//a.example", "/\\a.example", "/\t/a.example"])
+def test_addresses_in_requests_lead_only_to_this_server(server, address):
+    response = server.send("visitor", "GET", "/language/de", params={"back": address})
+    assert response.headers["location"] in {"/", "/%09/a.example"}
+    response = server.send("visitor", "GET", "/no/such/page", {"referer": address})
+    assert response.status_code == 404
+    assert not re.search(r'href="(http|/\s*[/\\])', response.text)
+
+
+@pytest.mark.parametrize("host", ["a.example", "[", "[:::]", "[abc]:1"])
+def test_other_hosts_are_rejected(server, host):
+    assert server.send("visitor", "GET", "/", {"host": host}).status_code in {400, 403}
+
+
 def test_permitted_requests_cause_no_server_error(server):
     # A market has almost the same routes, and is left to the slow test.
     if server.site is None or not server.site.folder.has_market:
-        check_permitted_requests(server)
+        check_permitted_requests(server, is_thorough=False)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", "TV")
-def test_requests_to_an_invoiced_market_cause_no_server_error(kind, request, tmp_path):
-    with serve(kind, request, tmp_path, "invoiced_folder") as server:
+@pytest.mark.parametrize("kind", "STVW")
+def test_all_kinds_of_requests_cause_no_server_error(kind, request, tmp_path):
+    with serve(kind, request, tmp_path, is_thorough=True) as server:
         check_denied_requests(server)
-        check_permitted_requests(server)
+        check_permitted_requests(server, is_thorough=True)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", "STVW")
 def test_many_malformed_requests_cause_no_server_error(kind, request, tmp_path):
     rng = Random(1)
-    with serve(kind, request, tmp_path, "invoiced_folder") as server:
+    with serve(kind, request, tmp_path, is_thorough=True) as server:
         # The pages come last, and so must also show whatever the forms have accepted.
         for route in sorted(server.table, reverse=True):
             example = server.get_example(route)

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 from litestar.testing import TestClient
+from structlog.testing import capture_logs
 from tests.support.community_folder import ADA, SUNS, join, new_office
 from tests.unit.apps.web.conftest import NAMES, sign_in
 
@@ -99,3 +100,11 @@ def test_nobody_reads_others_documents(ada, visitor, folder):
         assert ada.get(path).status_code == 403
     sign_in(visitor, NAMES["m2"])
     assert visitor.get(f"/documents/{others}.pdf").status_code == 200
+
+
+def test_the_log_has_no_token_of_an_invitation(visitor, site, monkeypatch):
+    monkeypatch.setattr(site.accounts, "invited", lambda *_: 1 / 0)
+    with capture_logs() as logs:
+        assert visitor.get("/invitation/made-up-token").status_code == 500
+    assert "ZeroDivisionError" in repr(logs)
+    assert "made-up-token" not in repr(logs)
