@@ -20,6 +20,7 @@ from gridpact.core.files import OWNER_ONLY, write_atomically
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import Device, DeviceTerms, Support, Zone
 from gridpact.core.registry import MARKETS, load
+from gridpact.core.text.translation import Message
 from gridpact.core.units import PERMILLE
 from gridpact.energy.tables.calendar import days_between
 from gridpact.ledger.certificates.keys import device_key, zone_key
@@ -48,7 +49,7 @@ class Connections(NamedTuple):
     tasks: list[Task]
     buses: dict[str, str]
     """Bus of the grid model by member id; empty without a model."""
-    warnings: list[str]
+    warnings: list[str | Message]
 
 
 def name_meter(member_id: str) -> str:
@@ -67,7 +68,7 @@ def plan_connections(
         InputError: a member's bus is not in the grid model, or the market cannot clear so many.
     """
     _require_capacity(office, people)
-    results: list[Task | str] = []
+    results: list[Task | str | Message] = []
     active = [pair for pair in zip(people, entries, strict=False) if pair[0].member.holdings]
     operator = office.genesis.validators[0].party
     zone = office.value(zone_key(MARKET, MARKET), Zone)
@@ -101,7 +102,7 @@ def plan_connections(
         if has_meter and not person.is_forgotten:
             results += _plan_service(office, person)
     tasks = [result for result in results if isinstance(result, Task)]
-    warnings = [result for result in results if isinstance(result, str)]
+    warnings = [result for result in results if not isinstance(result, Task)]
     return Connections(tasks, _find_buses(office, active), warnings)
 
 
@@ -123,7 +124,7 @@ def _require_capacity(office: Office, people: Sequence[Person]) -> None:
             raise InputError([Problem("members", text)])
 
 
-def _plan_service(office: Office, person: Person) -> Iterator[Task | str]:
+def _plan_service(office: Office, person: Person) -> Iterator[Task | str | Message]:
     """Yield the change that keeps a meter in service on the member's days, with its warnings."""
     name, meter = person.member.name, name_meter(person.id)
     days = {(holding.first_day, holding.last_day) for holding in person.member.holdings}
@@ -139,7 +140,11 @@ def _plan_service(office: Office, person: Person) -> Iterator[Task | str]:
     before = set(filter(known.includes, opened)) if known is not None else set()
     after = set(filter(wanted.includes, opened))
     if after - before:
-        yield f"{name} trades from {first_unopened}; the days before have already opened"
+        yield Message(
+            "{name} trades from {day}, because orders for earlier days have already opened.",
+            name=name,
+            day=first_unopened,
+        )
     if lost := sorted(before - after):
         span = lost[0] if len(lost) == 1 else f"{lost[0]} to {lost[-1]}"
         yield (

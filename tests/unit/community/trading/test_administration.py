@@ -66,7 +66,7 @@ def test_the_first_day_waits_for_members_and_a_late_member_is_told_its_first_day
     run("community", "advance", folder, "2026-10-31T20:00")
     assert "!" not in admit(folder, TABLE.rpartition("Ben")[0])
     run("community", "advance", folder, "2026-10-31T21:00")
-    assert "! Ben Kern trades from 2026-11-02" in admit(folder)
+    assert "! Ben Kern trades from 2\N{NO-BREAK SPACE}November 2026" in admit(folder)
     assert [list_metered_days(folder, member) for member in ("m1", "m3")] == [["2026-11-01"], []]
 
 
@@ -161,7 +161,7 @@ def test_an_interrupted_admission_is_completed_by_repeating_it(folder, monkeypat
 
 def test_a_member_with_an_open_day_is_told_to_leave_before_it_is_erased(folder):
     run("community", "advance", folder, "2026-10-31T12:01")
-    assert "Enter its last day" in reject("forget", folder, "Ben Kern")
+    assert "End the membership" in reject("forget", folder, "Ben Kern")
 
 
 def test_a_backup_has_no_usable_key_and_its_node_starts_with_the_office_key(folder, tmp_path):

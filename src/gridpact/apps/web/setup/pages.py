@@ -176,7 +176,7 @@ def _describe(field: Field, value: Any, translator: Translator) -> Message | dat
     if isinstance(field.control, Flag):
         return Message("Yes") if value else Message("No")
     if isinstance(field.control, Day):
-        return value or Message("Tomorrow")
+        return value or (Message("Tomorrow") if field.key == "start" else "\N{EN DASH}")
     return format_value(field, value, translator) or "\N{EN DASH}"
 
 

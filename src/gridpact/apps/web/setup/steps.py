@@ -133,7 +133,7 @@ def _build_market_groups(profile: TaxProfile) -> list[Group]:
     hint = Message("If in doubt, keep the double auction. It cannot change later.")
     design = Field("market", Message("Market design"), Choice(designs), hint)
     return [
-        Group(Message("Market"), (design, _CLOCK, _START, market.READINGS)),
+        Group(Message("Market"), (design, _CLOCK, _START, market.SHARING_FROM, market.READINGS)),
         market.build_band_group(profile),
         Group(Message("Membership"), [build_monthly_fee_field(profile)]),
     ]

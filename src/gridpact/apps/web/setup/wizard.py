@@ -29,7 +29,7 @@ from gridpact.markets.sharing.rules import KEYS
 from gridpact.node.signer.keyfile import SigningKey, unlock
 
 OWN_PROFILE = "own_profile"
-_SETTINGS = ("vat", "netting", "payout_after_collection")
+_SETTINGS = ("vat", "netting", "payout_after_collection", "sharing_from")
 """Top-level settings that the wizard asks for and that the example text does not take."""
 
 
@@ -171,7 +171,7 @@ class Wizard:
         changes = {
             tuple(key.split(".")): value
             for key, value in answers.items()
-            if ("." in key or key in _SETTINGS) and value != ""
+            if ("." in key or key in _SETTINGS) and value not in ("", None)
         }
         return edit_settings(text, changes)
 

@@ -49,7 +49,7 @@ def test_the_office_imports_waits_previews_and_closes(own):
         for path in (*PAGES, "/closing/2026-11", f"/documents/{invoice.number}/cancel"):
             response = client.get(f"/office{path}")
             assert (path, response.status_code) == (path, 200)
-            assert "This is a rehearsal." in words_of(response)
+            assert "This is a rehearsal. Its clock shows" in words_of(response)
         assert [client.get(path).status_code for path in ("/", AUDIT)] == [200, 200]
         settings = client.get("/office/settings/prices")
         assert 'name="retail"' not in settings.text

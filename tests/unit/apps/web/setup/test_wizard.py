@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import contextmanager
+from datetime import date
 from pathlib import Path
 
 import pytest
@@ -90,7 +91,10 @@ def test_a_sharing_community_is_created_and_served(tmp_path):
         page = submit(client, page, "Create community")
         (code,) = re.findall(r'class="recovery-code">(.*?)<', page.text)
         assert 'href="/setup/recovery-code"' in client.get("/office/settings").text
-        assert submit(client, page, "Continue").url.path == "/setup/members"
+        page = submit(client, page, "Continue")
+        assert "Send application" not in client.get("/apply").text
+        assert "Anyone can apply" in submit(client, page, "Switch on the form").text
+        assert "Send application" in client.get("/apply").text
         assert code not in client.get("/setup/recovery-code").text
         page = submit(client, client.get("/setup/readings"), "Finish setup")
         assert (page.url.path, "/setup/" in page.text) == ("/office", False)
@@ -128,12 +132,14 @@ def test_a_rehearsal_abroad_uses_the_servers_passphrase(tmp_path):
         page = answer(client, page, {"time_zone": "Europe/Zurich"}, {}, {"model": "trading"})
         for name, wrong in (("retail", "13"), ("start", "2020-01-01")):
             assert list(read_errors(submit(client, page, "Continue", **{name: wrong}))) == [name]
-        page = answer(client, page, {"rehearsal": "60", "retail": "29", "market": "uniform"})
+        market = {"rehearsal": "60", "market": "uniform", "sharing_from": "2020-01-01"}
+        page = answer(client, page, market | {"retail": "29"})
         assert 'name="passphrase"' not in page.text
         submit(client, answer(client, page, SECRETS), "Create community")
         assert "overdue" in client.get("/health").json()
     office = Office.open(wizard.folder)
     assert (office.settings.currency, office.market.mechanism) == ("CHF", "uniform")
+    assert office.is_shared(date(2020, 1, 1))
     assert (office.genesis.rehearsal.speed, office.terms.terms[0].retail_micro_per_kwh) == (
         60,
         290_000,

@@ -9,6 +9,7 @@ from litestar import Response, get, post
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
 
+from gridpact.apps.web.addresses import is_local
 from gridpact.apps.web.data.jobs import JobResult
 from gridpact.apps.web.forms import Form, get_form
 from gridpact.apps.web.office.members.access import can_mail
@@ -47,6 +48,7 @@ def list_applications(request: WebRequest) -> Response[Any]:
         "office/members/applications.html",
         applications=list_pending(context.folder.path),
         is_on=is_accepting(context.folder.path),
+        is_local=is_local(context.address),
         has_mandate=bool(
             compose_mandate(context.community.read().office.settings, context.translator)
         ),
