@@ -21,7 +21,7 @@ test: .venv/.test         ## the tests; ARGS="-k auction" for some
 test-fast: .venv/.test    ## golden files, ledger, markets and a sample of the rest, in under a minute
 	$(PYTEST) -m "not slow and not studies" $(FAST) $(ARGS)
 test-long: .venv/.test    ## long searches, real networks, comparisons with other programs
-	$(PYTEST) -m slow $(ARGS)
+	GRIDPACT_FULL_SEARCH=1 $(PYTEST) -m "slow or search" $(ARGS)
 test-studies: .venv/.test ethereum ## whole studies, tutorials, the Ethereum contract
 	$(PYTEST) -m studies $(ARGS)
 lint: .venv/.check        ## format, lint, types
@@ -33,7 +33,7 @@ bench: .venv/.test        ## speed, with the naive baseline timed in the same ru
 fuzz: .venv/.test         ## broken transactions: each refused by name, nothing changed
 	$(BIN)/gridpact fuzz --count 100000 $(ARGS)
 explore: .venv/.test     ## properties with other examples each time; `make test` repeats its own
-	$(BIN)/python -m pytest tests/properties tests/unit --hypothesis-profile=random $(ARGS)
+	GRIDPACT_FULL_SEARCH=1 $(BIN)/python -m pytest tests/properties tests/unit --hypothesis-profile=random $(ARGS)
 office: .venv/.test       ## random events in a community against a model; SEEDS=0:2000 for more
 	$(BIN)/python -m tests.properties.office_driver $(subst :, ,$(SEEDS))
 kill: .venv/.run          ## a writer killed at random moments, then audited

@@ -26,6 +26,12 @@ settings.load_profile("gridpact")
 pytest.register_assert_rewrite("tests.support")
 
 SKIPS_FAIL = os.environ.get("GRIDPACT_REQUIRE_SERVICES") == "1"
+MARK_TEXTS = {
+    "slow": (b"mark.slow", b"support.searches"),
+    "slow or search": (b"mark.slow", b"support.searches"),
+    "studies": (b"mark.studies",),
+}
+"""For a selection with `-m`, the texts of which a file with such a test contains one."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -49,10 +55,11 @@ def pytest_collection() -> Generator[None, object, object]:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """With `-m slow`, import only files that have such a test: the others take longer."""
-    mark = config.option.markexpr
-    if mark in {"slow", "studies"} and collection_path.suffix == ".py":
-        return f"mark.{mark}".encode() not in collection_path.read_bytes() or None
+    """For the long tests, import only files that have such a test: the others take longer."""
+    texts = MARK_TEXTS.get(config.option.markexpr)
+    if texts and collection_path.suffix == ".py":
+        source = collection_path.read_bytes()
+        return not any(text in source for text in texts) or None
     return None
 
 

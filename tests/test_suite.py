@@ -14,6 +14,8 @@ TESTS = Path(__file__).resolve().parent
 
 
 def find_sleeps(source):
+    if "sleep" not in source:  # which saves parsing nearly every file
+        return []
     return [
         node.lineno
         for node in nodes_of(source)

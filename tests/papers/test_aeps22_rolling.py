@@ -118,6 +118,7 @@ def test_perfect_forecasts_make_rolling_and_unified_cost_the_same() -> None:
     )
 
 
+@pytest.mark.slow
 def test_rolling_cuts_penalties_in_nine_of_ten_seeds() -> None:
     """Uses the documented forecast errors: 5 %, plus 0.9 % for each hour of lead time."""
     pairs = [
@@ -132,9 +133,10 @@ def test_rolling_cuts_penalties_in_nine_of_ten_seeds() -> None:
     assert 0.10 < cut < 0.25
 
 
-def test_only_sellers_pay_and_both_save() -> None:
-    again = [dollars(rolling(STAND_IN, seed).penalties_nano) for seed in range(SEEDS)]
-    once = [dollars(run_unified_day(STAND_IN, seed).penalties_nano) for seed in range(SEEDS)]
+@pytest.mark.parametrize("count", [3, pytest.param(SEEDS, marks=pytest.mark.slow)])
+def test_only_sellers_pay_and_both_save(count: int) -> None:
+    again = [dollars(rolling(STAND_IN, seed).penalties_nano) for seed in range(count)]
+    once = [dollars(run_unified_day(STAND_IN, seed).penalties_nano) for seed in range(count)]
     for number in (MG2, MG3):
         assert sum(penalties[number] for penalties in again) < sum(
             penalties[number] for penalties in once

@@ -12,7 +12,9 @@ from gridpact.community.readings.holders import plan_moves
 
 
 # Seed 566 corrects a reading on a day for which the metering point gets a holder only later.
-@pytest.mark.parametrize("seed", [*range(12), 566])
+@pytest.mark.parametrize(
+    "seed", [*range(5), 566, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(5, 12))]
+)
 def test_money_and_energy_agree_with_the_model(seed):
     run_sequence(seed, Counter(), render=seed == 0)
 

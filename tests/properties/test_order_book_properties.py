@@ -26,6 +26,7 @@ from tests.support.order_books import (
     select_rows,
     ties,
 )
+from tests.support.searches import examples
 
 from gridpact.core.jit import force_path
 from gridpact.core.model import TieRule
@@ -35,6 +36,8 @@ from gridpact.ledger.orderbook.matching import Matching, match_quotes
 from gridpact.ledger.orderbook.orders import Orders
 
 MATCH = {name: load(market.match) for name, market in order_books().items()}
+QUADRATIC = ("listing", "uniform")
+"""Markets whose reference implementation is slow on large books."""
 every_market = pytest.mark.parametrize("market", MATCH)
 AT_THE_CURVES = [
     name for name, market in order_books().items() if load(market.report).at_the_curves
@@ -152,6 +155,7 @@ EVERYWHERE = (check_volumes, check_prices, check_money)
 
 
 @every_market
+@examples(50, 100)
 @given(book=books(), tie=ties)
 def test_both_paths_equal_the_reference(market: str, book: Book, tie: TieRule) -> None:
     expected = PLAIN[market](*book, tie)
@@ -161,6 +165,7 @@ def test_both_paths_equal_the_reference(market: str, book: Book, tie: TieRule) -
 
 
 @every_market
+@examples(25, 100)
 @given(book=books(), tie=ties)
 def test_every_book(market: str, book: Book, tie: TieRule) -> None:
     result = MATCH[market](*book, tie)
@@ -168,25 +173,31 @@ def test_every_book(market: str, book: Book, tie: TieRule) -> None:
     assert [words for check in checks for words in check(book, result, TIES.get(market, tie))] == []
 
 
-@every_market
 @pytest.mark.parametrize("tie", TieRule)
 @pytest.mark.parametrize(
     ("levels", "energy_max"), [(1, 9), (1, QUANTITY_MAX), (3, 5_000), (2_000, 5_000)]
 )
-def test_large_books(market: str, levels: int, energy_max: int, tie: TieRule) -> None:
+@pytest.mark.parametrize(
+    ("market", "size"),
+    [
+        *((market, 400 if market in QUADRATIC else 2_000) for market in MATCH),
+        *(pytest.param(market, 2_000, marks=pytest.mark.slow) for market in QUADRATIC),
+    ],
+)
+def test_large_books(market: str, size: int, levels: int, energy_max: int, tie: TieRule) -> None:
     """Sizes at which sorting and selecting need several digits and passes."""
     chance = np.random.default_rng(levels)
     sides = []
     for sign in (1, -1):
-        price = 1_000_000_000 + chance.integers(levels, size=2_000) * 100_000
-        slack = sign * chance.integers(300_000, size=2_000)
+        price = 1_000_000_000 + chance.integers(levels, size=size) * 100_000
+        slack = sign * chance.integers(300_000, size=size)
         sides.append(
             Orders(
                 price,
-                chance.integers(1, energy_max, 2_000, endpoint=True),
+                chance.integers(1, energy_max, size, endpoint=True),
                 price + slack,
-                chance.integers(0, 2**50, 2_000),
-                chance.permutation(2_000) * chance.choice([1, 1_000]),
+                chance.integers(0, 2**50, size),
+                chance.permutation(size) * chance.choice([1, 1_000]),
             )
         )
     with force_path(compiled=True):
@@ -202,6 +213,7 @@ def test_large_books(market: str, levels: int, energy_max: int, tie: TieRule) ->
 
 
 @every_market
+@examples(25, 100)
 @given(book=books(), tie=ties, random=st.randoms(use_true_random=False))
 def test_rows_in_another_order_give_the_same_trades(
     market: str, book: Book, tie: TieRule, random: Random
@@ -234,6 +246,7 @@ def split_order(book: Book, side: int, row: int, data: st.DataObject) -> Book:
 
 
 @markets_at_the_curves
+@examples(25, 100)
 @given(book=books(TIED, WIDE), tie=ties, data=st.data())
 def test_splitting_an_order_off_the_margin_changes_nobody_else(
     market: str, book: Book, tie: TieRule, data: st.DataObject
@@ -260,6 +273,7 @@ def test_splitting_an_order_off_the_margin_changes_nobody_else(
 
 
 @markets_that_split
+@examples(25, 100)
 @given(book=books(TIED, WIDE), data=st.data())
 def test_splitting_an_order_at_the_margin_moves_others_by_one_wh_at_most(
     market: str, book: Book, data: st.DataObject
@@ -282,6 +296,7 @@ def test_splitting_an_order_at_the_margin_moves_others_by_one_wh_at_most(
 
 
 @every_market
+@examples(25, 100)
 @given(book=books(TIED, WIDE), tie=ties, data=st.data())
 def test_a_higher_bid_never_gets_less_in_stage_1(
     market: str, book: Book, tie: TieRule, data: st.DataObject
@@ -299,6 +314,7 @@ def test_a_higher_bid_never_gets_less_in_stage_1(
 
 
 @every_market
+@examples(25, 100)
 @given(book=books(TIED, WIDE), tie=ties, data=st.data())
 def test_a_lower_offer_never_gets_less_in_stage_1(
     market: str, book: Book, tie: TieRule, data: st.DataObject
@@ -317,6 +333,7 @@ def test_a_lower_offer_never_gets_less_in_stage_1(
 
 
 @markets_that_split
+@examples(25, 100)
 @given(
     count=st.integers(1, 30),
     energy=st.integers(1, 9),

@@ -13,6 +13,7 @@ from tests.support.real_market import (
     RealBench,
     slot_start,
 )
+from tests.support.searches import seeds
 
 from gridpact.core.model import LineKind, Phase, Side, Verdict
 from gridpact.ledger.days.corrections import divide_day
@@ -94,7 +95,7 @@ def list_shares(bench):
     ).corrected
 
 
-@pytest.mark.parametrize("seed", range(36))
+@seeds(12, 36)
 def test_bills_hold_their_invariants_through_corrections(seed):
     own_supplier = int(seed % 5 > 0)
     rng, bench, first, first_stated = play_day(seed, own_supplier)

@@ -8,6 +8,7 @@ from hashlib import sha256
 import msgspec
 import pytest
 from tests.support.raft_harness import CHAIN, KeyedHash
+from tests.support.searches import seeds
 from tests.unit.consensus.pbft_world import SECOND_US, Answers, Make, framing, propose, world_of
 
 from gridpact.consensus.configuration import configuration_of
@@ -210,20 +211,20 @@ def run_under_faults(
 ALL = ("crash", "reboot", "leader", "partition", "one-way", "loss", "duplicates", "slow-disk")
 
 
-@pytest.mark.parametrize("seed", range(12))
+@seeds(3, 12)
 def test_clients_see_one_order_under_all_faults(seed: int) -> None:
     assert run_under_faults(seed, ALL) > 20
 
 
 @pytest.mark.parametrize("names", ["abcda", "abcdefgab"], ids=["one of four", "two of seven"])
-@pytest.mark.parametrize("seed", range(6))
+@seeds(2, 6)
 def test_equivocation_below_the_threshold_causes_no_fork(seed: int, names: str) -> None:
     """Two instances with one key each follow the protocol, and so contradict each other."""
     assert run_under_faults(seed, ALL, names) > 20
 
 
-def run_seeds(seeds: int, names: str) -> None:
-    for seed in range(seeds):
+def run_seeds(count: int, names: str) -> None:
+    for seed in range(count):
         run_under_faults(seed, ALL, names)
 
 

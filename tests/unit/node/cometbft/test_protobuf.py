@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from tests.support.searches import examples
 from tests.unit.node.cometbft.wire import read_response, write_request
 
 from gridpact.node.cometbft import messages as abci
@@ -45,6 +46,7 @@ def some(kind: type[Message]) -> st.SearchStrategy[Message]:
 
 
 @pytest.mark.parametrize("number", abci.REQUESTS)
+@examples(20, 100)
 @given(data=st.data())
 def test_every_message_reads_back(number: int, data: st.DataObject) -> None:
     request_type, response_type = abci.REQUESTS[number]

@@ -17,6 +17,7 @@ from random import Random
 
 import msgspec
 import pytest
+from tests.support.searches import seeds
 from tests.unit.node.signer.rig import CHAIN
 
 from gridpact.consensus.configuration import configuration_of
@@ -255,7 +256,7 @@ def trade(group: Group, rounds: int, *, crashes: bool) -> None:
                 host.crash(with_signer=group.random.random() < 0.5)
 
 
-@pytest.mark.parametrize("seed", range(8))
+@seeds(3, 8)
 def test_signers_do_not_obstruct_correct_replicas(tmp_path: Path, seed: int) -> None:
     group = Group(tmp_path, seed)
     trade(group, 250, crashes=True)
@@ -265,7 +266,7 @@ def test_signers_do_not_obstruct_correct_replicas(tmp_path: Path, seed: int) -> 
     group.close()
 
 
-@pytest.mark.parametrize("seed", range(8))
+@seeds(3, 8)
 def test_restored_host_rejoins_without_double_signing(tmp_path: Path, seed: int) -> None:
     group = Group(tmp_path, seed)
     trade(group, 60, crashes=False)

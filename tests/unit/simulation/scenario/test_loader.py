@@ -12,8 +12,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, given
 from hypothesis import strategies as st
+from tests.support.searches import examples
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import (
@@ -742,9 +743,8 @@ def never_worse_than_input_error(folder: Path, text: str) -> None:
     assert all(len(str(problem)) < 1000 for problem in refused)
 
 
-SHARED = settings(
-    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
-    max_examples=150,
+SHARED = examples(
+    40, 150, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow]
 )
 
 

@@ -17,6 +17,7 @@ import numpy as np
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
+from tests.support.searches import examples
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Profiles, Scenario
@@ -479,9 +480,8 @@ def outcome(scenario: Scenario) -> tuple[tuple[Problem, ...], Profiles | None]:
         return error.problems, None
 
 
-@settings(
-    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
-    max_examples=150,
+@examples(
+    40, 150, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow]
 )
 @given(
     st.lists(
