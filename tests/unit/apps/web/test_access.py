@@ -122,6 +122,7 @@ class Server:
         return response
 
     def find_route(self, method, path):
+        path = re.sub("^/manual/.*", "/manual/page", path)  # its parameter contains slashes
         matches = (
             route
             for route in self.table
