@@ -111,7 +111,9 @@ def test_an_interrupted_close_is_completed_with_its_first_date(office, monkeypat
 def test_missing_files_are_written_again_and_each_pdf_is_rendered_once(office, monkeypatch):
     rendered, write_pdf = [], pdf_files.write_pdf
     monkeypatch.setattr(
-        pdf_files, "write_pdf", lambda *args: rendered.append(1) or write_pdf(*args)
+        pdf_files,
+        "write_pdf",
+        lambda *args, **options: rendered.append(1) or write_pdf(*args, **options),
     )
     paths = run_close(office)
     assert (run_close(office), len(rendered)) == (paths, 2)

@@ -48,7 +48,7 @@ def test_figures_and_files_equal_those_of_the_commands(office, june, tmp_path, m
     owed = euros(sum(max(0, row["open_cents"]) for row in invoices))
     payouts = euros(sum(max(0, -row["open_cents"]) for row in invoices))
     assert f"Members still owe {owed} Open amounts · {payouts} to pay out" in text
-    assert f"Members owe {owed} and get {payouts}" in words_of(office.get(PAYMENTS))
+    assert f"Members owe {owed} and receive {payouts}" in words_of(office.get(PAYMENTS))
     totals = (sum(row[key] for row in invoices) for key in ("total_cents", "open_cents"))
     assert " ".join(map(euros, totals)) in words_of(office.get(f"{REPORTS}/invoices?filter=open"))
 
