@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from functools import cache
 from typing import Any
+from urllib.parse import urljoin
 
 from litestar import Response, get
 from litestar.exceptions import NotFoundException
@@ -19,6 +21,7 @@ from gridpact.apps.web.request_context import WebRequest, only
 from gridpact.apps.web.site import Part
 
 _IMAGE_TYPES = {".png": "image/png", ".svg": "image/svg+xml"}
+_RELATIVE_LINK = re.compile(r'<a href="([^":#]+)(?:#[^"]*)?">(.*?)</a>', re.DOTALL)
 _COMMANDS = "docs/reference/commands.md"
 """Only the command line can generate the sections of this page."""
 
@@ -44,6 +47,13 @@ def _convert_page(source: str) -> tuple[str, Markup]:
         text = read_markdown(source, path, None)
     heading, _, text = text.partition("\n")
     html = MarkdownIt("commonmark", {"html": False}).enable("table").render(text)
+
+    def unlink_missing(link: re.Match[str]) -> str:
+        """Keep only the text of a link to a file of the repository that is not served."""
+        target = urljoin(source, link[1])
+        return link[0] if target.startswith("docs/") and target in manual_pages() else link[2]
+
+    html = _RELATIVE_LINK.sub(unlink_missing, html)
     return heading.lstrip("# "), Markup(html)  # noqa: S704 - the parser escapes HTML
 
 

@@ -18,6 +18,9 @@ def test_signed_in_users_can_open_the_linked_pages_and_nothing_else(folder, tmp_
         for name in re.findall(r'ui\.manual\("(.*?)"', text):
             assert client.get(f"/manual/how-to/{name}.md").status_code == 200, name
         assert "Restore a backup" in words_of(client.get("/manual/how-to/backups.md"))
+        upgrading = client.get("/manual/how-to/upgrading.md").text
+        assert 'href="../reference/community-folder.md#files"' in upgrading
+        assert not re.search(r'href="[^"]*CHANGELOG', upgrading)
         assert "for all commands" in client.get("/manual/reference/commands.md").text
         for name in ("how-to", "%2E%2E/pyproject.toml"):
             assert client.get(f"/manual/{name}").status_code == 404
