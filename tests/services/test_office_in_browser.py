@@ -58,10 +58,15 @@ def open_billing(page: Page) -> None:
     page.get_by_label("Main navigation").get_by_role("link", name="Billing").click()
 
 
-def issue_invoices(page: Page, previewed: str) -> None:
+def issue_invoices(page: Page, previewed: str, day: str) -> None:
     open_billing(page)
     page.get_by_role("link", name="Issue invoices").click()
     page.get_by_role("heading", name="Drafts").wait_for()
+    page.get_by_label("Issue date").press("Enter")  # This only updates the preview.
+    page.wait_for_url(lambda url: "&date=" in url)
+    page.get_by_label("Issue date").fill(day)
+    page.get_by_role("button", name="Issue 2 documents").click()
+    check_page(page, "confirm again")
     check_page(page, previewed)
     page.get_by_role("button", name="Issue 2 documents").press("Enter")
     check_page(page, "2 documents issued")
@@ -100,7 +105,7 @@ def test_two_months_with_a_correction_are_billed(folder: Path, november: Path, p
         phone.get_by_role("button", name="Save").click()  # without a file, the logo stays
         check_page(phone, "Saved.")
         assert phone.get_by_label("Remove the logo").is_visible()
-        issue_invoices(phone, "€28.80")
+        issue_invoices(phone, "€28.80", "2027-01-03")
         check_page(phone, "Invoice 2027-0001")
 
         phone.get_by_role("link", name="Readings").first.click()
@@ -112,7 +117,7 @@ def test_two_months_with_a_correction_are_billed(folder: Path, november: Path, p
         phone.get_by_role("link", name="Fill gaps").click()
         phone.get_by_role("button", name="Save estimates").click()
         check_page(phone, "31 days are complete")
-        issue_invoices(phone, "Receives €0.48")
+        issue_invoices(phone, "Receives €0.48", "2027-01-04")
 
         phone.context.clear_cookies()
         ada = site.accounts.find_invited(
