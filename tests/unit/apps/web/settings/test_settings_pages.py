@@ -88,6 +88,8 @@ def test_a_price_changes_from_its_day_and_can_be_withdrawn(own, office):
         {start: 32, JANUARY: 29},
         {start: 0, JANUARY: 2.5},
     )
+    moved = submit(office, page, "Save", since="2026-12-15")
+    assert "withdraw it and enter it again" in read_errors(moved)["since"]
     submit(office, submit(office, page, "Withdraw"), "Withdraw")
     assert text_of(own) == before
 
@@ -241,6 +243,9 @@ def test_market_terms_change_from_a_future_day(trading):
     first, second = Office.open(trading).terms.terms
     assert (first, second.first_day) == (before.terms[0], "2027-01-01")
     assert format_terms(second) == format_terms(first) | {"retail": "29.5", "wait": "2d"}
+    with clicking(trading) as office:
+        page = save(office, "/market", retail="28", since="2026-12-20")
+    assert "planned for 1 January 2027 still apply" in words_of(page)
 
 
 def test_new_hours_do_not_silently_apply_before_the_chosen_day(own, office):

@@ -19,6 +19,10 @@ ENTRY = "NAME"
 SINCE = "since"
 """Name of the field with the first day of changed values."""
 
+_PLANNED = Message(
+    "No value has changed. To move a planned change to another day, withdraw it and enter it again."
+)
+
 
 class Dating(Enum):
     """How a setting changes from a date."""
@@ -130,7 +134,7 @@ def read_changes(
     fields: Iterable[Field], form: Form, settings: Settings, timeline: Timeline, entry: str = ""
 ) -> dict[tuple[str, ...], Any]:
     """Return the submitted values that differ from the settings, by the path of their key."""
-    changes = {}
+    changes, latest_day = {}, FIRST_DATE
     for field in fields:
         stored = field.get_value(settings, entry)
         # Forms of earlier releases have fewer fields, and must not clear the others.
@@ -140,8 +144,12 @@ def read_changes(
         value = field.control.read(form, field.name)
         if field.dating is not None:
             value = _apply_dating(field.dating, stored, value, form, timeline)
+            latest_day = max([latest_day, *list(list_steps(stored))[1:]])
         if value != (None if stored == date.max else stored):
             changes[field.locate(entry)] = value
+    # The form shows planned values, so entering only an earlier day would look like a change.
+    if not changes and "" < form.values.get(SINCE, "") < latest_day.isoformat():
+        form.reject(SINCE, _PLANNED)
     return changes
 
 

@@ -50,8 +50,13 @@ class _Change(NamedTuple):
     def write(self, office: Office, key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
         office.finish(key)
         office.write(tasks := self.plan(office), key)
+        latest = office.terms.terms[-1]
+        warnings: list[Message | str] = list(warn_of_low_prices(latest))
+        if self.first_day and self.first_day < (planned := date.fromisoformat(latest.first_day)):
+            text = Message("Changes that were planned for {day} still apply.", day=planned)
+            warnings.append(text)
         summary = Message("The terms are saved.") if tasks else Message("Nothing was changed.")
-        return JobResult(summary, list(warn_of_low_prices(office.terms.terms[-1])))
+        return JobResult(summary, warnings)
 
 
 @get("/settings/market", sync_to_thread=True)
