@@ -1,4 +1,4 @@
-"""Browser test of the office pages at phone size: from unknown columns to corrected invoices."""
+"""Browser test of the office pages at phone size: a file with unknown columns, and a logo."""
 
 from __future__ import annotations
 
@@ -49,30 +49,7 @@ def check_page(page: Page, text: str) -> None:
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
-def upload(page: Page, path: Path) -> None:
-    page.get_by_label("Files of the grid operator").set_input_files(path)
-    page.get_by_role("button", name="Show preview").press("Enter")  # without a mouse
-
-
-def open_billing(page: Page) -> None:
-    page.get_by_label("Main navigation").get_by_role("link", name="Billing").click()
-
-
-def issue_invoices(page: Page, previewed: str, day: str) -> None:
-    open_billing(page)
-    page.get_by_role("link", name="Issue invoices").click()
-    page.get_by_role("heading", name="Drafts").wait_for()
-    page.get_by_label("Issue date").press("Enter")  # This only updates the preview.
-    page.wait_for_url(lambda url: "&date=" in url)
-    page.get_by_label("Issue date").fill(day)
-    page.get_by_role("button", name="Issue 2 documents").click()
-    check_page(page, "confirm again")
-    check_page(page, previewed)
-    page.get_by_role("button", name="Issue 2 documents").press("Enter")
-    check_page(page, "2 documents issued")
-
-
-def test_two_months_with_a_correction_are_billed(folder: Path, november: Path, phone: Page) -> None:
+def test_columns_are_mapped_and_a_logo_is_kept(folder: Path, november: Path, phone: Page) -> None:
     site = replace(open_site(folder, unlock(folder / KEY)), now_s=lambda: NOON_S)
     invitation = site.accounts.invite("office", Role.OPERATOR, "", NOON_S)
     with serving(site) as served:
@@ -80,7 +57,8 @@ def test_two_months_with_a_correction_are_billed(folder: Path, november: Path, p
         phone.get_by_label("New password").fill("sonnenblume 17")
         phone.keyboard.press("Enter")
         phone.get_by_role("link", name="Upload readings").first.click()
-        upload(phone, november)
+        phone.get_by_label("Files of the grid operator").set_input_files(november)
+        phone.get_by_role("button", name="Show preview").click()
         phone.get_by_role("button", name="Map columns").click()
         phone.get_by_label("Unit").select_option("kwh")
         phone.get_by_label("Meter: K1").select_option(ADA)
@@ -91,7 +69,7 @@ def test_two_months_with_a_correction_are_billed(folder: Path, november: Path, p
         phone.get_by_role("button", name="Import readings").click()
         check_page(phone, "30 days are complete")
 
-        open_billing(phone)
+        phone.get_by_label("Main navigation").get_by_role("link", name="Billing").click()
         phone.get_by_role("link", name="Logo and texts").click()
         logo = {
             "name": "logo.jpg",
@@ -105,28 +83,4 @@ def test_two_months_with_a_correction_are_billed(folder: Path, november: Path, p
         phone.get_by_role("button", name="Save").click()  # without a file, the logo stays
         check_page(phone, "Saved.")
         assert phone.get_by_label("Remove the logo").is_visible()
-        issue_invoices(phone, "€28.80", "2027-01-03")
-        check_page(phone, "Invoice 2027-0001")
-
-        phone.get_by_role("link", name="Readings").first.click()
-        upload(phone, day_file(november.parent, FIRST, sun=0.5))
-        check_page(phone, "Receives €0.48")
-        phone.get_by_role("button", name="Import readings").click()
-        phone.get_by_text("Readings imported").wait_for()
-        phone.get_by_role("link", name="December 2026").click()
-        phone.get_by_role("link", name="Fill gaps").click()
-        phone.get_by_role("button", name="Save estimates").click()
-        check_page(phone, "31 days are complete")
-        issue_invoices(phone, "Receives €0.48", "2027-01-04")
-
-        phone.context.clear_cookies()
-        ada = site.accounts.find_invited(
-            site.accounts.invite("ada", Role.MEMBER, "m1", NOON_S), NOON_S
-        )
-        token = site.accounts.begin_session(ada, NOON_S)
-        phone.context.add_cookies([{"name": "session", "value": token, "url": served.address}])
-        phone.goto(f"{served.address}/me/invoices")
-        assert "2027-0001" in phone.inner_text("main")
-        document = phone.request.get(f"{served.address}/documents/2027-0001.pdf")
-        assert document.body().startswith(b"%PDF")
     site.accounts.close()

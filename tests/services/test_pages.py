@@ -1,4 +1,4 @@
-"""Browser tests at phone size: view energy, check a bill, set a price and watch the market."""
+"""Browser tests at phone size: accessibility, and a price in a live scenario."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Page
 from tests.support.community_folder import KEY, TODAY, month, new_office, unlock
+from tests.support.keyboard_user import list_barriers
 from tests.support.served_site import serving
 from tests.unit.simulation.live.stepped_clock import SteppedClock
 from tests.unit.simulation.runner.small_day import scenario_in, with_feeder
@@ -14,9 +15,7 @@ from tests.unit.simulation.runner.small_day import scenario_in, with_feeder
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.demo.scenario_site import live_site
 from gridpact.apps.web.sites import open_site
-from gridpact.community.office import Office
 from gridpact.community.periods.close import close
-from gridpact.community.periods.issue_log import read_bills
 
 pytestmark = pytest.mark.service
 HOUR_S = 3600
@@ -49,27 +48,26 @@ def fits_screen(page: Page) -> bool:
     return page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
-def test_an_invited_member_sees_its_energy_and_checks_its_bill(folder: Path, phone: Page) -> None:
-    code = read_bills(Office.open(folder), "2026-11")[0].documents[0].check_code
+def test_the_main_pages_are_accessible(folder: Path, phone: Page) -> None:
     site = open_site(folder)
-    invitation = site.accounts.invite("ada@example.org", Role.MEMBER, "m1", site.now_s())
+    visits = {
+        None: ("/", "/sign-in"),
+        (Role.OPERATOR, ""): ("/office", "/office/members"),
+        (Role.MEMBER, "m1"): ("/me",),
+    }
     with serving(site) as served:
-        phone.goto(f"{served.address}/invitation/{invitation}")
-        phone.get_by_label("New password").fill("sonnenblume 17")
-        phone.keyboard.press("Enter")
-        phone.wait_for_url("**/me")
-        assert "From neighbours\n33%" in phone.inner_text("main")
-        assert phone.locator("#period .chart").is_visible()
-        assert fits_screen(phone)
-        phone.get_by_role("link", name="Invoices", exact=True).click()
-        phone.locator("a[href^='/me/invoices/']").first.click()
-        phone.locator("a[href^='/check']").click()
-        phone.locator("#drop.filled").wait_for()
-        phone.locator("#code").fill(code)
-        phone.keyboard.press("Enter")
-        result_text = phone.inner_text("#result:not([hidden])")
-        assert "The energy on this document is right" in result_text
-        assert fits_screen(phone)
+        for identity, paths in visits.items():
+            if identity:
+                account = site.accounts.guest(identity[0].value, *identity)
+                token = site.accounts.begin_session(account, site.now_s())
+                cookie = {"name": "session", "value": token, "url": served.address}
+                phone.context.add_cookies([cookie])
+            for path in paths:
+                assert phone.goto(served.address + path).ok
+                assert (phone.url, list_barriers(phone)) == (served.address + path, [])
+                assert fits_screen(phone)
+        phone.evaluate("document.querySelector('main').append(document.createElement('input'))")
+        assert list_barriers(phone) == ["label: <input>"]
     site.accounts.close()
 
 

@@ -1,0 +1,299 @@
+"""A community's first months, after one command, in a real browser and without a mouse.
+
+The community shares May and June by key, and rehearses its market from 6 July. Sun feeds in 2 kW
+from 8 to 16 o'clock, and Ada and Ben each draw 1 kW, so each gets 8 kWh a day. Shared energy costs
+the middle between the feed-in tariff (8 ct) and the retail price less the network fee (32 - 5 ct),
+which is 17.5 ct/kWh. A late file halves the feed-in of 1 May.
+
+             Ada and Ben, each          Sun
+May          248 kWh = 43.40            496 kWh = 86.80
+June         240 kWh = 42.00            480 kWh = 84.00
+Correction    -4 kWh = -0.70             -8 kWh = -1.40
+
+Screenshots of all steps are left in pytest's temporary folder.
+"""
+
+from __future__ import annotations
+
+import re
+import socket
+import subprocess
+import sys
+import threading
+from collections.abc import Iterator
+from csv import DictReader
+from datetime import date, datetime, time, timedelta
+from email import message_from_bytes, policy
+from pathlib import Path
+from time import sleep
+from zipfile import ZipFile
+
+import pytest
+from playwright.sync_api import Browser
+from tests.support.community_folder import ADA, BEN, SUN, SUNNY
+from tests.support.keyboard_user import KeyboardUser
+from tests.support.waiting import HANG_S
+from tests.unit.community.periods.test_mail import MailServer
+
+pytestmark = [pytest.mark.service, pytest.mark.slow]
+PASSWORD, PASSPHRASE = "sonnenblume 17", "a long passphrase"
+MAY, JUNE = date(2026, 5, 1), date(2026, 6, 1)
+MINUS = "\N{MINUS SIGN}"
+
+
+@pytest.fixture
+def setup_link(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
+    """Run the only command, and return the link that it prints."""
+    monkeypatch.delenv("GRIDPACT_PASSPHRASE", raising=False)
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    command = [sys.executable, "-m", "gridpact", "serve", "sonnfeld", "--port", str(port)]
+    with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, text=True) as server:
+        try:
+            link = next(line.strip() for line in server.stdout if line.startswith("http"))
+            while not is_listening(port):
+                assert server.poll() is None
+                sleep(0.1)
+            yield link
+        finally:
+            server.terminate()
+            server.wait(HANG_S)
+
+
+def is_listening(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+@pytest.fixture
+def mail() -> Iterator[MailServer]:
+    with MailServer() as server:
+        threading.Thread(target=server.serve_forever).start()
+        yield server
+        server.shutdown()
+
+
+def test_a_volunteer_runs_a_community_and_a_member_trades(
+    tmp_path: Path, browser: Browser, setup_link: str, mail: MailServer
+) -> None:
+    desk = browser.new_page(locale="en-US", viewport={"width": 1280, "height": 844})
+    phone = browser.new_page(locale="en-US", viewport={"width": 390, "height": 844})
+    office, ada = KeyboardUser(desk, tmp_path / "office"), KeyboardUser(phone, tmp_path / "ada")
+
+    create_community(office, setup_link)
+    add_members_by_table(office, tmp_path)
+    invitation = admit_applicant(office, ada)
+    finish_setup_with_readings(office, tmp_path)
+    bill_may(office)
+    bill_june_with_a_correction(office, tmp_path)
+    import_statement(office, tmp_path)
+    undo_booking(office)
+    send_reminder(office, mail)
+    download_books(office)
+    check_code = read_check_code(office)
+
+    sign_in(ada, invitation)
+    set_limit_and_see_it_trade(ada)
+    check_invoice(ada, check_code)
+
+
+def create_community(office: KeyboardUser, setup_link: str) -> None:
+    office.open(setup_link, "Set up your energy community")
+    office.type({"Name of the community": "Sonnfeld", "Street": "Hauptplatz 1", "Postcode": "4020"})
+    office.type({"Town": "Linz", "E-mail address": "office@example.org"})
+    office.press("Continue", "Bank account and tax")
+    office.type({"IBAN": "AT61 1904 3002 3457 3201", "Tax number": "12 345/6789"})
+    office.press("Continue", "Sharing or trading")
+    office.choose("Trading in a market")
+    office.press("Continue", "Prices outside the market")
+    office.type({"Clock": "Rehearsal, ten", "First trading day": "07/06/2026"})
+    office.type({"Share energy from": "05/01/2026"})
+    office.press("Continue", "The office's account")
+    office.type({"Password": PASSWORD, "Password, repeated": PASSWORD})
+    office.type({"Passphrase": PASSPHRASE, "Passphrase, repeated": PASSPHRASE})
+    office.press("Continue", "Review your answers")
+    office.press("Create community", "Write down the recovery code")
+    office.tick("I have written it down")
+    office.press("Continue", "Add the first members")
+
+
+def add_members_by_table(office: KeyboardUser, folder: Path) -> None:
+    table = write_table(
+        folder / "members.csv",
+        "name;street;postcode;town;metering point;direction;plant (kW)",
+        f"Ben Huber;Lindenweg 2;4020;Linz;{BEN};consumption;",
+        f"Sun Farm;Feldweg 1;4020;Linz;{SUN};generation;10",
+    )
+    office.press("Upload table", "Add or change many members")
+    office.attach("Member table", table)
+    office.press("Show preview", "This is a preview")
+    office.press("Import the table", "Ben Huber")
+    office.press("Back to the setup", "The community has 2 members")
+
+
+def admit_applicant(office: KeyboardUser, ada: KeyboardUser) -> str:
+    """Return the link of Ada's invitation."""
+    office.press("Switch on the form", "This address works only on this computer")
+    ada.open(office.page.inner_text("pre"), "Become a member")
+    ada.type({"Name": "Ada Moser", "Street": "Lindenweg 4", "Postcode": "4020", "Town": "Linz"})
+    ada.type({"E-mail address": "ada@example.org", "Metering point for consumption": ADA})
+    ada.press("Send application", "Your application was received")
+
+    office.open(office.page.url, "Ada Moser")
+    office.press("Review", "Check the data, and set the first day")
+    office.type({"First day": "05/01/2026"})
+    office.press("Check and approve", "This is a preview")
+    office.press("Approve", "Ada Moser is member")
+    office.press("Create invitation link", "it is shown only once")
+    invitation = office.page.inner_text("pre")
+    office.press("Back to the setup", "The community has 3 members")
+    return invitation
+
+
+def finish_setup_with_readings(office: KeyboardUser, folder: Path) -> None:
+    office.press("Continue", "Upload the first readings")
+    office.press("Upload readings", "Files of the grid operator")
+    preview_readings(office, write_readings(folder / "may.csv", MAY, days=31))
+    office.press("Import readings", "Readings imported")
+    office.press("Back to the setup", "31 days have readings")
+    office.press("Finish setup", "Your community is set up")
+
+
+def bill_may(office: KeyboardUser) -> None:
+    office.navigate("Billing", "Ready to bill")
+    office.press("Preview invoices", "Drafts")
+    office.type({"Issue date": "06/02/2026"})  # so that they are overdue in July
+    office.press("Update preview", "Drafts")
+    office.press("Issue 3 documents", "3 documents issued")
+    assert "248.0 €43.40" in office.read_row("Ada Moser")
+    assert "248.0 €43.40" in office.read_row("Ben Huber")
+    assert f"{MINUS}496.0 {MINUS}€86.80" in office.read_row("Sun Farm")
+
+
+def bill_june_with_a_correction(office: KeyboardUser, folder: Path) -> None:
+    office.navigate("Readings", "Files of the grid operator")
+    preview_readings(office, write_readings(folder / "correction.csv", MAY, days=1, sun_kw=1))
+    assert "Receives €0.70" in office.read_row("Ada Moser")
+    assert "Pays €1.40" in office.read_row("Sun Farm")
+    office.press("Import readings", "Readings imported")
+    preview_readings(office, write_readings(folder / "june.csv", JUNE, days=30))
+    office.press("Import readings", "Readings imported")
+
+    office.navigate("Billing", "Ready to bill")
+    office.press("Preview invoices", "Drafts")
+    office.press("Issue 3 documents", "3 documents issued")
+    assert "€41.30" in office.read_row("Ada Moser")
+    assert f"{MINUS}€82.60" in office.read_row("Sun Farm")
+
+
+def import_statement(office: KeyboardUser, folder: Path) -> None:
+    """Ben pays for May, and a stranger's donation happens to look like Ada's payment."""
+    statement = write_table(
+        folder / "statement.csv",
+        "Buchungsdatum;Text;Betrag;Währung",
+        "10.06.2026;Ben Huber 2026-0001;+43,40;EUR",
+        "11.06.2026;Donation 2026-0003;+43,40;EUR",
+    )
+    office.navigate("Payments", "Open amounts")
+    office.press("Import", "Statements from your online banking")
+    office.attach("Statements from your online banking", statement)
+    office.press("Show preview", "In total: €86.80")
+    office.press("Book the statement", "booked up to")
+
+
+def undo_booking(office: KeyboardUser) -> None:
+    office.press("All entries", "Donation")
+    assert "Ada Moser" in office.read_row("Donation")
+    donation = office.page.locator("tr", has_text="Donation")
+    office.press("Undo", "Choose invoices", donation)
+    assert "Owes €43.40" in office.read_row("2026-0003")
+    office.type({"Category": "Donations"})
+    office.press("Book as other income", "Bank entries are booked")
+
+
+def send_reminder(office: KeyboardUser, mail: MailServer) -> None:
+    office.navigate("Settings", "Name of the community")
+    office.press("E-mail", "Mail server")
+    office.type({"Mail server": "127.0.0.1", "Port": str(mail.server_address[1])})
+    office.press("Save", "Test message")
+    office.navigate("Payments", "Open amounts")
+    office.press("Reminders", "Reminders that are due")
+    office.press("Send by e-mail", "E-mailed")
+    (letter,) = (message_from_bytes(text, policy=policy.default) for text in mail.taken)
+    assert "ada@example.org" in letter["To"]
+    assert "43.40" in letter.get_body().get_content()
+
+
+def download_books(office: KeyboardUser) -> None:
+    office.navigate("Reports", "Reports 2026")
+    with ZipFile(office.download("Download the year's books")) as books:
+        (name,) = (name for name in books.namelist() if name.endswith("invoices.csv"))
+        invoices = list(DictReader(books.read(name).decode("utf-8-sig").splitlines()))
+    assert [(row["Member"], row["Total"], row["Open"]) for row in invoices] == [
+        ("Ben Huber", "43.40", "0.00"),
+        ("Sun Farm", "-86.80", "-86.80"),
+        ("Ada Moser", "43.40", "43.40"),
+        ("Ben Huber", "41.30", "41.30"),
+        ("Sun Farm", "-82.60", "-82.60"),
+        ("Ada Moser", "41.30", "41.30"),
+    ]
+
+
+def read_check_code(office: KeyboardUser) -> str:
+    office.navigate("Billing", "Billing periods")
+    office.press("June 2026", "Check code")
+    return re.search(r"Check code (.+)", office.page.inner_text("main"))[1]
+
+
+def sign_in(ada: KeyboardUser, invitation: str) -> None:
+    ada.open(invitation, "Choose a password")
+    ada.type({"New password": PASSWORD})
+    ada.press("Save", "Your price limits")
+    ada.navigate("Account", "Sign out")
+    ada.press("Sign out", "Sign in")
+    ada.press("Sign in", "Forgot your password?")
+    ada.type({"E-mail address or name": "ada@example.org", "Password": PASSWORD})
+    ada.press("Sign in", "Your price limits")
+
+
+def set_limit_and_see_it_trade(ada: KeyboardUser) -> None:
+    ada.type({"Buy up to": "21.5"})
+    ada.press("Save limits", "Your price limits are saved")
+    ada.press("Offers and trades", "Open orders")
+    # The page refreshes itself. A night without sun lasts about a minute.
+    trade = ada.page.locator("#trades li", has_text=re.compile(r"Bought.*up to 21\.5", re.DOTALL))
+    # The price is the middle between the limit and Sun's offer at 8 ct, which is 14.75 ct.
+    assert trade.first.locator("b.num").inner_text().split() == ["14.8", "ct/kWh"]
+    ada.see("Bought in the market")
+
+
+def check_invoice(ada: KeyboardUser, check_code: str) -> None:
+    ada.navigate("Invoices", "€84.70")  # 43.40 for May and 41.30 for June
+    ada.press("June 2026", "€41.30")
+    ada.press("Check it yourself", "Check code")
+    ada.page.locator("#drop.filled").wait_for()
+    ada.type({"2. The check code": check_code})
+    ada.page.keyboard.press("Enter")
+    ada.see("The energy on this document is right")
+
+
+def preview_readings(office: KeyboardUser, path: Path) -> None:
+    office.attach("Files of the grid operator", path)
+    office.press("Show preview", "Preview of the import")
+
+
+def write_readings(path: Path, first_day: date, days: int, sun_kw: int = 2) -> Path:
+    """Write a grid operator's file, with kWh per quarter of an hour."""
+    midnight = datetime.combine(first_day, time())
+    starts = (midnight + timedelta(minutes=15 * index) for index in range(days * 96))
+    sun_kwh = str(sun_kw / 4).replace(".", ",")
+    rows = (
+        f"{start:%d.%m.%Y %H:%M};0,25;0,25;{sun_kwh if start.hour in SUNNY else 0}"
+        for start in starts
+    )
+    return write_table(path, f"Zeit;{ADA};{BEN};{SUN}", *rows)
+
+
+def write_table(path: Path, *rows: str) -> Path:
+    path.write_text("\n".join(rows) + "\n", encoding="utf-8")
+    return path
