@@ -1,4 +1,4 @@
-"""Browser test of the office pages at phone size: a file with unknown columns, and a logo."""
+"""Browser test of the office pages at phone size: unknown columns, a logo and an issue date."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def check_page(page: Page, text: str) -> None:
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
-def test_columns_are_mapped_and_a_logo_is_kept(folder: Path, november: Path, phone: Page) -> None:
+def test_a_mapped_file_is_billed_with_a_logo(folder: Path, november: Path, phone: Page) -> None:
     site = replace(open_site(folder, unlock(folder / KEY)), now_s=lambda: NOON_S)
     invitation = site.accounts.invite("office", Role.OPERATOR, "", NOON_S)
     with serving(site) as served:
@@ -83,4 +83,14 @@ def test_columns_are_mapped_and_a_logo_is_kept(folder: Path, november: Path, pho
         phone.get_by_role("button", name="Save").click()  # without a file, the logo stays
         check_page(phone, "Saved.")
         assert phone.get_by_label("Remove the logo").is_visible()
+
+        phone.get_by_label("Main navigation").get_by_role("link", name="Billing").click()
+        phone.get_by_role("link", name="Issue invoices").click()
+        phone.get_by_label("Issue date").press("Enter")  # This only updates the preview.
+        phone.wait_for_url(lambda url: "&date=" in url)
+        phone.get_by_label("Issue date").fill("2027-01-03")
+        phone.get_by_role("button", name="Issue 2 documents").click()
+        check_page(phone, "confirm again")
+        phone.get_by_role("button", name="Issue 2 documents").press("Enter")
+        check_page(phone, "2 documents issued")
     site.accounts.close()
