@@ -153,8 +153,10 @@ class Server:
                 for form in page.forms:
                     names = form.xpath(".//*[@name][not(@type='file')]/@name")
                     fields = dict.fromkeys(names, "") | dict(form.form_values())
-                    for action in (form.action, *form.xpath(".//@formaction")):
-                        self._note(form.method, urljoin(url, action), fields)
+                    self._note(form.method, urljoin(url, form.action), fields)
+                    for button in form.xpath(".//*[@formaction]"):
+                        method = button.get("formmethod", form.method).upper()
+                        self._note(method, urljoin(url, button.get("formaction")), fields)
 
     def _note(self, method, url, fields):
         parts = urlsplit(url)
