@@ -126,6 +126,6 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
     elif account is not None and account.available_nano:
         yield Message(
             "The member's account has a balance of {amount}. Book the payment first, or write off "
-            "a small remainder.",
+            "a small remainder (on the command line: `gridpact community pay --write-off`).",
             amount=Money(account.available_nano, office.settings.currency),
         )
