@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import msgspec
 from litestar import get, post
+from litestar.concurrency import sync_to_thread
 from litestar.params import JSONBody
 
 from gridpact.apps.client.messages import Base64
@@ -22,7 +23,10 @@ from gridpact.ledger.kernel import Privacy
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from gridpact.core.codec import Wire
     from gridpact.node import EnginePort
+
+    Redaction = Callable[[Sequence[str], Sequence[Wire | None]], list[Wire | None]]
 
 AT_ONCE = 500
 Key = Annotated[str, msgspec.Meta(max_length=200)]
@@ -71,7 +75,11 @@ class Outcomes(msgspec.Struct):
     outcomes: list[Outcome]
 
 
-def ledger_api(describe: Callable[[], Market], engine: Callable[[], EnginePort]) -> Part:
+def ledger_api(
+    describe: Callable[[], Market],
+    engine: Callable[[], EnginePort],
+    redact: Redaction | None = None,
+) -> Part:
     """Return the routes for devices and other programs."""
 
     @get("/api/market", include_in_schema=True)
@@ -84,6 +92,8 @@ def ledger_api(describe: Callable[[], Market], engine: Callable[[], EnginePort])
         """Read public entries of the state."""
         _require_public(data.keys)
         state_values = await engine().values(data.keys)
+        if redact is not None:
+            state_values = await sync_to_thread(redact, data.keys, state_values)
         return Values([None if value is None else encode(value) for value in state_values])
 
     @post("/api/ledger/transactions", status_code=200, include_in_schema=True, responses=RESPONSES)

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from gridpact.apps.web.api.household import HOUSEHOLD_API
 from gridpact.apps.web.api.ledger import ledger_api
 from gridpact.apps.web.api.member import member_api
 from gridpact.apps.web.api.page import API_PAGES
+from gridpact.apps.web.api.redaction import redact
 from gridpact.apps.web.folder import MarketFolder
 from gridpact.apps.web.site import Part
 
@@ -14,7 +17,8 @@ def build_api_parts(folder: MarketFolder) -> list[Part]:
     """Return the API's routes and their description."""
     parts = [API_PAGES, HOUSEHOLD_API]
     if (node := folder.node) is not None:
-        parts += [ledger_api(node.describe, lambda: node.engine), member_api(node)]
+        ledger = ledger_api(node.describe, lambda: node.engine, partial(redact, folder))
+        parts += [ledger, member_api(node)]
     elif (simulation := folder.simulation) is not None:
         parts.append(ledger_api(simulation.describe, lambda: simulation.market.engine))
     elif (community := folder.community) is not None:

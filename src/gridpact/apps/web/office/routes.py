@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from litestar import Router, get
+from litestar.connection import ASGIConnection
+from litestar.exceptions.http_exceptions import RequestEntityTooLarge
 from litestar.response import Redirect
 
 from gridpact.apps.web.accounts import Role
@@ -21,6 +25,7 @@ from gridpact.apps.web.request_context import only
 from gridpact.apps.web.site import Part
 from gridpact.core.errors import GridpactError, InputError
 
+DEMO_BYTES_MAX = 10 * 2**20
 _SECTIONS = (members, readings, billing, payments, reports, settings)
 _GUARDS = [only(Role.OPERATOR)]
 
@@ -34,11 +39,18 @@ def build_office_parts(folder: MarketFolder, board: TaskBoard | None) -> list[Pa
     router = Router(
         "/office",
         route_handlers=[build_overview_route(board), show_job, *handlers],
-        guards=_GUARDS,
+        guards=[*_GUARDS, _limit_guest_uploads] if folder.is_demo else _GUARDS,
         # InputError is listed explicitly to override the application's handler for it.
         exception_handlers={GridpactError: explain_rejection, InputError: explain_rejection},
     )
     return [Part([router]), *(Part([], part.running) for part in parts)]
+
+
+def _limit_guest_uploads(connection: ASGIConnection[Any, Any, Any, Any], _: object) -> None:
+    """Reject large or unsized bodies, since anybody can be the demo's office."""
+    headers = connection.headers
+    if "transfer-encoding" in headers or int(headers.get("content-length", 0)) > DEMO_BYTES_MAX:
+        raise RequestEntityTooLarge
 
 
 @get("/office", guards=_GUARDS)

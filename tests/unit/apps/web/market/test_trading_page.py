@@ -2,6 +2,7 @@
 
 import re
 import shutil
+from base64 import b64decode
 from contextlib import contextmanager
 from datetime import datetime
 
@@ -18,8 +19,10 @@ from gridpact.apps.web.demo.scenario_site import live_site
 from gridpact.apps.web.market import reader
 from gridpact.apps.web.market.auction import read_auction
 from gridpact.apps.web.sites import open_site
+from gridpact.core.codec import decode
 from gridpact.core.errors import InvariantError
-from gridpact.core.model import Phase, Side
+from gridpact.core.model import Phase, SharedEnergy, Side, SlotState
+from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.operations.view import read_ledger
 
 CLEARED_S = int(datetime(2026, 6, 30, 8, 15, tzinfo=ZONE).timestamp())
@@ -82,6 +85,43 @@ def test_visitors_share_one_computation(guest, monkeypatch):
     first = guest.get("/").text
     monkeypatch.delattr(reader.MarketReader, "_collect")
     assert guest.get("/").text == first
+
+
+def test_the_demo_takes_only_small_uploads(village):
+    with visit(open_site(village, is_demo=True)) as guest:
+        guest.post("/demo/office", follow_redirects=False)
+        size = {"content-length": f"{11 * 2**20}"}
+        assert guest.post("/office/readings", content=b"", headers=size).status_code == 413
+
+
+def read_entries(client, keys):
+    values = client.post("/api/ledger/values", json={"keys": keys}).json()["values"]
+    kinds = [LEAVES[key.partition("/")[0]].wire_type for key in keys]
+    return [
+        text and decode(kind, b64decode(text)) for kind, text in zip(kinds, values, strict=True)
+    ]
+
+
+def test_the_api_of_a_real_community_gives_only_the_sums_of_many(guest, village, tmp_path):
+    with read_ledger(village / "ledger") as view:
+        slots, shared = view.scan("slot/", SlotState), view.scan("shared/", SharedEnergy)
+        others = [view.keys("day-prices/")[0], view.keys("system/")[0]]
+    assert read_entries(guest, [*slots]) == [*slots.values()]
+    with visit(open_site(shutil.copytree(village, tmp_path / "real"))) as visitor:
+        public_slots, public_sums = (read_entries(visitor, [*keys]) for keys in (slots, shared))
+        assert read_entries(visitor, others) == [None, None]
+        assert None not in read_entries(visitor, ["clock", "party/m1"])
+    assert any(slot.traded_wh for slot in slots.values())
+    assert [
+        (slot.phase, slot.tariff, slot.traded_wh, slot.turnover_nano) for slot in public_slots
+    ] == [(slot.phase, slot.tariff, 0, 0) for slot in slots.values()]
+    # At dawn, fewer than five of the village's plants feed in.
+    published = {
+        bool(public)
+        for public, own in zip(public_sums, shared.values(), strict=True)
+        if own.shared_wh
+    }
+    assert published == {False, True}
 
 
 def test_a_real_community_shows_no_home_order_or_trade(village, tmp_path):

@@ -1,0 +1,40 @@
+"""The five-member rule for ledger entries that anybody can request from a real market."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from msgspec.structs import replace
+
+from gridpact.apps.web.folder import MarketFolder
+from gridpact.core.codec import Wire
+from gridpact.core.model import SharedEnergy, SlotState
+
+_WITHOUT_ENERGY = {"clock", "rules", "voting", "party", "metering", "terms", "schedule", "tariff"}
+_SLOT_SUMS = set(SlotState.__struct_fields__) - {"phase", "opened_phase", "tariff", "archive"}
+
+
+def redact(
+    folder: MarketFolder, keys: Sequence[str], values: Sequence[Wire | None]
+) -> list[Wire | None]:
+    """Remove the energy, prices and open offers that could describe single households.
+
+    Members read the complete entries with a signed request.
+    """
+    if folder.history.shows_everything:
+        return list(values)
+    return [_redact_entry(folder, key, value) for key, value in zip(keys, values, strict=True)]
+
+
+def _redact_entry(folder: MarketFolder, key: str, value: Wire | None) -> Wire | None:
+    if isinstance(value, SlotState):  # A meter needs the phase and the tariff to place an order.
+        return replace(value, archive=b"", **dict.fromkeys(_SLOT_SUMS, 0))
+    if isinstance(value, SharedEnergy):
+        start_s = int(key.rpartition("/")[2])
+        day = datetime.fromtimestamp(start_s, folder.read_time(start_s).tzinfo).date()
+        sums = (start_s, value.need_wh, value.surplus_wh, value.shared_wh)
+        slots = folder.history.read_public_slots(day)
+        if sums in {(s.start_s, s.import_wh, s.export_wh, s.bought_wh) for s in slots}:
+            return replace(value, contracted_wh=0)
+    return value if key.partition("/")[0] in _WITHOUT_ENERGY else None
