@@ -26,7 +26,7 @@ def test_the_price_blends_the_agreed_and_the_retail_price(office, open_folder):
     expected, prices = forecast(folder, NOW, "m1"), office.settings.get_comparison(NOW.date())
     hours = expected.hours
     assert (len(hours), hours[0].start_s, expected.days) == (24, NOW.timestamp() - 1200, 8)
-    assert hours[3][3:] == (0, prices.retail, prices.retail)
+    assert hours[3][3:6] == (0, prices.retail, prices.retail)
     assert hours[12][3:5] == (1000, 73_000 + prices.network_fee)
     share = hours[8].share_permille / 1000
     assert share == pytest.approx(799 / (943 + 619), abs=0.005)
