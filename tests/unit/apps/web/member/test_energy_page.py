@@ -93,7 +93,7 @@ def test_a_producer_sees_its_feed_in_and_no_other_member(client):
 def test_a_device_shows_the_current_power_before_the_office_has_readings(client, monkeypatch):
     start_s = int(datetime(2026, 12, 3, 11, 45, tzinfo=VIENNA).timestamp())
     devices = client.app.state.site.folder.community.devices
-    monkeypatch.setattr(devices, "seen", lambda *_: [DeviceReading(start_s, 300, 0)])
+    monkeypatch.setattr(devices, "list_readings", lambda *_: [DeviceReading(start_s, 300, 0)])
     assert "You are using now 1.2 kW From your meter reader" in words_of(client.get("/me"))
     assert 'href="/me?day=2026-12-03"' in client.get("/me").text
     today = words_of(client.get("/me?day=2026-12-03"))
