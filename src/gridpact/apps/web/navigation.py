@@ -36,6 +36,8 @@ _OFFICE = (
     Link("/office/payments", Message("Payments", context="navigation"), "bank"),
     Link("/office/reports", Message("Reports", context="navigation"), "chart"),
 )
+_SECTION_OF = {"/office/gains": "/office/reports", "/market/trades": "/"}
+"""Pages whose address lies outside their section."""
 
 
 def list_links(context: RequestContext) -> list[Link]:
@@ -58,5 +60,6 @@ def find_current(links: list[Link], path: str) -> str:
     >>> find_current(list(_OFFICE), "/office/members/m7"), find_current([_MARKET], "/sign-in")
     ('/office/members', '')
     """
+    path = _SECTION_OF.get(path, path)
     sections = (link.path for link in links if f"{path}/".startswith(f"{link.path}/"))
     return max(sections, key=len, default="/" if path == "/" else "")
