@@ -44,7 +44,7 @@ from gridpact.energy.tables.calendar import FIRST_DATE
 FEES, TARIFFS, TIME_PRICES = "fees", "tariffs", "time_of_day"
 
 
-class Table(NamedTuple):
+class EntryTable(NamedTuple):
     """A table of the settings with named entries."""
 
     title: Message
@@ -54,19 +54,19 @@ class Table(NamedTuple):
 
 
 TABLES = {
-    FEES: Table(
+    FEES: EntryTable(
         Message("Other fees"),
         Message("For example a joining fee, or a fee for each metering point."),
         Message("Add fee"),
         price_fields.build_fee_fields,
     ),
-    TIME_PRICES: Table(
+    TIME_PRICES: EntryTable(
         Message("Prices by time of day"),
         Message("They replace the common prices in certain hours. If two overlap, the first wins."),
         Message("Add time window"),
         price_fields.build_time_price_fields,
     ),
-    TARIFFS: Table(
+    TARIFFS: EntryTable(
         Message("Tariffs"),
         Message("A tariff replaces the common prices for the metering points that name it."),
         Message("Add tariff"),
@@ -85,7 +85,7 @@ class EntryRow(NamedTuple):
     since: date | None
 
 
-def list_tables(office: Office) -> dict[str, Table]:
+def list_tables(office: Office) -> dict[str, EntryTable]:
     """Return the tables that have an effect in a community."""
     return {FEES: TABLES[FEES]} if office.is_trading else TABLES
 
