@@ -18,11 +18,13 @@ _ZONE_OFFSET_MAX_S = 14 * SECONDS_PER_HOUR
 
 
 def are_slots_taken(rules: Rules, draft: Draft, market: str, period: range, day: str) -> bool:
-    """Return whether another market bills any of the seconds `period`, or its day is settled."""
+    """Return whether another market bills any of the seconds `period`, or its day was shared."""
     if rules_version(rules, draft) < EXCLUSIVE_SINCE:
         return False
-    # New terms can move the start of trading onto a day that was shared by key.
-    if is_real_market(draft, market) and draft.entry(f"day/{market}/{day}"):
+    # New terms can move the start of trading onto a day that was shared by key. Unlike a day that
+    # the market has billed, it is settled without having prices.
+    is_shared = draft.entry(f"day/{market}/{day}") and not draft.entry(f"day-prices/{market}/{day}")
+    if is_shared and is_real_market(draft, market):
         return True
     return _is_settled_elsewhere(rules, draft, market, day) or any(
         has_slots(draft, other, period.start, period.stop)

@@ -12,9 +12,12 @@ from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.office import KEY, MARKET, SETTINGS, Office, Task
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.readings.staleness import simulate
 from gridpact.community.settings_file import read_settings_text, save_settings
 from gridpact.core.errors import InputError
+from gridpact.ledger.app.transaction_types import rules_of
 from gridpact.ledger.days.types import SettleDay
+from gridpact.ledger.rules.exclusive_billing import are_slots_taken
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.signer.keyfile import unlock
 
@@ -78,3 +81,10 @@ def test_readings_of_the_first_trading_day_are_left_to_the_market(folder):
     run("community", "advance", folder, day(2))
     run("community", "import", folder, day_file(folder.parent, day(1)))
     assert not Office.open(folder).is_shared(day(1))
+
+
+def test_no_slot_can_open_on_a_shared_day(folder):
+    office = Office.open(folder)
+    rules, draft = rules_of(office.genesis), simulate(office, ())[0].draft(0)
+    is_taken = [are_slots_taken(rules, draft, MARKET, range(0), str(day(n))) for n in (0, 5)]
+    assert is_taken == [True, False]
