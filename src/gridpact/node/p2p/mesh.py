@@ -68,10 +68,10 @@ class Counts:
     """Connection attempts that ended before a greeting, without a protocol violation."""
     missing: dict[str, str] = field(default_factory=dict)
     """Address and failure reason of each peer whose last connection attempt failed, by name."""
-    reached: frozenset[str] = frozenset()
-    """Peers with an outbound connection. It is replaced whole, because other threads read it."""
     refusals: Counter[tuple[str, Reason]] = field(default_factory=Counter)
     """Rejected connections by peer (or `UNKNOWN`) and reason."""
+    reached: frozenset[str] = frozenset()
+    """Peers with an outbound connection. It is replaced whole, because other threads read it."""
 
 
 class Mesh:
