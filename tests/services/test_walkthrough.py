@@ -25,7 +25,6 @@ from csv import DictReader
 from datetime import date, datetime, time, timedelta
 from email import message_from_bytes, policy
 from pathlib import Path
-from time import sleep
 from zipfile import ZipFile
 
 import pytest
@@ -52,8 +51,8 @@ def setup_link(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]
         try:
             link = next(line.strip() for line in server.stdout if line.startswith("http"))
             while not is_listening(port):
-                assert server.poll() is None
-                sleep(0.1)
+                with pytest.raises(subprocess.TimeoutExpired):  # The server must not exit.
+                    server.wait(0.1)
             yield link
         finally:
             server.terminate()
