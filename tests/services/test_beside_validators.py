@@ -25,27 +25,29 @@ from gridpact.node.devnet import Devnet
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 
-MEMBERS = Workload(1, 2, validators=validator_names(4))
+@pytest.fixture
+def members() -> Workload:
+    return Workload(1, 2, validators=validator_names(4))
 
 
 @pytest.fixture
-def network(tmp_path: Path) -> Iterator[Devnet]:
+def network(tmp_path: Path, members: Workload) -> Iterator[Devnet]:
     """Start four validators and open a slot."""
-    net = Devnet.create(tmp_path / "net", MEMBERS.genesis, "pbft")
+    net = Devnet.create(tmp_path / "net", members.genesis, "pbft")
     net.start()
-    asyncio.run(open_slot(net))
+    asyncio.run(open_slot(net, members))
     yield net
     net.stop()
 
 
-async def open_slot(network: Devnet) -> None:
+async def open_slot(network: Devnet, members: Workload) -> None:
     engine = await network.connect()
-    await MEMBERS.open_market(engine, 1)
+    await members.open_market(engine, 1)
     await engine.close()
 
 
-def test_an_order_at_one_validator_is_on_all_ledgers(network: Devnet) -> None:
-    ((envelope, payload),) = MEMBERS.orders(1)
+def test_an_order_at_one_validator_is_on_all_ledgers(network: Devnet, members: Workload) -> None:
+    ((envelope, payload),) = members.orders(1)
     site = open_site(network.homes["validator-1"])
     with TestClient(make_app(site, ["testserver.local"])) as client:
         order = {"envelope": b64encode(envelope).decode(), "payload": b64encode(payload).decode()}
