@@ -34,6 +34,8 @@ class Engine(NamedTuple):
     """Whether a non-voting validator receives committed blocks."""
     network: bool = True
     """Whether each validator runs in its own process."""
+    idle_timers: tuple[str, ...] = ()
+    """Timers that run without work, and that the host may suspend until there is some."""
 
     @property
     def elects(self) -> bool:
@@ -43,18 +45,28 @@ class Engine(NamedTuple):
 
 VALIDATORS = 4
 """Default validator count for all engines: the minimum that tolerates one Byzantine fault."""
+_HEARTBEATS, _POLLS = ("heartbeat", "election"), ("catch-up",)
 ENGINES = {
     "embedded": Engine(network=False),
     "memory": Engine(network=False),
-    "raft": Engine("gridpact.consensus.raft.protocol:RAFT", follows=False),
-    "weighted-raft": Engine("gridpact.consensus.raft.protocol:WEIGHTED_RAFT", follows=False),
-    "sdbft": Engine("gridpact.consensus.sdbft.hardened.protocol:HARDENED", grows=True),
-    "pbft": Engine("gridpact.consensus.pbft.protocol:PBFT", grows=True),
-    "improved-pbft": Engine(
-        "gridpact.consensus.pbft.improved.protocol:IMPROVED", weighted=False, grows=True
+    "raft": Engine("gridpact.consensus.raft.protocol:RAFT", follows=False, idle_timers=_HEARTBEATS),
+    "weighted-raft": Engine(
+        "gridpact.consensus.raft.protocol:WEIGHTED_RAFT", follows=False, idle_timers=_HEARTBEATS
     ),
-    "score-dpos": Engine("gridpact.consensus.dpos.hardened.protocol:SCORE", grows=True),
-    "ea-dpos": Engine("gridpact.consensus.dpos.agents.protocol:AGENTS", weighted=False),
+    "sdbft": Engine("gridpact.consensus.sdbft.hardened.protocol:HARDENED", grows=True),
+    "pbft": Engine("gridpact.consensus.pbft.protocol:PBFT", grows=True, idle_timers=_POLLS),
+    "improved-pbft": Engine(
+        "gridpact.consensus.pbft.improved.protocol:IMPROVED",
+        weighted=False,
+        grows=True,
+        idle_timers=_POLLS,
+    ),
+    "score-dpos": Engine(
+        "gridpact.consensus.dpos.hardened.protocol:SCORE", grows=True, idle_timers=_POLLS
+    ),
+    "ea-dpos": Engine(
+        "gridpact.consensus.dpos.agents.protocol:AGENTS", weighted=False, idle_timers=_POLLS
+    ),
     "cometbft": Engine(),
 }
 """Engines by the name used in block records and settings."""

@@ -64,7 +64,7 @@ def bench_community(days: int = 31) -> dict[str, Figures]:
         for field, value in SENDER.items():
             settings = settings.replace(f'{field} = ""', f'{field} = "{value}"')
         (folder / "community.toml").write_text(settings, "utf-8")
-        _write_members(here / "members.csv", len(net_wh))
+        write_members(here / "members.csv", len(net_wh))
         run("members", here / "members.csv")
         paths = []
         for number, (first, end) in enumerate(profiles.days):
@@ -99,7 +99,8 @@ def _point(home: int, direction: int) -> str:
     return f"AT00300000000000000000000{home:07}{direction}"
 
 
-def _write_members(path: Path, homes: int) -> None:
+def write_members(path: Path, homes: int) -> None:
+    """Write a member table in which each home has a consumption and a generation point."""
     rows = [
         (f"Home {home}", _point(home, way), ("consumption", "generation")[way])
         for home in range(1, homes + 1)

@@ -22,6 +22,7 @@ from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.process import CometbftProcess, find_program
 from gridpact.node.cometbft.rpc import RpcClient
 from gridpact.node.cometbft.server import AbciServer
+from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.runtime.metrics import Counts, Health, OverdueWork, link_counts, verdict_counts
 from gridpact.node.runtime.ports import listening_on
 from gridpact.node.signer.errors import SignerGoneError
@@ -65,6 +66,10 @@ class CometbftValidator(Validator):
         except BaseException:
             self.adapter.close()
             raise
+        # Releases that can run only untimed chains close a connection on an unknown channel.
+        self.link.mesh.statuses = StatusExchange(
+            lambda: self.adapter.application.height, is_pushed=self.adapter.application.is_timed
+        )
         self.adapter.fetch = self.link.fetch
         self.server = AbciServer(self.adapter.answer, self._on_failure)
         self._signer: SignerProcess | None = None

@@ -19,6 +19,8 @@ from gridpact.node.runtime.frames import LENGTH_BYTES, FrameError, FrameReader, 
 
 GREETING = 0
 """Channel of the first frame; all other channels belong to the application."""
+PROBE_VERSION = 0
+"""A peer that greets with this version only asks for a status, and replaces no connection."""
 HELLO_BYTES_MAX = 256
 FRAME_BYTES_MOST = 16 * 2**20
 """Upper bound of `Limits.frame_bytes_max`."""

@@ -29,6 +29,7 @@ from gridpact.node.p2p.connection import (
     FRAME_BYTES_MOST,
     GREETING,
     HEAD_BYTES,
+    PROBE_VERSION,
     Connection,
     Hello,
     Limits,
@@ -36,6 +37,7 @@ from gridpact.node.p2p.connection import (
 )
 from gridpact.node.p2p.identity import Member, client_context, pin, server_context
 from gridpact.node.p2p.rejections import LinkError, Reason
+from gridpact.node.p2p.status import STATUS_CHANNEL, StatusExchange
 
 UNKNOWN = "unknown"
 """Name under which unauthenticated peers are counted."""
@@ -104,6 +106,8 @@ class Mesh:
         limits: Limits | None = None,
     ) -> None:
         self.counts = Counts()
+        self.statuses: StatusExchange | None = None
+        """If set before `start`, it gets the frames of `STATUS_CHANNEL` and answers probes."""
         self._own = own
         self._limits = limits or Limits()
         invariant(self._limits.frame_bytes_max <= FRAME_BYTES_MOST, "frames of 16 MiB at most")
@@ -155,6 +159,8 @@ class Mesh:
         listener.setblocking(False)
         self._listener = listener
         self._listen_to(listener)
+        if self.statuses is not None:
+            self.statuses.start(self.send)
         self._dialling = [
             asyncio.create_task(self._stay_connected(peer)) for peer in self._peers.values()
         ]
@@ -181,6 +187,8 @@ class Mesh:
         Frames are still received until this returns.
         """
         self._closing = True
+        if self.statuses is not None:
+            self.statuses.stop()
         if self._again is not None:
             self._again.cancel()
         if self._listener is not None:
@@ -271,6 +279,8 @@ class Mesh:
         try:
             await self._shake_hands(connection, sock)
             peer = self._name_of(connection)
+            if await self._answer_probe(connection, peer):
+                return
             await self._greet(connection, peer)
             self._unknown.pop(sock, None)
             self._register_inbound(peer, connection)
@@ -299,6 +309,17 @@ class Mesh:
                 ssl_shutdown_timeout=self._limits.close_s,
             )
 
+    async def _answer_probe(self, connection: Connection, peer: str) -> bool:
+        """Send the status if the peer greets as a probe; return whether it did."""
+        hello = await self._wait_for_greeting(connection)
+        if hello.version != PROBE_VERSION or self.statuses is None:
+            return False
+        status = self.statuses.encode(self.counts.missing.get(peer, ""))
+        connection.send(frame_on(STATUS_CHANNEL, status))
+        connection.close()
+        await asyncio.wait([connection.ended], timeout=self._limits.close_s)
+        return True
+
     def _register_inbound(self, peer: str, connection: Connection) -> None:
         """Receive a peer's frames on this connection and abort its previous one."""
         before = self._inbound.get(peer)
@@ -313,7 +334,10 @@ class Mesh:
             raise LinkError(Reason.MALFORMED, "a second greeting")
         self.counts.frames_in += 1
         self.counts.bytes_in += HEAD_BYTES + len(data)
-        self._received(peer, channel, data)
+        if channel == STATUS_CHANNEL and self.statuses is not None:
+            self.statuses.receive(peer, data)
+        else:
+            self._received(peer, channel, data)
 
     # Outbound connections
 
@@ -345,6 +369,8 @@ class Mesh:
             self._outbound[peer.name] = connection
             self._mark_reachable(peer.name)
             self.counts.connected += 1
+            if self.statuses is not None:
+                self.statuses.on_connected(peer.name)
             up_at_s = loop.time()
             error = await connection.ended
             if isinstance(error, LinkError):
@@ -360,6 +386,8 @@ class Mesh:
             connection.abort()
             self._outbound.pop(peer.name, None)
             self.counts.reached -= {peer.name}
+            if self.statuses is not None:
+                self.statuses.on_disconnected(peer.name)
         return 0.0
 
     def _mark_unreachable(self, peer: Member, reason: str) -> None:
@@ -400,16 +428,18 @@ class Mesh:
             raise LinkError(Reason.CERTIFICATE, "a certificate that is not pinned")
         return name
 
-    async def _greet(self, connection: Connection, peer: str) -> None:
-        """Wait for the peer's greeting and check it."""
+    async def _wait_for_greeting(self, connection: Connection) -> Hello:
         try:
             with _handshake(self._limits):
                 async with asyncio.timeout(self._limits.greeting_s):
-                    hello = await connection.greeting
+                    return await connection.greeting
         except TimeoutError:
             limit = self._limits.greeting_s
             raise LinkError(Reason.SLOW, f"no greeting within {limit:g} s") from None
-        ours = self._hello
+
+    async def _greet(self, connection: Connection, peer: str) -> None:
+        """Wait for the peer's greeting and check it."""
+        hello, ours = await self._wait_for_greeting(connection), self._hello
         if hello.version != ours.version:
             raise LinkError(Reason.VERSION, protocol_problem(hello.version, ours.version))
         if hello.chain != ours.chain:

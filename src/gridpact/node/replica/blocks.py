@@ -88,12 +88,6 @@ class PartAsked(Wire, frozen=True):
     part: Natural
 
 
-class ClockSent(Wire, frozen=True):
-    """A reading of the sender's wall clock; sent only on timed ledgers."""
-
-    wall_s: Natural
-
-
 _KINDS: tuple[type[Wire], ...] = (
     Offered,
     ReadAsked,
@@ -103,7 +97,6 @@ _KINDS: tuple[type[Wire], ...] = (
     SnapshotBegun,
     SnapshotSent,
     PartAsked,
-    ClockSent,
 )
 
 

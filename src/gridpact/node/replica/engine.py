@@ -9,6 +9,7 @@ takes over that responsibility from another.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import itertools
 from collections import Counter, deque
 from collections.abc import Callable
@@ -30,23 +31,20 @@ from gridpact.core.errors import StoreError, invariant
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import BlockResult, Candidate
 from gridpact.ledger.rules.keys import party_key
-from gridpact.node.engine import clock
 from gridpact.node.engine.intake import Waiting
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.replica.blocks import (
     Block,
-    ClockSent,
     Offered,
     Point,
     ReadAnswered,
     ReadAsked,
     decode_message,
-    encode_message,
 )
 from gridpact.node.replica.host import ReplicaOutput
 from gridpact.node.replica.proposal_checks import ProposalChecks
 from gridpact.node.replica.proposals import Proposals, Weights
-from gridpact.node.replica.reads import AGAIN, APPLICATION_CHANNEL, Read, Reads
+from gridpact.node.replica.reads import AGAIN, Read, Reads
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.retained_blocks import RetainedBlocks
 from gridpact.node.replica.rounds import LedRounds
@@ -61,8 +59,8 @@ PATIENT_LOOKS = 10
 """Every so many ticks, transactions pending since the previous such tick are forwarded again."""
 LEADERLESS_LOOKS = 20
 """Number of ticks without a leader after which a warning is logged."""
-CLOCK_LOOKS = 2
-"""Every so many ticks, the clock of a timed ledger is sent to the other validators."""
+IDLE_LOOK_S = 60.0
+"""Interval of the ticks while there is no work; they then only check the clock."""
 _PARTY = party_key("")
 
 _log = structlog.get_logger(__name__)
@@ -133,6 +131,8 @@ class ReplicaEngine(LocalEngine):
         self._leaderless = 0
         """Number of ticks since a leader was last known."""
         self._has_clock_problem = False
+        self._work_arrived = asyncio.Event()
+        self.statuses = self._proposals.clocks.statuses
         self._ticker = asyncio.create_task(self._run_ticks())
 
     async def close(self) -> None:
@@ -166,6 +166,8 @@ class ReplicaEngine(LocalEngine):
 
     def describe_clock_problem(self) -> str:
         """Return a warning if the clock disagrees with the voters' or the ledger, otherwise ""."""
+        if not self.application.is_timed:
+            return ""
         problem = self._proposals.clocks.describe_problem(self.leadership.weights)
         return problem or super().describe_clock_problem()
 
@@ -201,6 +203,7 @@ class ReplicaEngine(LocalEngine):
             highest_nonce = self._highest.get(admission.envelope.sender, 0)
             self._highest[admission.envelope.sender] = max(highest_nonce, admission.envelope.nonce)
             self._proposals.offer(candidate)
+            self._work_arrived.set()
         if len(self._intake) % YIELD_EVERY == 0:
             await asyncio.sleep(0)  # a continuous submitter must not starve the node
         return Verdict.ACCEPTED
@@ -226,6 +229,7 @@ class ReplicaEngine(LocalEngine):
         if self._ended:
             return
         self._outputs.append(output)
+        self._work_arrived.set()
         if self._catching_up is None:
             self._drain_outputs()
 
@@ -240,12 +244,11 @@ class ReplicaEngine(LocalEngine):
             return
         if isinstance(message, Offered):
             self._proposals.take(message.items)
+            self._work_arrived.set()
         elif isinstance(message, ReadAsked):
             self._reads.on_request(peer, message.token)
         elif isinstance(message, ReadAnswered):
             self._reads.on_response(message.token, message.height)
-        elif isinstance(message, ClockSent):
-            self._proposals.clocks.record(peer, message.wall_s)
         elif self.catch_up is not None:
             self.catch_up.on_message(peer, message)
 
@@ -283,6 +286,7 @@ class ReplicaEngine(LocalEngine):
             self.failed(error)
             return
         self._catching_up = None
+        self._work_arrived.set()
         for waiting in self._intake:
             party = self.application.party(waiting.sender)
             if party is not None and waiting.transaction.envelope.nonce <= party.nonce:
@@ -367,10 +371,10 @@ class ReplicaEngine(LocalEngine):
         """
         before: set[bytes] = set()
         for tick in itertools.count(1):
+            await self._wait_for_work()
             await asyncio.sleep(LOOK_S)
             self._warn_if_leaderless()
-            if tick % CLOCK_LOOKS == 1 and self.application.is_timed:
-                self._exchange_clocks()
+            self._check_clock()
             height = self.application.height
             if (len(self._intake) or len(self._proposals.pool)) and height == self._tick_height:
                 self._recheck(lambda _sender: True)
@@ -388,6 +392,22 @@ class ReplicaEngine(LocalEngine):
             self._tick_height = height
             self._proposals.pool.after_block()
             self._proposals.propose(idle=idle)
+
+    async def _wait_for_work(self) -> None:
+        """Return when a tick has something to do, and keep the replica's timers running for it."""
+        while not self._has_work():
+            self._work_arrived.clear()
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(IDLE_LOOK_S):
+                    await self._work_arrived.wait()
+            self._check_clock()
+        self._network.wake()
+
+    def _has_work(self) -> bool:
+        if not self.leadership.leader:
+            return bool(self._intake) or self._leaderless < LEADERLESS_LOOKS
+        is_new = self._leaderless or self.application.height != self._tick_height
+        return bool(is_new or self._intake or self._proposals.has_work)
 
     def _is_overdue(self) -> bool:
         """Return whether a pending transaction should have been committed by now.
@@ -415,11 +435,9 @@ class ReplicaEngine(LocalEngine):
             if name != self.leadership.leader:
                 self._proposals.send(name, waiting)
 
-    def _exchange_clocks(self) -> None:
-        """Send the local time to all validators, and warn once if it differs from theirs."""
-        message = encode_message(ClockSent(int(clock.read_wall_s())))
-        for name in self._others:
-            self._network.send(name, APPLICATION_CHANNEL, message)
+    def _check_clock(self) -> None:
+        """Report a clock that was set to the other validators, and warn once if it is wrong."""
+        self.statuses.report_clock_jump()
         problem = self.describe_clock_problem()
         if problem and not self._has_clock_problem:
             _log.warning("clock is wrong", reason=problem)
@@ -436,6 +454,7 @@ class ReplicaEngine(LocalEngine):
     async def _until_readable(self) -> None:
         """Wait until the ledger holds every block that was committed before this call."""
         read = Read()
+        self._network.wake()
         try:
             while read.height == AGAIN:
                 self._intake.check()

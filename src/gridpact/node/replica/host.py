@@ -36,6 +36,7 @@ from gridpact.consensus.state_machine import (
     Suspect,
     TimerFired,
 )
+from gridpact.node.replica.idle_timers import IdleTimers
 from gridpact.node.replica.records import Records
 from gridpact.node.replica.trace import Recorder
 
@@ -77,6 +78,7 @@ class Host:
         """Number of messages that exceeded the protocol's delay bound."""
         self.recorder: Recorder | None = None
         """Records each step before its effects run, for replay."""
+        self.idle_timers = IdleTimers()
         self._view, self._records, self._send, self._tell = view, records, send, tell
         self._timers: dict[str, asyncio.TimerHandle] = {}
         weights = view.leadership().weights
@@ -85,7 +87,14 @@ class Host:
 
     def start(self) -> None:
         """Start the replica from its durable state."""
+        self.wake()
         self._execute(self._step(None))
+
+    def wake(self) -> None:
+        """Note that there is work, and fire the timers that were suspended for lack of it."""
+        for timer in self.idle_timers.resume(_now_ms()):
+            if timer not in self._timers and not self._ended:
+                self._set_timer(SetTimer(timer, 0))
 
     def stop(self) -> None:
         """Cancel all timers and ignore further events."""
@@ -96,6 +105,8 @@ class Host:
 
     def received(self, peer: str, data: bytes) -> None:
         """Deliver a peer's frame to the replica."""
+        if self.idle_timers.is_wake_up_call(peer, self._leadership.leader):
+            self.wake()
         self.feed(Received(peer, data))
 
     def feed(self, event: Event) -> None:
@@ -107,6 +118,8 @@ class Host:
         """
         if self._ended:
             return
+        if not isinstance(event, Received | TimerFired):
+            self.wake()
         try:
             self._execute(self._step(event))
         except BaseException:
@@ -115,7 +128,7 @@ class Host:
 
     def _step(self, event: Event | None) -> list[Effect]:
         """Step the replica with an event, or start it on None, and return its effects."""
-        now_ms = _now_ms()
+        now_ms = self.idle_timers.to_replica_ms(_now_ms())
         if self.recorder is not None:
             self.recorder.record_event(now_ms, event)
         replica = self.replica
@@ -125,6 +138,8 @@ class Host:
         return effects
 
     def _execute(self, effects: list[Effect]) -> None:
+        if any(isinstance(effect, Persist | Decide) for effect in effects):
+            self.wake()  # first, because a later effect may cancel a timer that this resumes
         todo = deque(effects)
         while todo:
             effect = todo.popleft()
@@ -162,7 +177,8 @@ class Host:
 
     def _on_timer(self, timer: str) -> None:
         del self._timers[timer]
-        self.feed(TimerFired(timer))
+        if not self.idle_timers.suspend(timer, self._leadership.leader, _now_ms()):
+            self.feed(TimerFired(timer))
 
     def _suspect(self, effect: Suspect) -> None:
         self.suspected += 1
@@ -187,6 +203,7 @@ class Host:
         leadership = self._view.leadership()
         if leadership != self._leadership:
             self._leadership = leadership
+            self.wake()
             self._tell(leadership)
 
     def _announce(self) -> None:

@@ -11,7 +11,7 @@ from random import Random, SystemRandom
 import structlog
 
 from gridpact.consensus.configuration import configuration_of
-from gridpact.consensus.engines import protocol_of
+from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.protocol import Origin, Position, Promises
 from gridpact.consensus.state_machine import Met
 from gridpact.ledger.app.genesis_files import genesis_hash
@@ -19,6 +19,7 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.p2p import Mesh
 from gridpact.node.replica.folders import LINK_KEY, SIGNER, wal_path
 from gridpact.node.replica.host import Host
+from gridpact.node.replica.idle_timers import IdleTimers
 from gridpact.node.replica.newcomers import watch_members
 from gridpact.node.replica.records import Records
 from gridpact.node.replica.settings import NODE, ReplicaMember, ReplicaSettings
@@ -90,6 +91,8 @@ async def make_network(
 
         host = Host(replica, protocol.view(replica), durable, send, thread.tell)
         host.recorder = recorder
+        host.idle_timers = IdleTimers(ENGINES[settings.engine].idle_timers)
+        thread.statuses.on_news = host.wake
 
         def on_frame(peer: str, channel: int, data: bytes) -> None:
             if channel == REPLICA:
@@ -107,7 +110,7 @@ async def make_network(
             received=on_frame,
             chance=Random(SystemRandom().getrandbits(64)),
         )
-        thread.links = mesh.counts
+        thread.links, mesh.statuses = mesh.counts, thread.statuses
         stack.push_async_callback(mesh.close)
         with listening_on(own.host, own.port, home / NODE, _OTHER_ADDRESS):
             await mesh.start()

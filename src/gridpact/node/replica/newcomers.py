@@ -30,7 +30,9 @@ from gridpact.node.replica.settings import (
 )
 
 LOOK_S = 1.0
-"""Interval at which a validator polls its settings file."""
+"""Interval at which a validator polls its settings file after its start, and after a change."""
+LOOK_GROWTH, LOOK_MAX_S = 1.1, 10.0
+"""While the file stays the same, the interval grows by this factor up to this limit."""
 
 _log = structlog.get_logger(__name__)
 
@@ -167,13 +169,14 @@ async def watch_members(
 ) -> None:
     """Call `meet` for every member that is added to a validator's settings."""
     known = {member.name for member in settings.members}
-    read_ns = _modified_ns(home)
+    read_ns, pause_s = _modified_ns(home), LOOK_S
     while True:
-        await asyncio.sleep(LOOK_S)
+        await asyncio.sleep(pause_s)
         changed_ns = _modified_ns(home)
         if changed_ns == read_ns:
+            pause_s = min(pause_s * LOOK_GROWTH, LOOK_MAX_S)
             continue
-        read_ns = changed_ns
+        read_ns, pause_s = changed_ns, LOOK_S
         try:
             for member in read_settings(home).members:
                 if member.name not in known:

@@ -7,10 +7,10 @@ time. On the other engines the comparison only feeds the health report.
 from __future__ import annotations
 
 import statistics
-import time
 
 from gridpact.consensus.quorum import majority
 from gridpact.node.engine import clock
+from gridpact.node.p2p.status import StatusExchange
 
 Voters = tuple[tuple[str, int], ...]
 """Pairs of name and voting weight."""
@@ -19,14 +19,8 @@ Voters = tuple[tuple[str, int], ...]
 class PeerClocks:
     """The latest clock reading of each peer."""
 
-    def __init__(self, name: str) -> None:
-        self._name = name
-        self._origins_s: dict[str, float] = {}
-        """Each peer's clock minus the local monotonic clock, which no clock correction changes."""
-
-    def record(self, peer: str, wall_s: int) -> None:
-        """Store the reading that a peer has just sent."""
-        self._origins_s[peer] = wall_s - time.monotonic()
+    def __init__(self, name: str, statuses: StatusExchange) -> None:
+        self._name, self.statuses = name, statuses
 
     def list_trusted(self, voters: Voters) -> list[str]:
         """Return the voters whose clocks agree with those of a majority."""
@@ -52,7 +46,6 @@ class PeerClocks:
         return clock.describe_offset(offset_s) if abs(offset_s) > clock.CLOCK_TOLERANCE_S else ""
 
     def _read_clocks_s(self, voters: Voters) -> dict[str, float]:
-        now_s = time.monotonic()
-        clocks_s = {peer: origin_s + now_s for peer, origin_s in self._origins_s.items()}
+        clocks_s = {peer: status.read_clock_s() for peer, status in self.statuses.peers.items()}
         clocks_s[self._name] = clock.read_wall_s()
         return {name: clocks_s[name] for name, _ in voters if name in clocks_s}

@@ -15,6 +15,7 @@ from gridpact.consensus.state_machine import Propose, Reconfigure, TransferLeade
 from gridpact.core.codec import encode
 from gridpact.ledger.app.application import Candidate
 from gridpact.node.engine.clock import read_header_time_s
+from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.replica.blocks import Item, Offered, encode_message
 from gridpact.node.replica.mempool import Pool
 from gridpact.node.replica.peer_clocks import PeerClocks
@@ -55,7 +56,7 @@ class Proposals:
         self.leadership = Leadership(0, "", ready=False)
         self.leaders_lie = leaders_lie
         self.pool = Pool()
-        self.clocks = PeerClocks(name)
+        self.clocks = PeerClocks(name, StatusExchange(lambda: ledger.application.height))
         self._name, self._ledger, self._network = name, ledger, network
         self._weights, self._tokens, self._is_behind = weights, tokens, is_behind
         self._proposed = 0
@@ -68,6 +69,13 @@ class Proposals:
     @property
     def _leads(self) -> bool:
         return self.leadership.leader == self._name
+
+    @property
+    def has_work(self) -> bool:
+        """Whether a block or a reconfiguration is still to be proposed, by any validator."""
+        wanted = self._weights()
+        needs_change = bool(wanted) and wanted != self.leadership.weights
+        return bool(self.pool) or needs_change or self._ledger.closing_block(0) is not None
 
     def follow(self, leadership: Leadership) -> bool:
         """Record the leader and voters; return whether the leader or the term changed."""

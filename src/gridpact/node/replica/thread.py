@@ -18,6 +18,7 @@ from typing import Any
 
 from gridpact.consensus.state_machine import Event
 from gridpact.node.p2p import Counts
+from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.replica.host import Host, ReplicaOutput
 
 AT_ONCE = 16
@@ -52,6 +53,8 @@ class NetworkThread:
         self._received_to, self._failed_to = received, failed
         self.links: Counts | None = None
         """Counters of the peer connections, once they are set up."""
+        self.statuses = StatusExchange(lambda: 0)
+        """Replaced before `start` by the exchange that reports the ledger's height."""
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._run, name="network", daemon=True)
         self._home: _CallQueue | None = None
@@ -96,6 +99,10 @@ class NetworkThread:
     def feed(self, event: Event) -> None:
         """Schedule an event for the replica; it is ignored once the thread has ended."""
         self._call_thread(self._feed, event)
+
+    def wake(self) -> None:
+        """Tell the host that there is work, so that it notices a dead leader."""
+        self._call_thread(lambda: self._host and self._host.wake())
 
     def send(self, peer: str, channel: int, data: bytes) -> None:
         """Schedule a frame for a peer, without a delivery guarantee."""

@@ -72,6 +72,7 @@ class ReplicaValidator(Validator):
             leaders_lie=protocol_of(self.settings.engine).finality is Finality.BYZANTINE,
         )
         self.engine.failed = self._on_failure
+        self._network.statuses = self.engine.statuses
         self.engine.catch_up = LedgerSync(
             self.ledger, others, self._send_message, self.engine.after_block
         )

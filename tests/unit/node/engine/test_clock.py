@@ -2,6 +2,7 @@
 
 import asyncio
 
+import msgspec
 import pytest
 from msgspec.structs import replace
 from tests.support.ledger_harness import SLOT, VALIDATORS
@@ -21,7 +22,7 @@ from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
 from gridpact.node.client.submitter import Submitter
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.engine import clock
-from gridpact.node.replica.blocks import ClockSent
+from gridpact.node.p2p.status import Status
 
 HOUR_S = 3_600
 
@@ -125,7 +126,8 @@ def test_raft_leader_needs_a_majority_for_its_clock(
     async def lead():
         rig = Rig(new_ledger(tmp_path / "ledger", market.bench), market.bench)
         for peer, offset_s in offsets_s.items():
-            rig.say(peer, ClockSent(SLOT + offset_s))
+            status = Status((SLOT + offset_s) * 1000, 0, "1.0", 6)
+            rig.engine.statuses.receive(peer, msgspec.json.encode(status))
         rig.engine.on_output(Leadership(1, ME, True, tuple((name, 1) for name in VALIDATORS)))
         await rig.submit(market.sign_opening()[0][0])
         await rig.engine.close()

@@ -40,6 +40,7 @@ class Rig:
         self.ledger, self.bench = ledger, bench
         self.fed: list[Event] = []
         self.sent: list[tuple[str, Wire]] = []
+        self.wakes = 0
         self.failures: list[Exception] = []
         self.words: list[tuple[str, Wire]] = []
         """Received block sync messages."""
@@ -67,6 +68,9 @@ class Rig:
     def feed(self, event: Event) -> None:
         self.fed.append(event)
         self._noted.set()
+
+    def wake(self) -> None:
+        self.wakes += 1
 
     def send(self, peer: str, channel: int, data: bytes) -> None:
         assert channel == APPLICATION_CHANNEL

@@ -24,6 +24,7 @@ BENCHES = {
     "certificates": "gridpact.lab.benches.certificates:bench_certificates",
     "network": "gridpact.lab.benches.network:bench_network",
     "latency": "gridpact.lab.benches.network:bench_latency",
+    "idle": "gridpact.lab.benches.idle:bench_idle",
     "verify": "gridpact.lab.benches.verify:bench_verify",
     "tracing": "gridpact.lab.benches.tracing:bench_tracing",
     "outsourcing": "gridpact.lab.benches.outsourcing:bench_outsourcing",
@@ -42,6 +43,9 @@ def bench(
         typer.Option(help="Days to simulate, for the benchmarks `day`, `community` and `web`."),
     ] = None,
     as_json: Json = False,
+    minutes: Annotated[
+        int | None, typer.Option(min=1, help="Minutes for which `idle` measures; by default 1.")
+    ] = None,
 ) -> None:
     """Run performance benchmarks.
 
@@ -61,13 +65,15 @@ def bench(
         )
     if days is not None and not 1 <= days <= DAYS_MAX:
         problems.append(Problem("--days", f"{days} is not in 1..{DAYS_MAX}"))
+    if minutes is not None and name != "idle":
+        problems.append(Problem("--minutes", "applies only to the benchmark `idle`"))
     if problems:
         raise InputError(problems)
     results: dict[str, dict[str, object]] = {}
     for bench_name in BENCHES if name is None else (name,):
         module, _, function = BENCHES[bench_name].partition(":")
         measure = getattr(import_module(module), function)
-        options = {} if days is None else {"days": days}
+        options = {key: value for key, value in (("days", days), ("minutes", minutes)) if value}
         for case, figures in measure(**options).items():
             results[f"{bench_name} {case}"] = dict(figures)
     if as_json:

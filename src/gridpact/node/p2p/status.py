@@ -1,0 +1,142 @@
+"""Status reports between validators: clock, height and software version.
+
+A validator sends its status when a connection opens, when its clock was set, and once a minute.
+This is the only traffic of an idle network. The encoding is JSON, which ignores unknown fields,
+because the report must be readable between different releases.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable
+from typing import Annotated, NamedTuple
+
+import msgspec
+
+from gridpact.core.version import __version__
+from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.node.engine import clock
+from gridpact.node.p2p.rejections import LinkError, Reason
+
+STATUS_CHANNEL = 255
+INTERVAL_S = 60.0
+JUMP_S = 1.0
+"""A change of the wall clock against the monotonic clock that is reported at once."""
+
+_Count = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
+
+
+class Status(msgspec.Struct, frozen=True):
+    """A validator's report about itself."""
+
+    wall_ms: _Count
+    """Its clock, in Unix milliseconds."""
+    height: _Count
+    software: Annotated[str, msgspec.Meta(pattern=r"^[0-9][0-9A-Za-z.+!_-]{0,39}\Z")]
+    """Its version of gridpact."""
+    rules: _Count
+    """The newest rules version that it can execute."""
+    dial_error: str = ""
+    """Why it cannot connect to the recipient; empty if it can."""
+
+
+class ReceivedStatus(NamedTuple):
+    """A peer's status with the time of its arrival."""
+
+    status: Status
+    monotonic_s: float
+
+    def read_clock_s(self) -> float:
+        """Return the peer's present clock, which no correction of the local clock affects."""
+        return self.status.wall_ms / 1000 + time.monotonic() - self.monotonic_s
+
+
+def decode_status(data: bytes) -> ReceivedStatus:
+    """Decode a status that has just arrived; raise LinkError if it is malformed."""
+    try:
+        return ReceivedStatus(msgspec.json.decode(data, type=Status), time.monotonic())
+    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
+        raise LinkError(Reason.MALFORMED, "an unreadable status") from error
+
+
+class StatusExchange:
+    """One validator's side of the exchange. It runs on the event loop of its mesh."""
+
+    def __init__(self, read_height: Callable[[], int], *, is_pushed: bool = True) -> None:
+        """Start without any peer's status.
+
+        Args:
+            is_pushed: if False, the status is sent only in response to a probe.
+        """
+        self.peers: dict[str, ReceivedStatus] = {}
+        """The latest status by peer. It is replaced whole, because other threads read it."""
+        self.on_news: Callable[[], None] = lambda: None
+        """Called when a connection opens or closes, and when a peer reports a greater height."""
+        self._read_height, self._is_pushed = read_height, is_pushed
+        self._send: Callable[[str, int, bytes], object] = lambda _peer, _channel, _data: None
+        self._connected: set[str] = set()
+        self._origin_s = _read_origin_s()
+        """The wall clock minus the monotonic clock, at the last broadcast."""
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._timer: asyncio.TimerHandle | None = None
+
+    def start(self, send: Callable[[str, int, bytes], object]) -> None:
+        """Start the periodic broadcast."""
+        if self._is_pushed:
+            self._send, self._loop = send, asyncio.get_running_loop()
+            self._broadcast()
+
+    def stop(self) -> None:
+        """End the periodic broadcast."""
+        self._loop = None
+        if self._timer is not None:
+            self._timer.cancel()
+
+    def encode(self, dial_error: str = "") -> bytes:
+        """Return this validator's present status."""
+        wall_ms = int(clock.read_wall_s() * 1000)
+        status = Status(wall_ms, self._read_height(), __version__, RULES_VERSION, dial_error)
+        return msgspec.json.encode(status)
+
+    def on_connected(self, peer: str) -> None:
+        """Send the status on a new outbound connection."""
+        self._connected.add(peer)
+        self._send(peer, STATUS_CHANNEL, self.encode())
+        self.on_news()
+
+    def on_disconnected(self, peer: str) -> None:
+        """Note the end of an outbound connection, or a failed attempt to open one."""
+        if peer in self._connected:
+            self._connected.remove(peer)
+            self.on_news()
+
+    def receive(self, peer: str, data: bytes) -> None:
+        """Store a peer's status; raise LinkError if it is malformed."""
+        received = decode_status(data)
+        self.peers = self.peers | {peer: received}
+        # All clocks jump together when the host of several virtual machines resumes.
+        self.report_clock_jump()
+        if received.status.height > self._read_height():
+            self.on_news()
+
+    def report_clock_jump(self) -> None:
+        """Broadcast early if the clock was set since the last broadcast. Any thread may call it."""
+        origin_s, loop = _read_origin_s(), self._loop
+        if loop is not None and abs(origin_s - self._origin_s) > JUMP_S:
+            self._origin_s = origin_s
+            loop.call_soon_threadsafe(self._broadcast)
+
+    def _broadcast(self) -> None:
+        if self._loop is None:
+            return
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = self._loop.call_later(INTERVAL_S, self._broadcast)
+        self._origin_s, data = _read_origin_s(), self.encode()
+        for peer in sorted(self._connected):
+            self._send(peer, STATUS_CHANNEL, data)
+
+
+def _read_origin_s() -> float:
+    return clock.read_wall_s() - time.monotonic()
