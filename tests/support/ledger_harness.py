@@ -196,6 +196,11 @@ def decided_by(names: Iterable[str], keys: SimulatedKeys) -> Genesis:
     return msgspec.structs.replace(genesis_with(keys, parties=added), validators=validators)
 
 
+def with_one_seat(genesis: Genesis) -> Genesis:
+    """Return the genesis with only its first validator, so that the operator needs no proposals."""
+    return msgspec.structs.replace(genesis, validators=genesis.validators[:1])
+
+
 def settled_by(settlement: Settlement, genesis: Genesis) -> Genesis:
     """Return the genesis with another settlement rule in every market."""
     markets = [
@@ -222,7 +227,7 @@ class Bench:
         rules: int | None = None,
     ) -> None:
         self.keys = keys or SimulatedKeys(7)
-        self.genesis = genesis or genesis_with(self.keys)
+        self.genesis = genesis or with_one_seat(genesis_with(self.keys))
         if rules is not None:
             self.genesis = msgspec.structs.replace(self.genesis, app_version=rules)
         self.application = Application(self.genesis, engine_of(self.genesis), verify_once)

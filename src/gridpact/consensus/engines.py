@@ -36,6 +36,8 @@ class Engine(NamedTuple):
     """Whether each validator runs in its own process."""
     idle_timers: tuple[str, ...] = ()
     """Timers that run without work, and that the host may suspend until there is some."""
+    changes_seats: bool = False
+    """Whether proposals can admit validators with a vote, and remove them, while it runs."""
 
     @property
     def elects(self) -> bool:
@@ -54,7 +56,9 @@ ENGINES = {
         "gridpact.consensus.raft.protocol:WEIGHTED_RAFT", follows=False, idle_timers=_HEARTBEATS
     ),
     "sdbft": Engine("gridpact.consensus.sdbft.hardened.protocol:HARDENED", grows=True),
-    "pbft": Engine("gridpact.consensus.pbft.protocol:PBFT", grows=True, idle_timers=_POLLS),
+    "pbft": Engine(
+        "gridpact.consensus.pbft.protocol:PBFT", grows=True, idle_timers=_POLLS, changes_seats=True
+    ),
     "improved-pbft": Engine(
         "gridpact.consensus.pbft.improved.protocol:IMPROVED",
         weighted=False,
@@ -67,7 +71,7 @@ ENGINES = {
     "ea-dpos": Engine(
         "gridpact.consensus.dpos.agents.protocol:AGENTS", weighted=False, idle_timers=_POLLS
     ),
-    "cometbft": Engine(),
+    "cometbft": Engine(changes_seats=True),
 }
 """Engines by the name used in block records and settings."""
 ENGINES |= {name: Engine(import_path) for name, import_path in added("protocols", ENGINES).items()}

@@ -13,6 +13,7 @@ from gridpact.node.client.submitter import Author
 from gridpact.operations.carbon import allocate_carbon
 from gridpact.operations.certificates import expire_certificates, issue_certificates
 from gridpact.operations.duty import Assignment, Duty
+from gridpact.operations.governance import claim_seat, enact_proposals
 from gridpact.operations.metering import report_readings
 from gridpact.operations.phases import apply_deferred, move_phases
 from gridpact.operations.tariffs import set_tariffs
@@ -31,6 +32,9 @@ class RoleDuty(NamedTuple):
 def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
     """Return the duties of a node's folder in the order in which their transactions are sent."""
     duties = [
+        # Proposals come first, so that new terms precede the tariff of their first day.
+        RoleDuty("proposals", "validators", Role.VALIDATOR, enact_proposals),
+        RoleDuty("seat", "validators", Role.VALIDATOR, claim_seat),
         RoleDuty("tariffs", "price authority", Role.PRICE_AUTHORITY, set_tariffs),
         RoleDuty("readings", "metering operator", Role.METERING_OPERATOR, report_readings),
     ]

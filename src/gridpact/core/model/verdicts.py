@@ -41,6 +41,8 @@ class Verdict(IntEnum):
     MEMPOOL_FULL = 11
     """Too many transactions are pending, in total or from this sender; retry after the next
     block."""
+    SEATS_FIXED = 12
+    """The proposal admits or removes a validator, which this consensus engine cannot do."""
 
     # 20 and above: rejected by the rules. The nonce is consumed, and nothing else changes.
     EXPIRED = 20
@@ -390,6 +392,25 @@ class Verdict(IntEnum):
     """A deposit or payout with this bank reference is already booked for the member."""
     ACCOUNT_MODE_WRONG = 261
     """A ledger with market terms registers postpaid accounts only."""
+
+    # 270 to 277: governance.
+    PROPOSAL_REQUIRED = 270
+    """The ledger has several validators, so this changes only by a proposal."""
+    PROPOSAL_WRONG = 271
+    """The proposal changes nothing or has impossible times, or other changes were proposed."""
+    PROPOSAL_CLOSED = 272
+    """The proposal does not exist, has expired, or was enacted, rejected or withdrawn."""
+    TOO_MANY_PROPOSALS = 273
+    """The sender already has the maximum number of open proposals."""
+    APPROVALS_MISSING = 274
+    """At most two thirds of the validators, or of those that would remain, have approved."""
+    ROLE_VACANT = 275
+    """The market would be left without an operator, price authority or metering operator."""
+    SEAT_WRONG = 276
+    """A validator's keys or address are missing or in use, none would remain, or the sender has no
+    seat to take."""
+    NOT_CAUGHT_UP = 277
+    """The validator's ledger is too far behind for it to vote."""
 
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193

@@ -3,6 +3,7 @@
 It connects the kernel to the handlers. Verdicts and market state never depend on height, position
 in a block or engine: the same transactions per phase give the same market root. Only a market with
 a timetable also depends on header time, which decides whether a gate has closed or a phase is due.
+Proposals are the other exception; see `ledger.governance.handlers`.
 
 A replica starts from genesis or, with `restore`, from a snapshot (`ledger.kernel.snapshots`).
 """
@@ -23,6 +24,8 @@ from gridpact.core.model import AccountMode, Clock, Party, Role, Verdict, uses_n
 from gridpact.ledger.app.decoder import judge_payload, read_envelope
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES, rules_of
+from gridpact.ledger.governance.support import check_support
+from gridpact.ledger.governance.types import PROPOSALS, Propose
 from gridpact.ledger.kernel import (
     Account,
     AmountOverflowError,
@@ -62,7 +65,7 @@ from gridpact.ledger.rules.interfaces import (
 from gridpact.ledger.rules.keys import CLOCK, RULES, VOTING, RulesInForce, VotingWeights, party_key
 from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.timetable import find_plan, schedule_key
-from gridpact.ledger.rules.transactions import Kind, MovePhase, RaiseRules
+from gridpact.ledger.rules.transactions import MovePhase, RaiseRules
 
 _ACCEPTED = Verdict.ACCEPTED
 """Alias that avoids the slow enum attribute lookup on the hot path."""
@@ -177,9 +180,12 @@ class Application:
 
     @property
     def is_timed(self) -> bool:
-        """Whether header times are market time: in a rehearsal, or if a market has a timetable."""
-        return self.genesis.rehearsal is not None or any(
-            schedule_key(market) in self.state.entries for market in self.rules.markets
+        """Whether header times are market time: in a rehearsal, with a timetable or proposals."""
+        entries = self.state.entries
+        return (
+            self.genesis.rehearsal is not None
+            or PROPOSALS in entries
+            or any(schedule_key(market) in entries for market in self.rules.markets)
         )
 
     @property
@@ -204,16 +210,18 @@ class Application:
             last_nonce: the sender's last pending nonce, or None to use the one in the state.
 
         Rejections: UNKNOWN_SENDER, BAD_SIGNATURE, NONCE_USED, NONCE_AHEAD, EXPIRED,
-        UNKNOWN_VERSION, PATHS_WRONG.
+        PATHS_WRONG, UNKNOWN_VERSION, SEATS_FIXED.
         """
         verdict = self._check_envelope(candidate, last_nonce)
         if verdict != _ACCEPTED:
             return verdict
         if self._is_contradicted(candidate):
             return Verdict.PATHS_WRONG
-        if self._asks_for_newer_rules(candidate.transaction):
-            return Verdict.UNKNOWN_VERSION  # do not vote for rules that this release cannot run
-        return _ACCEPTED
+        transaction = candidate.transaction
+        if not isinstance(transaction.body, RaiseRules | Propose):
+            return _ACCEPTED
+        draft = Draft(self.state, self.phase)
+        return check_support(self.rules, draft, transaction, self.engine.engine)
 
     def _check_envelope(self, candidate: Candidate, last_nonce: int | None = None) -> Verdict:
         """Validate sender, signature, nonce and expiry, which all releases must do identically."""
@@ -231,18 +239,6 @@ class Application:
         clock = cast(Clock, self.state.entries[CLOCK].value)
         closed_s = latest_closed_s(self.rules, clock, candidate.transaction.body)
         return Verdict.EXPIRED if envelope.expiry_s < closed_s else _ACCEPTED
-
-    def _asks_for_newer_rules(self, transaction: Transaction) -> bool:
-        """Return whether an operator requests a rules version that this release does not support.
-
-        From other senders this is an ordinary transaction that fails the role check. If replicas
-        withheld their votes for it, any member could stall the chain during a rolling upgrade.
-        """
-        body = transaction.body
-        if not isinstance(body, RaiseRules) or body.version <= RULES_VERSION:
-            return False
-        party = self.party(transaction.envelope.sender)
-        return party is not None and bool(KINDS[Kind.RAISE_RULES].roles & party.roles)
 
     def _is_contradicted(self, candidate: Candidate) -> bool:
         """Evaluate `KindRule.contradicts`; an undecodable payload is rejected at execution."""

@@ -1,4 +1,4 @@
-"""The schema of version 5 genesis files, which add market terms and a rehearsal clock."""
+"""The schema of version 5 genesis files, which add terms, a rehearsal clock and seats."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import msgspec
 from gridpact.ledger.app import genesis4
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.rules import genesis as now
-from gridpact.ledger.rules.genesis import Rehearsal
+from gridpact.ledger.rules.genesis import Rehearsal, Seat, list_seat_problems
 from gridpact.ledger.rules.terms import MarketTerms
 from gridpact.ledger.rules.terms_changes import list_terms_problems
 
@@ -21,17 +21,24 @@ class Genesis(genesis4.Genesis, frozen=True):
 
     terms: list[MarketTerms]
     rehearsal: Rehearsal | None
+    seats: list[Seat]
 
 
 def write(genesis: now.Genesis) -> Genesis:
     """Convert an in-memory genesis to its file form."""
     fields = msgspec.structs.asdict(genesis4.write(genesis))
-    return Genesis(**fields, terms=genesis.terms, rehearsal=genesis.rehearsal)
+    return Genesis(**fields, terms=genesis.terms, rehearsal=genesis.rehearsal, seats=genesis.seats)
 
 
 def list_problems(genesis: now.Genesis) -> list[str]:
-    """Return the validation errors of the terms."""
+    """Return the validation errors of the terms and seats."""
     problems = []
+    names = [validator.party for validator in genesis.validators]
+    if genesis.seats and [seat.name for seat in genesis.seats] != names:
+        problems.append(f"seats: list one for each validator, in the order {', '.join(names)}")
+    for index, seat in enumerate(genesis.seats):
+        texts = list_seat_problems(seat, genesis.seats[:index], [])
+        problems += [f"seats: {text}" for text in texts]
     markets = {market.market: market for market in genesis.markets}
     for terms in genesis.terms:
         market = markets.pop(terms.market, None)

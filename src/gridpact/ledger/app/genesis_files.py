@@ -60,7 +60,8 @@ def genesis_from_bytes(data: bytes) -> Genesis:
 def _file_of(genesis: Genesis) -> Wire:
     if genesis.version == genesis5.VERSION:
         return genesis5.write(genesis)
-    invariant(not genesis.terms and genesis.rehearsal is None, "terms need genesis version 5")
+    is_plain = not (genesis.terms or genesis.seats) and genesis.rehearsal is None
+    invariant(is_plain, "terms and seats need genesis version 5")
     return genesis.released or genesis4.write(genesis)
 
 

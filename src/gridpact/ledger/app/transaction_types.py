@@ -19,6 +19,7 @@ from gridpact.ledger.certificates.scoring import score_certificates
 from gridpact.ledger.days.handlers import DAY_KINDS, DAY_LEAVES
 from gridpact.ledger.goods.registry import Register
 from gridpact.ledger.goods.trading import BOOK_LEAVES, book_kinds
+from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS, GOVERNANCE_LEAVES
 from gridpact.ledger.kernel import Privacy
 from gridpact.ledger.rules import (
     account_closure,
@@ -191,6 +192,7 @@ REGISTER_KINDS = (
     ANCHORING_KINDS,
     INSTRUCTION_KINDS,
     DAY_KINDS,
+    GOVERNANCE_KINDS,
 )
 """Transaction types of the registries, which are available with any market."""
 REGISTER_LEAVES = (
@@ -205,6 +207,7 @@ REGISTER_LEAVES = (
     ANCHORING_LEAVES,
     INSTRUCTION_LEAVES,
     DAY_LEAVES,
+    GOVERNANCE_LEAVES,
 )
 BEFORE_FINAL = (keep_final_slots,)
 """Registry hooks that read a slot before its readings are archived."""

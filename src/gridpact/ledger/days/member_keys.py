@@ -17,6 +17,7 @@ from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.keys import CLOCK, metering_key, party_key
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import StateReader, get_terms
 
 ANY_MARKET_SINCE = 6
@@ -102,10 +103,10 @@ def may_replace_key(genesis: Genesis, state: StateReader, sender: str, body: Set
     # A key counts as the member's own unless its custody was recorded and it has not been rotated.
     if state.get(member_key_key(member, body.market), MemberKey) == MemberKey(party.public_key, 0):
         return True
-    # Any operator can grant the validator role, so only the founding validators are independent.
-    founders = [validator.party for validator in genesis.validators]
-    # The first one is the office's own node, whose key lies in the office's folder.
-    approvers = {member, *(founders if sender in founders else founders[1:])} - {sender}
+    validators = set(get_seats(genesis, state).list_active())
+    # The first founder is the office's own node, whose key lies in the office's folder.
+    own = {sender} if sender in validators else {genesis.validators[0].party}
+    approvers = {member, *(validators - own)} - {sender}
     closed_s = _closed_s(genesis, state, body.market)
     # Without a timetable the operator could close gates early and so shorten the delay.
     terms = get_terms(state, body.market, closed_s)

@@ -9,10 +9,12 @@ from gridpact.core.model import Closure, Metering, Party, Phase, SlotState, Verd
 from gridpact.core.model.trace_jobs import TraceJob
 from gridpact.ledger.kernel import Account, Draft, Leg, Privacy, account_key, owner_of, secret_key
 from gridpact.ledger.kernel.trees import leaf_hash, merkle_root
+from gridpact.ledger.rules.essential_roles import ESSENTIAL_ROLES
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
 from gridpact.ledger.rules.keys import closure_key, metering_key, party_key
 from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.money import BANK
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import CloseAccount
 
 OWNED_ONLY_SINCE = 6
@@ -41,7 +43,7 @@ def apply_close_account(claimed: Claimed, body: CloseAccount, _: None) -> Verdic
         return Verdict.UNKNOWN_PARTY
     present = _keys(draft)
     if (
-        _is_validator(claimed.rules, member)
+        _must_remain(claimed.rules, draft, member)
         or account.available_nano < 0
         or account.escrow_nano
         or _has_positions(claimed.rules, draft, present, member)
@@ -94,10 +96,15 @@ def _keys(draft: Draft) -> set[str]:
     return present
 
 
-def _is_validator(rules: Rules, member: str) -> bool:
-    """Return whether the member is a validator, whose party must remain."""
-    validators = [] if rules.genesis.released is not None else rules.genesis.validators
-    return any(validator.party == member for validator in validators)
+def _must_remain(rules: Rules, draft: Draft, member: str) -> bool:
+    """Return whether the member is a validator, or has a role that a closure must not revoke."""
+    if rules.genesis.released is not None:
+        return False
+    roles = draft.require(party_key(member), Party).roles
+    return member in get_seats(rules.genesis, draft).list_connected() or (
+        rules_version(rules, draft) >= GOVERNANCE_SINCE
+        and any(roles & role for role in ESSENTIAL_ROLES)
+    )
 
 
 def _has_positions(rules: Rules, draft: Draft, present: set[str], member: str) -> bool:

@@ -12,6 +12,7 @@ from gridpact.core.model import Party, Role
 from gridpact.ledger.kernel import Draft, owner_of
 from gridpact.ledger.rules.interfaces import Rules
 from gridpact.ledger.rules.keys import ballot_key, party_key
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Ballot
 from gridpact.ledger.rules.voting_by_score import score_of
 
@@ -59,7 +60,7 @@ def elect_delegates(minimum: int, rules: Rules, draft: Draft) -> dict[str, int]:
         for name in members
         if (ballot := draft.get(ballot_key(name), Ballot)) is not None
     }
-    candidates = [validator.party for validator in rules.genesis.validators]
+    candidates = get_seats(rules.genesis, draft).list_active()
     count = max(minimum, len(candidates) // CANDIDATES_A_DELEGATE)
     scores = {name: score_of(rules, draft, name) for name in members}
     return dict.fromkeys(elect_by_score(ballots, scores, candidates, count), 1)

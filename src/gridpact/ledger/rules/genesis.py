@@ -7,17 +7,20 @@ file schemas.
 from __future__ import annotations
 
 import dataclasses
+from collections.abc import Sequence
 from typing import Annotated
 
 import msgspec
 from msgspec import Meta
 
-from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Wire
+from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Text, Wire
 from gridpact.core.model import CarbonRules
 from gridpact.core.units import PERMILLE
 from gridpact.ledger.rules.terms import MarketTerms
 from gridpact.ledger.settlement.score_parts import GENERATOR_FACTORS, POINT_MICRO, PartMicro
 from gridpact.ledger.settlement.scores import PAPER_RULES
+
+Port = Annotated[int, Meta(ge=0, le=2**16 - 1)]
 
 
 class GenesisParty(Wire, frozen=True):
@@ -34,6 +37,45 @@ class Validator(Wire, frozen=True):
 
     party: Name
     weight: PositiveQuantity
+
+
+class Seat(Wire, frozen=True):
+    """A validator's public identity, with which the others connect to it and check its votes."""
+
+    name: Name
+    """Party id."""
+    consensus_key: Annotated[bytes, Meta(max_length=32)]
+    """Ed25519 key that signs its consensus messages."""
+    certificate: Annotated[bytes, Meta(max_length=1024)]
+    """TLS certificate in DER form."""
+    host: Text
+    port: Port
+    node_id: Text
+    """CometBFT's id of the node; empty on other engines."""
+    node_port: Port
+    """Port of CometBFT's own connections; 0 on other engines."""
+
+
+def list_seat_problems(seat: Seat, others: Sequence[Seat], former: Sequence[Seat]) -> list[str]:
+    """Return the reasons why a new seat cannot join the other seats, each with its remedy."""
+    problems = []
+    if len(seat.consensus_key) != 32 or not (seat.certificate and seat.host and seat.port):
+        problems.append(f"{seat.name} lacks a key or an address; create its candidate file again")
+    for other in (*others, *former):
+        shared = [
+            field.replace("_", " ")
+            for field in ("name", "consensus_key", "certificate", "node_id")
+            if getattr(seat, field) and getattr(seat, field) == getattr(other, field)
+        ]
+        # A replacement may take over the address of a removed validator, but never its keys.
+        ports = {seat.port, seat.node_port} & {other.port, other.node_port} - {0}
+        if other in others and seat.host == other.host and ports:
+            shared.append("address")
+        if shared:
+            problems.append(
+                f"{seat.name} has the same {' and '.join(shared)} as {other.name}; give it its own"
+            )
+    return problems
 
 
 class Limits(Wire, frozen=True):
@@ -126,6 +168,8 @@ class Genesis(msgspec.Struct, frozen=True):
     """Initial terms, at most one per market; only in files of version 5."""
     rehearsal: Rehearsal | None = None
     """Rehearsal clock, or None for the wall clock; only in files of version 5."""
+    seats: list[Seat] = []
+    """The identities of `validators` in the same order, or none; only in files of version 5."""
 
 
 Currency = Annotated[str, Meta(pattern=r"^[A-Z]{3}\Z")]

@@ -20,6 +20,7 @@ from gridpact.ledger.kernel import Draft, State
 from gridpact.ledger.kernel.envelope import SALT_BYTES, Envelope, countersign_digest
 from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.rules.keys import RULES, Leaf, RulesInForce, claim_key
+from gridpact.ledger.rules.terms import StateReader
 from gridpact.ledger.rules.transactions import CancelOrder, Claim
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.ledger.settlement.scores import Board, Delivery
@@ -173,7 +174,7 @@ class KindRule:
         object.__setattr__(self, "payload", None if payload is NoneType else payload)
 
 
-def rules_version(rules: Rules, draft: Draft) -> int:
+def rules_version(rules: Rules, draft: StateReader) -> int:
     """Return the version of the rules that is in force."""
     raised = draft.get(RULES, RulesInForce)
     return rules.genesis.app_version if raised is None else raised.version

@@ -100,3 +100,7 @@ class Kind(IntEnum):
     METER_SERVICE = 145
     REPLACE_METER = 146
     REQUEST_KEY = 147
+    PROPOSE = 170
+    VOTE = 171
+    ENACT = 172
+    TAKE_SEAT = 173

@@ -11,8 +11,10 @@ import msgspec
 
 from gridpact.core.model import AccountMode, Meter, Metering, Party, Role, Verdict
 from gridpact.ledger.kernel import Account, Draft, Secret, account_key, secret_key
+from gridpact.ledger.rules.essential_roles import find_vacated_role, read_parties
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, rules_version
 from gridpact.ledger.rules.keys import metering_key, party_key
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats, needs_proposal
 from gridpact.ledger.rules.terms import is_real_market
 from gridpact.ledger.rules.transactions import (
     GrantRole,
@@ -109,14 +111,23 @@ def enter_meter(draft: Draft, sender: str, body: RegisterMeter) -> None:
 
 
 def grant_role(call: Call, body: GrantRole, _: None) -> Verdict:
-    """Request that a role be granted or revoked. Rejections: none before the barrier."""
-    return Verdict.ACCEPTED
+    """Request that a role be granted or revoked. Rejections: PROPOSAL_REQUIRED."""
+    return Verdict.PROPOSAL_REQUIRED if needs_proposal(call.rules, call.draft) else Verdict.ACCEPTED
 
 
 def apply_grant_role(claimed: Claimed, body: GrantRole, _: None) -> Verdict:
-    """Grant or revoke the role. Rejections: UNKNOWN_PARTY."""
-    if claimed.draft.get(party_key(body.party), Party) is None:
+    """Grant or revoke the role. Rejections: UNKNOWN_PARTY, and from rules 6 ROLE_VACANT."""
+    draft, genesis = claimed.draft, claimed.rules.genesis
+    if draft.get(party_key(body.party), Party) is None:
         return Verdict.UNKNOWN_PARTY
+    if not body.granted and rules_version(claimed.rules, draft) >= GOVERNANCE_SINCE:
+        before = read_parties(draft)
+        party = before[body.party]
+        after = before | {
+            body.party: msgspec.structs.replace(party, roles=party.roles & ~body.role)
+        }
+        if find_vacated_role(genesis, before, after, get_seats(genesis, draft).list_active()):
+            return Verdict.ROLE_VACANT
     enter_role(claimed.draft, claimed.sender, body)
     return Verdict.ACCEPTED
 

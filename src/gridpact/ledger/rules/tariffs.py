@@ -10,7 +10,8 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, slots_of_range
 from gridpact.ledger.rules.keys import slot_key, tariff_key
 from gridpact.ledger.rules.schedule import schedule_tariff
-from gridpact.ledger.rules.terms import is_billing_day, is_real_market
+from gridpact.ledger.rules.seats import needs_proposal
+from gridpact.ledger.rules.terms import get_terms_on, is_billing_day, is_real_market
 from gridpact.ledger.rules.transactions import SetDayTariff, SetTariff
 
 
@@ -69,7 +70,8 @@ def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) 
     """Put the prices in force for slots that have not opened.
 
     Rejections: TARIFF_WRONG, SLOTS_OVERLAP, and in a real market RANGE_WRONG if the billing day is
-    no date or the slots do not fit the schedule.
+    no date or the slots do not fit the schedule, and PROPOSAL_REQUIRED if there are several
+    validators and the prices are not those of the terms.
     """
     draft, rules = claimed.draft, claimed.rules
     market = rules.markets[body.market]
@@ -90,6 +92,14 @@ def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) 
     end_s = starts[-1] + _last_length_s(market, body)
     if is_real_market(draft, body.market) and not is_billing_day(day):
         return Verdict.RANGE_WRONG
+    terms = get_terms_on(draft, body.market, day)
+    # Otherwise the price authority could change the agreed prices without a proposal.
+    if (
+        terms is not None
+        and body.tariff != terms.build_tariff(day)
+        and needs_proposal(rules, draft)
+    ):
+        return Verdict.PROPOSAL_REQUIRED
     if not schedule_tariff(draft, body.market, day, starts, end_s):
         return Verdict.RANGE_WRONG
     network = network_account(body.tariff.region)

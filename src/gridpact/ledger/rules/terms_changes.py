@@ -10,9 +10,11 @@ from gridpact.ledger.rules.calendar import Calendar, calendar_key, compute_calen
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Mechanism
 from gridpact.ledger.rules.keys import Leaf
+from gridpact.ledger.rules.seats import needs_proposal
 from gridpact.ledger.rules.tariffs import leaves_room
 from gridpact.ledger.rules.terms import (
     MarketTerms,
+    StateReader,
     TermsHistory,
     Timetable,
     is_billing_day,
@@ -93,24 +95,30 @@ def _list_timetable_problems(times: Timetable, market: Market, mechanism: Mechan
 
 
 def set_terms(call: Call, body: SetTerms, _: None) -> Verdict:
-    """Submit market terms. Rejections: UNKNOWN_MARKET, TERMS_WRONG, TERMS_TOO_LATE."""
+    """Submit market terms.
+
+    Rejections: PROPOSAL_REQUIRED, UNKNOWN_MARKET, TERMS_WRONG, TERMS_TOO_LATE.
+    """
+    if needs_proposal(call.rules, call.draft):
+        return Verdict.PROPOSAL_REQUIRED
     market = call.rules.markets.get(body.terms.market)
     if market is None:
         return Verdict.UNKNOWN_MARKET
     if list_terms_problems(body.terms, market, call.rules.mechanism(market.market)):
         return Verdict.TERMS_WRONG
-    return _validate_start(call.draft, market, body.terms)
+    return validate_start(call.draft, market, body.terms)
 
 
 def apply_set_terms(claimed: Claimed, body: SetTerms, _: None) -> Verdict:
     """Put the terms in force from their first day. Rejections: TERMS_WRONG, TERMS_TOO_LATE."""
-    verdict = _validate_start(claimed.draft, claimed.rules.markets[body.terms.market], body.terms)
+    verdict = validate_start(claimed.draft, claimed.rules.markets[body.terms.market], body.terms)
     if verdict == Verdict.ACCEPTED:
         store_terms(claimed.draft, body.terms)
     return verdict
 
 
-def _validate_start(draft: Draft, market: Market, terms: MarketTerms) -> Verdict:
+def validate_start(draft: StateReader, market: Market, terms: MarketTerms) -> Verdict:
+    """Check that terms can start on their first day. Rejections: TERMS_WRONG, TERMS_TOO_LATE."""
     history = draft.get(terms_key(market.market), TermsHistory)
     calendar = draft.get(calendar_key(market.market), Calendar)
     schedule = draft.get(schedule_key(market.market), Schedule)

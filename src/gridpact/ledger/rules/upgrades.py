@@ -11,11 +11,14 @@ from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.versions import version_problem
 from gridpact.ledger.rules.interfaces import KNOWN_RULES, Call, Claimed, rules_version
 from gridpact.ledger.rules.keys import RULES, RulesInForce
+from gridpact.ledger.rules.seats import needs_proposal
 from gridpact.ledger.rules.transactions import RaiseRules
 
 
 def raise_rules(call: Call, body: RaiseRules, _: None) -> Verdict:
-    """Request the next version of the rules. Rejections: RULES_VERSION_WRONG."""
+    """Request the next version of the rules. Rejections: PROPOSAL_REQUIRED, RULES_VERSION_WRONG."""
+    if needs_proposal(call.rules, call.draft):
+        return Verdict.PROPOSAL_REQUIRED
     if body.version != rules_version(call.rules, call.draft) + 1:
         return Verdict.RULES_VERSION_WRONG
     return Verdict.ACCEPTED

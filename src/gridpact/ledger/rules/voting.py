@@ -25,6 +25,7 @@ from gridpact.ledger.rules.keys import (
     party_key,
 )
 from gridpact.ledger.rules.rounds import ended_days
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Ballot, CastBallot
 from gridpact.ledger.rules.voting_by_score import weigh_by_score
 
@@ -58,7 +59,7 @@ def take_turns(_rules: Rules, _draft: Draft, current: Weights) -> Weights:
     return {name: 5 if name == following else 4 for name in names}
 
 
-def elect(_rules: Rules, draft: Draft, current: Weights) -> Weights:
+def elect(rules: Rules, draft: Draft, current: Weights) -> Weights:
     """Elect, with equal weights, the validators named on more than half of the ballots.
 
     If too few are elected, the current set remains.
@@ -71,7 +72,8 @@ def elect(_rules: Rules, draft: Draft, current: Weights) -> Weights:
         if Role.MEMBER in Role(draft.require(party_key(owner_of(key)), Party).roles)
     ]
     named = Counter(name for ballot in ballots for name in ballot.validators)
-    elected = [name for name, count in named.items() if majority(count, len(ballots))]
+    candidates = get_seats(rules.genesis, draft).list_active()
+    elected = [name for name in candidates if named[name] and majority(named[name], len(ballots))]
     return dict.fromkeys(elected, 1) if len(elected) >= ELECTED_MIN else current
 
 
@@ -120,11 +122,12 @@ def cast_ballot(call: Call, _: CastBallot, ballot: Ballot) -> Verdict:
         return Verdict.UNKNOWN_PARTY
     if genesis.voting not in ELECTIONS:
         return Verdict.NO_ELECTION
-    if len(named) > len(genesis.validators):
+    candidates = get_seats(genesis, draft).list_active()
+    if len(named) > len(candidates):
         return Verdict.TOO_MANY_NAMED
     if len(set(named)) < len(named):
         return Verdict.NAMED_TWICE
-    if not first_weights(genesis).keys() >= set(named):
+    if not set(candidates) >= set(named):
         return Verdict.NOT_A_VALIDATOR
     if named:
         draft.put(ballot_key(call.sender), ballot)
@@ -141,10 +144,10 @@ def end_round(draft: Draft, rules: Rules, market: Market, starts: range) -> None
     if not ended_days(draft, market, starts):
         return
     stored = draft.get(VOTING, VotingWeights)
-    first = first_weights(rules.genesis)
-    current = first if stored is None else dict(stored.weights)
+    candidates = set(get_seats(rules.genesis, draft).list_active())
+    current = first_weights(rules.genesis) if stored is None else dict(stored.weights)
     proposed = POLICIES[rules.genesis.voting](rules, draft, current)
-    valid = proposed.keys() <= first.keys() and all(0 < w <= WEIGHT_MAX for w in proposed.values())
+    valid = proposed.keys() <= candidates and all(0 < w <= WEIGHT_MAX for w in proposed.values())
     invariant(
         bool(proposed) and valid,
         f"the policy {rules.genesis.voting!r} gave {dict(proposed)} after {current}",

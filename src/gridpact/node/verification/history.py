@@ -18,6 +18,8 @@ from gridpact.core.model import Metering, Party, Role, Verdict, uses_nonce
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
+from gridpact.ledger.governance.handlers import enter_changes
+from gridpact.ledger.governance.types import Enact
 from gridpact.ledger.kernel import Draft, Entry, State, owner_of
 from gridpact.ledger.kernel.blocks import (
     FORMAT_VERSION,
@@ -38,6 +40,7 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.deferred import Place, place_of
 from gridpact.ledger.rules.interfaces import KindRule
 from gridpact.ledger.rules.keys import claim_key, party_key
+from gridpact.ledger.rules.seats import SEATS
 from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import (
     Barrier,
@@ -50,7 +53,7 @@ from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.storage.tables import Base, LedgerTables, StoredTransaction
 
-PUBLIC_START = ("party", "metering", "endorsement", "schedule")
+PUBLIC_START = ("party", "metering", "endorsement", "schedule", SEATS)
 """Namespaces that the public checks track, besides deferred transactions."""
 _VERDICTS = frozenset(map(int, Verdict))
 
@@ -117,6 +120,7 @@ class PublicHistory:
         """The phase change that each validator has endorsed."""
         self._timed = {terms.market for terms in store.genesis.terms if terms.timetable}
         """Markets with a timetable, in which a phase needs no quorum."""
+        self._has_changed_seats = False
 
     async def run(self, verifier: VerifierProcess, entries: Mapping[str, Entry]) -> None:
         """Check all blocks, then that parties and meters are those of the base.
@@ -169,6 +173,8 @@ class PublicHistory:
                     self._endorsed = {sender.decode(): body for sender, body in bodies}
                 elif namespace == "schedule":
                     self._timed.add(key.partition("/")[2])
+                elif namespace == SEATS:
+                    self._has_changed_seats = True
                 else:
                     claim = decode(Claim, value)
                     self._defer(key, claim.kind, decode(KINDS[claim.kind].body, claim.body))
@@ -236,7 +242,7 @@ class PublicHistory:
         engine = self.application.engine
         validators = validators_id(engine)
         root = engine_root(msgspec.structs.replace(engine, height=height))
-        if self.store.genesis.voting != FIXED:
+        if self.store.genesis.voting != FIXED or self._has_changed_seats:
             validators, root = record.validators, record.engine_root
         envelopes = [row.envelope for row in rows]
         proposal = Proposal(FORMAT_VERSION, height, record.time_s, self.last_hash, envelopes)
@@ -314,6 +320,12 @@ class PublicHistory:
                 self._decide(name, body.number, events)
         elif KINDS[envelope.kind].effect is not None:
             self._defer(claim_key(envelope.sender, envelope.nonce), envelope.kind, body)
+        elif isinstance(body, Enact):
+            draft = Draft(self._state, 0)
+            enter_changes(draft, envelope.sender, body)
+            draft.commit()
+            self._timed.update(terms.market for terms in body.changes.terms if terms.timetable)
+            self._has_changed_seats |= body.changes.changes_seats
 
     def _defer(self, key: str, kind: int, body: Wire) -> None:
         priority = KINDS[kind].priority(owner_of(key), body)

@@ -54,6 +54,7 @@ _CATEGORIES = (
             "REPORT_OFFICIAL EXPIRE_CERTIFICATES CERTIFICATE_PREMIUM"
         ),
     ),
+    (Message("Proposals"), "PROPOSE VOTE ENACT TAKE_SEAT"),
     (Message("Other transactions"), ""),
 )
 _CATEGORY_OF = {

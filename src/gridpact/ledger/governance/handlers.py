@@ -1,0 +1,186 @@
+"""The handlers of proposals, votes and seats.
+
+Unlike other changes to parties, these take effect at once and depend on the header time. A barrier
+needs an operator, and the validators must be able to replace an operator that is lost or hostile.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from gridpact.core.model import Clock, Party, Role, Verdict
+from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.ledger.governance.types import (
+    PROPOSALS,
+    ChangeProposal,
+    Enact,
+    Outcome,
+    Proposals,
+    Propose,
+    TakeSeat,
+    Vote,
+    find_proposal,
+    list_proposals,
+)
+from gridpact.ledger.governance.validation import (
+    change_parties,
+    change_seats,
+    count_missing_approvals,
+    find_obstacle,
+)
+from gridpact.ledger.kernel import Draft, Privacy
+from gridpact.ledger.rules.essential_roles import read_parties
+from gridpact.ledger.rules.interfaces import Call, KindRule
+from gridpact.ledger.rules.keys import (
+    CLOCK,
+    RULES,
+    VOTING,
+    Leaf,
+    RulesInForce,
+    VotingWeights,
+    party_key,
+)
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, SEATS, Seats, get_seats
+from gridpact.ledger.rules.terms_changes import store_terms
+from gridpact.ledger.rules.transactions import Kind
+
+LIFETIME_MAX_S = 366 * SECONDS_PER_DAY
+OPEN_MAX = 8
+"""Maximum number of open proposals per validator, so that none can crowd out the others."""
+RECENT_MAX = 32
+"""Number of ended proposals that stay in the state. Older ones remain in the blocks."""
+PHASES_BEHIND_MAX = 32
+"""A validator has caught up if its ledger lacks at most so many barriers."""
+
+
+def propose(call: Call, body: Propose, _: None) -> Verdict:
+    """Open a proposal with the next number.
+
+    Rejections: NOT_A_VALIDATOR, PROPOSAL_WRONG, TOO_MANY_PROPOSALS, and those of `find_obstacle`.
+    """
+    draft, time_s = call.draft, call.time_s
+    if call.sender not in get_seats(call.rules.genesis, draft).list_active():
+        return Verdict.NOT_A_VALIDATOR
+    if not max(time_s, body.effective_s) < body.expires_s <= time_s + LIFETIME_MAX_S:
+        return Verdict.PROPOSAL_WRONG
+    earlier = list_proposals(draft)
+    if sum(item.proposer == call.sender and item.is_open(time_s) for item in earlier) >= OPEN_MAX:
+        return Verdict.TOO_MANY_PROPOSALS
+    if obstacle := find_obstacle(call.rules, draft, read_parties(draft), body.changes):
+        return obstacle.verdict
+    number = earlier[-1].number + 1 if earlier else 1
+    dropped = [item.number for item in earlier if not item.is_open(time_s)][:-RECENT_MAX]
+    kept = [item for item in earlier if item.number not in dropped]
+    proposal = ChangeProposal(number, call.sender, body, [call.sender], [], Outcome.OPEN)
+    draft.put(PROPOSALS, Proposals([*kept, proposal]))
+    return Verdict.ACCEPTED
+
+
+def vote(call: Call, body: Vote, _: None) -> Verdict:
+    """Record a vote. A proposal ends if its proposer rejects it, or if it can no longer pass.
+
+    Rejections: NOT_A_VALIDATOR, PROPOSAL_CLOSED.
+    """
+    seats = get_seats(call.rules.genesis, call.draft)
+    if call.sender not in seats.list_active():
+        return Verdict.NOT_A_VALIDATOR
+    proposal = find_proposal(call.draft, body.number)
+    if proposal is None or not proposal.is_open(call.time_s):
+        return Verdict.PROPOSAL_CLOSED
+    approvals = set(proposal.approvals) - {call.sender}
+    rejections = set(proposal.rejections) - {call.sender}
+    (approvals if body.approves else rejections).add(call.sender)
+    possible = [name for name in seats.list_active() if name not in rejections]
+    outcome = Outcome.OPEN
+    if proposal.proposer in rejections:
+        outcome = Outcome.WITHDRAWN
+    elif count_missing_approvals(seats, replace(proposal, approvals=possible)):
+        outcome = Outcome.REJECTED
+    _store(
+        call.draft,
+        replace(
+            proposal, approvals=sorted(approvals), rejections=sorted(rejections), outcome=outcome
+        ),
+    )
+    return Verdict.ACCEPTED
+
+
+def enact(call: Call, body: Enact, _: None) -> Verdict:
+    """Apply a proposal that the current validators have approved.
+
+    Rejections: PROPOSAL_CLOSED, PROPOSAL_WRONG, TOO_EARLY, APPROVALS_MISSING, and those of
+    `find_obstacle`, since the state may have changed after the proposal was made.
+    """
+    draft, changes = call.draft, body.changes
+    proposal = find_proposal(draft, body.number)
+    if proposal is None or not proposal.is_open(call.time_s):
+        return Verdict.PROPOSAL_CLOSED
+    if changes != proposal.request.changes:
+        return Verdict.PROPOSAL_WRONG
+    if call.time_s < proposal.request.effective_s:
+        return Verdict.TOO_EARLY
+    seats = get_seats(call.rules.genesis, draft)
+    if count_missing_approvals(seats, proposal):
+        return Verdict.APPROVALS_MISSING
+    if obstacle := find_obstacle(call.rules, draft, read_parties(draft), changes):
+        return obstacle.verdict
+    for terms in changes.terms:
+        store_terms(draft, terms)
+    enter_changes(draft, call.sender, body)
+    if changes.changes_seats:
+        _store_seats(draft, seats, change_seats(seats, changes))
+    if changes.rules:
+        draft.put(RULES, RulesInForce(changes.rules))
+    _store(draft, replace(proposal, outcome=Outcome.ENACTED))
+    return Verdict.ACCEPTED
+
+
+def enter_changes(draft: Draft, _: str, body: Enact) -> None:
+    """Write the new parties, keys and roles of an enacted proposal."""
+    changes = body.changes
+    names = {*(item.party for group in (changes.roles, changes.keys) for item in group)}
+    named = {
+        name: party
+        for name in sorted(names.union(changes.remove))
+        if (party := draft.get(party_key(name), Party)) is not None
+    }
+    for name, party in change_parties(named, changes).items():
+        draft.put(party_key(name), party)
+
+
+def take_seat(call: Call, body: TakeSeat, _: None) -> Verdict:
+    """Give an admitted validator its vote. Rejections: SEAT_WRONG, NOT_CAUGHT_UP."""
+    seats = get_seats(call.rules.genesis, call.draft)
+    own = [seat for seat in seats.joining if seat.name == call.sender]
+    if not own:
+        return Verdict.SEAT_WRONG
+    if not 0 <= call.draft.require(CLOCK, Clock).phase - body.phase <= PHASES_BEHIND_MAX:
+        return Verdict.NOT_CAUGHT_UP
+    joining = [seat for seat in seats.joining if seat.name != call.sender]
+    _store_seats(call.draft, seats, Seats([*seats.active, *own], joining, seats.former))
+    return Verdict.ACCEPTED
+
+
+def _store(draft: Draft, proposal: ChangeProposal) -> None:
+    items = [proposal if item.number == proposal.number else item for item in list_proposals(draft)]
+    draft.put(PROPOSALS, Proposals(items))
+
+
+def _store_seats(draft: Draft, before: Seats, after: Seats) -> None:
+    draft.put(SEATS, after)
+    if after.active != before.active:
+        # Equal weights are safe for any number of validators. A voting policy other than `fixed`
+        # weighs them again at the end of the round.
+        stored = draft.get(VOTING, VotingWeights)
+        weights = [(name, 1) for name in sorted(after.list_active())]
+        draft.put(VOTING, VotingWeights(1 if stored is None else stored.epoch + 1, weights))
+
+
+_ANYBODY = Role(0)  # the handlers ask for a seat, which no operator can grant or revoke
+GOVERNANCE_KINDS: dict[int, KindRule] = {
+    Kind.PROPOSE: KindRule(_ANYBODY, propose, since=GOVERNANCE_SINCE),
+    Kind.VOTE: KindRule(_ANYBODY, vote, since=GOVERNANCE_SINCE),
+    Kind.ENACT: KindRule(Role.VALIDATOR | Role.OPERATOR, enact, since=GOVERNANCE_SINCE),
+    Kind.TAKE_SEAT: KindRule(_ANYBODY, take_seat, since=GOVERNANCE_SINCE),
+}
+GOVERNANCE_LEAVES = (Leaf(PROPOSALS, Proposals, Privacy.PUBLIC), Leaf(SEATS, Seats, Privacy.PUBLIC))

@@ -1,0 +1,57 @@
+"""The validators' seats: who decides on proposals, and who may receive the ledger's data."""
+
+from __future__ import annotations
+
+from gridpact.core.codec import Wire
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.genesis import Genesis, Seat
+from gridpact.ledger.rules.interfaces import Rules, rules_version
+from gridpact.ledger.rules.terms import StateReader
+
+SEATS = "seats"
+GOVERNANCE_SINCE = 6
+"""First version of the rules that has proposals."""
+
+
+class Seats(Wire, frozen=True):
+    """All validators in the order of their admission; absent until they differ from the genesis."""
+
+    active: list[Seat]
+    """Validators that vote on proposals and, subject to the voting policy, on blocks."""
+    joining: list[Seat]
+    """Admitted validators that follow the chain without a vote until they have caught up."""
+    former: list[Seat]
+    """Removed validators, whose names and keys are never used again."""
+
+    def list_active(self) -> list[str]:
+        """Return the names of the active seats."""
+        return [seat.name for seat in self.active]
+
+    def list_connected(self) -> list[str]:
+        """Return the names of the validators that receive blocks and payloads."""
+        return [seat.name for seat in (*self.active, *self.joining)]
+
+
+def get_seats(genesis: Genesis, state: StateReader) -> Seats:
+    """Return the current seats. If the genesis file has none, the founders' have only a name."""
+    if (stored := state.get(SEATS, Seats)) is not None:
+        return stored
+    named = (Seat(validator.party, b"", b"", "", 0, "", 0) for validator in genesis.validators)
+    return Seats(list(genesis.seats or named), [], [])
+
+
+def compute_threshold(seats: int) -> int:
+    """Return the number of approvals that is more than two thirds of so many seats.
+
+    >>> [compute_threshold(seats) for seats in range(1, 8)]
+    [1, 2, 3, 3, 4, 5, 5]
+    """
+    return 2 * seats // 3 + 1
+
+
+def needs_proposal(rules: Rules, draft: Draft) -> bool:
+    """Return whether terms, roles and rules change only by proposal, and not by an operator."""
+    return (
+        rules_version(rules, draft) >= GOVERNANCE_SINCE
+        and len(get_seats(rules.genesis, draft).active) > 1
+    )

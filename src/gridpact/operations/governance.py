@@ -1,0 +1,47 @@
+"""The validators' duties in governance: enacting approved proposals, and taking a new seat."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from gridpact.core.model import Party
+from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.governance.types import Changes, Enact, TakeSeat, list_proposals
+from gridpact.ledger.governance.validation import Obstacle, count_missing_approvals, find_obstacle
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.operations.duty import Context, Request, Step, Wake
+from gridpact.operations.view import LedgerView
+
+
+def check_changes(view: LedgerView, changes: Changes) -> Obstacle | None:
+    """Return the reason why the ledger would reject these changes now, or None."""
+    parties = {key.partition("/")[2]: party for key, party in view.scan("party/", Party).items()}
+    return find_obstacle(rules_of(view.genesis), view, parties, changes)
+
+
+def enact_proposals(context: Context) -> Iterator[Step]:
+    """Enact the oldest proposal that is approved, due and still possible."""
+    view = context.view
+    if context.market != view.genesis.markets[0]:
+        return  # duties run once per market, but proposals belong to the whole ledger
+    for proposal in list_proposals(view):
+        request = proposal.request
+        if not proposal.is_open(context.now_s):
+            continue
+        if count_missing_approvals(get_seats(view.genesis, view), proposal):
+            continue
+        if context.now_s < request.effective_s:
+            yield Wake(request.effective_s)
+        elif check_changes(view, request.changes) is None:
+            what = f"enact proposal {proposal.number}"
+            yield Request(Kind.ENACT, Enact(proposal.number, request.changes), None, what)
+            return  # it may change what the next one needs
+
+
+def claim_seat(context: Context) -> Iterator[Step]:
+    """Ask for the vote of a joining validator. Its duties start only once it has caught up."""
+    view = context.view
+    joining = [seat.name for seat in get_seats(view.genesis, view).joining]
+    if context.party in joining and context.market == view.genesis.markets[0]:
+        yield Request(Kind.TAKE_SEAT, TakeSeat(view.phase), None, "take the validator's seat")
