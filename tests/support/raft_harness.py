@@ -53,6 +53,9 @@ class KeyedHash:
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
         return KeyedHash(sender).sign(data) == signature
 
+    def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
+        return self.verify(key.decode(), data, signature)
+
 
 def framing(name: str, chain: bytes = CHAIN) -> Framing[RaftMessage]:
     return Framing(chain, name, RaftMessage, KeyedHash(name), KeyedHash())

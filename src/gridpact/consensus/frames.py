@@ -7,7 +7,7 @@ signature covers the receiver so that a vote for one replica cannot be replayed 
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from typing import Generic, TypeVar
 
 import msgspec
@@ -38,6 +38,28 @@ class Frame(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=
     signature: bytes
 
 
+class CertifiedKeys:
+    """A `Verifier` that prefers the keys that membership changes have certified to the host's.
+
+    Args:
+        keys: Certified keys by name. Later additions take effect at once.
+    """
+
+    def __init__(self, verifier: Verifier, keys: Mapping[str, bytes]) -> None:
+        self._verifier, self._keys = verifier, keys
+
+    def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
+        """Return whether `sender` signed the data."""
+        key = self._keys.get(sender)
+        if key is None:
+            return self._verifier.verify(sender, data, signature)
+        return self.verify_key(key, data, signature)
+
+    def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
+        """Return whether the holder of a public key signed the data."""
+        return self._verifier.verify_key(key, data, signature)
+
+
 class Framing(Generic[Message]):
     """Encodes, signs, verifies and decodes the frames of one replica.
 
@@ -58,6 +80,10 @@ class Framing(Generic[Message]):
         self._encode = msgspec.msgpack.Encoder().encode
         self._open = msgspec.msgpack.Decoder(Frame).decode
         self._decode = msgspec.msgpack.Decoder(grammar).decode
+
+    def prefer_keys(self, keys: Mapping[str, bytes]) -> None:
+        """Verify frames and relayed messages with certified keys; see `CertifiedKeys`."""
+        self._verifier = CertifiedKeys(self._verifier, keys)
 
     def seal(self, message: Message, peer: str) -> bytes:
         """Return the signed frame of a message, valid only for the given peer."""

@@ -12,6 +12,9 @@ from typing import Protocol
 
 import msgspec
 
+Keys = tuple[tuple[str, bytes], ...]
+"""Pairs of (member, public key), sorted by name."""
+
 # Events. Events and effects are tagged because hosts write them to traces.
 
 
@@ -54,12 +57,16 @@ class TransferLeadership(msgspec.Struct, frozen=True, array_like=True, gc=False,
     target: str
 
 
-class Reconfigure(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
+class Reconfigure(
+    msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True, omit_defaults=True
+):
     """The application requests new voting weights, which the leader then proposes."""
 
     token: int
     weights: tuple[tuple[str, int], ...]
     """Pairs of (member, weight), sorted by name."""
+    keys: Keys = ()
+    """Keys of the members that the genesis does not name, for the current voters to certify."""
 
 
 class Overdue(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
@@ -79,6 +86,12 @@ class Judged(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
 
 class Met(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
     """The host can reach a new replica, which starts as a learner and may become a voter."""
+
+    peer: str
+
+
+class Parted(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
+    """The host has disconnected a replica for good. It remains a contact while it is a voter."""
 
     peer: str
 
@@ -163,6 +176,8 @@ class Judge(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
     """The proposal; empty if only the voter set is to be validated."""
     weights: tuple[tuple[str, int], ...] = ()
     """Pairs of (member, weight) of the voter set, sorted by name; empty if it never changes."""
+    keys: Keys = ()
+    """The keys that a change of the voter set certifies; see `Reconfigure`."""
 
 
 class Restore(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
@@ -232,6 +247,7 @@ Event = (
     | Overdue
     | Judged
     | Met
+    | Parted
 )
 Effect = (
     Persist
@@ -285,3 +301,9 @@ class Verifier(Protocol):
 
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
         """Return whether `sender` signed the data."""
+
+    def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
+        """Return whether the holder of a public key signed the data.
+
+        This is called only for keys that a membership change has certified.
+        """

@@ -24,6 +24,7 @@ from gridpact.consensus.state_machine import (
     Effect,
     Event,
     Finality,
+    Judge,
     Replica,
     Signer,
     Verifier,
@@ -86,9 +87,17 @@ class _DecideWithProof(_DecideWithoutProof, frozen=True, array_like=True, tag="D
     proof: bytes
 
 
+class _JudgeWithoutKeys(msgspec.Struct, frozen=True, array_like=True, tag="Judge"):
+    """The encoding of a `Judge` without keys, kept so that old traces' digests match."""
+
+    token: int
+    payload: bytes
+    weights: tuple[tuple[str, int], ...]
+
+
 def digest(effect: Effect) -> bytes:
     """Return a short hash of an effect. `Decide.acknowledged` is excluded: old traces lack it."""
-    hashed: Effect | _DecideWithoutProof = effect
+    hashed: msgspec.Struct = effect
     if type(effect) is Decide:
         fields = effect.height, effect.payload, effect.finality
         hashed = (
@@ -96,6 +105,8 @@ def digest(effect: Effect) -> bytes:
             if effect.proof
             else _DecideWithoutProof(*fields)
         )
+    elif type(effect) is Judge and not effect.keys:
+        hashed = _JudgeWithoutKeys(effect.token, effect.payload, effect.weights)
     return hashlib.sha256(_encode(hashed)).digest()[:DIGEST_BYTES]
 
 

@@ -26,6 +26,7 @@ from gridpact.consensus.state_machine import (
     Late,
     Met,
     Overdue,
+    Parted,
     Persist,
     Persisted,
     Propose,
@@ -70,6 +71,7 @@ EVENTS: list[Event] = [
     Overdue(),
     Judged(8, b"subject"),
     Met("c"),
+    Parted("c"),
 ]
 EFFECTS: list[Effect] = [
     Persist((b"r",), 1),

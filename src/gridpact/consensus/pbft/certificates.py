@@ -39,6 +39,16 @@ class Checker:
         vote = Commit(certificate.view, certificate.height, certificate.digest, certificate.subject)
         return members is not None and members.is_quorum(self._signers(vote, certificate, members))
 
+    def is_in_force(self, certificate: Certificate) -> bool:
+        """Return whether this is a commit certificate of the members in force at its height.
+
+        Ours: removed members keep their keys, and a quorum of an earlier epoch could otherwise
+        certify any later block.
+        """
+        period = self._history.after(max(certificate.height - 1, 0))
+        is_current = epoch_of(certificate.view) == epoch_of(period.first_view)
+        return is_current and self.is_committed(certificate)
+
     def is_prepared(self, certificate: Certificate) -> bool:
         """Return whether this is a valid prepared certificate.
 
@@ -82,16 +92,17 @@ class Checker:
             return False
         vote = Checkpoint(0, summary.height, digest_of(summary.data))
         voters = signers(vote, summary.signatures, summary.holder, members.weights, self._vouches)
-        return members.is_quorum(voters) and self.is_committed(summary.certificate)
+        return members.is_quorum(voters) and self.is_in_force(summary.certificate)
 
     def is_valid_view_change(self, change: ViewChange) -> bool:
         """Return whether a view-change message proves its last commit and its prepared block."""
         tip, locked = change.tip, change.locked
-        if (tip.height if tip else 0) != change.height or (tip and not self.is_committed(tip)):
+        if (tip.height if tip else 0) != change.height or (tip and not self.is_in_force(tip)):
             return False
         return locked is None or (
             locked.height == change.height + 1
             and locked.view < change.view
+            and epoch_of(locked.view) == epoch_of(change.view)
             and self.is_prepared(locked)
         )
 
@@ -110,6 +121,15 @@ class Checker:
         }
         # Every message must be valid, not just a quorum of them, because `start_of` reads them all.
         return len(senders) == len(message.changes) and members.is_quorum(senders)
+
+
+def certifies_keys(proof: bytes) -> bool:
+    """Return whether an untrusted proof contains a change that certifies a key."""
+    try:
+        changes = [read_change(answer.payload) for answer in read_proof(proof).changes]
+    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+        return False
+    return any(change is not None and change.keys for change in changes)
 
 
 def start_of(changes: Iterable[ViewChange]) -> tuple[int, Certificate | None]:

@@ -10,7 +10,7 @@ from typing import Any
 import msgspec
 
 from gridpact.consensus.configuration import Configuration, weights_of
-from gridpact.consensus.frames import Framing
+from gridpact.consensus.frames import CertifiedKeys, Framing
 from gridpact.consensus.pbft.certificates import Checker, proof_bytes, read_proof
 from gridpact.consensus.pbft.messages import PbftMessage, Proof
 from gridpact.consensus.pbft.reconfiguration import MembershipHistory
@@ -112,7 +112,7 @@ class PbftProtocol:
         changes = proof.changes
         while epoch := epoch_of((changes[0] if changes else proof.certificate).view):
             earlier = _find_first_proof(epoch, height, kept).changes
-            if not earlier:
+            if not earlier or epoch_of(earlier[0].view) >= epoch:
                 return b""
             changes = [*earlier, *changes]
         return proof_bytes(Proof(proof.certificate, changes))
@@ -131,7 +131,7 @@ class PbftProtocol:
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
             return False
         history = MembershipHistory(self.replica_kind.members_kind(weights_of(members.voters)))
-        checker = Checker(history, vouching(chain, verifier))
+        checker = Checker(history, vouching(chain, CertifiedKeys(verifier, history.keys)))
         for change in decoded.changes:
             if not checker.is_next_change(change):
                 return False

@@ -16,6 +16,7 @@ from gridpact.consensus.configuration import are_usable
 from gridpact.consensus.pbft.members import Members
 from gridpact.consensus.pbft.messages import Answer
 from gridpact.consensus.pbft.views import epoch_of, first_of_epoch, first_of_turn
+from gridpact.consensus.state_machine import Keys
 
 OWN = b"\xc1"
 """Prefix of internal blocks. MessagePack never uses this byte, so no application block has it."""
@@ -28,6 +29,8 @@ class Change(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields
     """Pairs of (member, weight), sorted by name."""
     notes: bytes = b""
     """Protocol-specific data about the members, such as their scores."""
+    keys: Keys = ()
+    """Public keys of the members that the genesis does not name."""
 
 
 _encode = msgspec.msgpack.Encoder().encode
@@ -36,7 +39,8 @@ _decode = msgspec.msgpack.Decoder(Change).decode
 
 def change_bytes(change: Change) -> bytes:
     """Encode a membership change as an internal block."""
-    return OWN + _encode(change)
+    # Without keys the field is omitted, so that earlier releases can still read the change.
+    return OWN + _encode(change if change.keys else (change.voters, change.notes))
 
 
 def is_own(payload: bytes) -> bool:
@@ -54,7 +58,9 @@ def read_change(payload: bytes) -> Change | None:
         return None
     weights = dict(change.voters)
     is_sorted = change.voters == sorted(weights.items())
-    return change if is_sorted and are_usable(weights) else None
+    keyed = [name for name, _ in change.keys]
+    are_members = keyed == sorted(weights.keys() & keyed)
+    return change if is_sorted and are_members and are_usable(weights) else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +87,8 @@ class MembershipHistory:
 
     def __init__(self, first: Members, changes: Iterable[Answer] = ()) -> None:
         self._periods = [MembershipPeriod(first, 0, 0, None, is_new=True)]
+        self.keys: dict[str, bytes] = {}
+        """The keys that the changes have certified, by name."""
         for change in changes:
             self.add(change)
 
@@ -92,6 +100,8 @@ class MembershipHistory:
             return
         weights: Mapping[str, int] = dict(change.voters)
         is_new = weights != previous.members.weights
+        for name, key in change.keys:
+            self.keys.setdefault(name, key)  # a name keeps its key, or old proofs would fail
         members = previous.members.after(weights, change.notes)
         # New members start a new epoch. Old and new quorums need not intersect, so they must never
         # vote in the same view.

@@ -37,6 +37,7 @@ from gridpact.consensus.state_machine import (
     Judged,
     Met,
     Overdue,
+    Parted,
     Propose,
     ReadRequest,
     Received,
@@ -150,9 +151,12 @@ class PbftReplica:
         elif isinstance(event, Compact):
             self._state_transfer.on_compact(event.height, event.data)
         elif isinstance(event, Reconfigure):
-            self._voting.on_reconfigure(event.token, event.weights)
+            self._voting.on_reconfigure(event)
         elif isinstance(event, Met):
             self.state.meet(event.peer)
+        elif isinstance(event, Parted):
+            self.state.part(event.peer)
+            self._early.pop(event.peer, None)
         while turn_of(self.state.view) > turn:
             turn = turn_of(self.state.view)
             self._dispatch_buffered()

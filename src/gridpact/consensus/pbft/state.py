@@ -81,8 +81,10 @@ class State:
         self.history = MembershipHistory(members(first), stored.changes)
         self.period = self.history.after(stored.height)
         """The membership that commits the next height."""
-        self.contacts = frozenset((*contacts, *self.members.names))
-        self.peers = sorted(self.contacts - {name})
+        self._connected = set(contacts)
+        """The replicas that the host can reach."""
+        self._update_contacts()
+        framing.prefer_keys(self.history.keys)
         self.checker = Checker(self.history, framing.vouches)
         self.view, self.entered = stored.view, stored.entered
         """`entered` records how the view started, and is None during a view change."""
@@ -140,9 +142,17 @@ class State:
 
     def meet(self, peer: str) -> None:
         """Add a replica to the recipients of broadcasts."""
-        if peer != self.name:
-            self.contacts |= {peer}
-            self.peers = sorted(self.contacts - {self.name})
+        self._connected.add(peer)
+        self._update_contacts()
+
+    def part(self, peer: str) -> None:
+        """Stop exchanging messages with a replica, at once or as soon as it is no member."""
+        self._connected.discard(peer)
+        self._update_contacts()
+
+    def _update_contacts(self) -> None:
+        self.contacts = frozenset((*self._connected, *self.members.names))
+        self.peers = sorted(self.contacts - {self.name})
 
     def has_voted(self) -> bool:
         """Return whether this replica has voted at the next height in the current view."""
@@ -257,7 +267,10 @@ class State:
 
     def _adopt_membership(self) -> None:
         """Move to the first view of the next height's membership, if that is a later one."""
-        self.period = period = self.history.after(self.height)
+        period = self.history.after(self.height)
+        if period is not self.period:
+            self.period = period
+            self._update_contacts()
         if period.first_view > self.view:
             self.view, self.changes = period.first_view, 0
             self.entered = Entered(self.view, period.height, b"", b"")

@@ -94,7 +94,7 @@ class StateTransfer:
         if certificate.height != state.height + 1:
             return False
         # The sender is not trusted: the certificate must be valid and match the payload.
-        if certificate.digest != digest_of(message.payload) or not state.checker.is_committed(
+        if certificate.digest != digest_of(message.payload) or not state.checker.is_in_force(
             certificate
         ):
             state.suspect(peer, data)

@@ -5,12 +5,14 @@ Source: [CASTRO99], section 4.2. Additions are marked `ours:`.
 
 from __future__ import annotations
 
+from msgspec.structs import replace
+
 from gridpact.consensus.frames import PAYLOAD_MAX, signature_of
 from gridpact.consensus.pbft.messages import Certificate, Commit, Prepare, PrePrepare, digest_of
 from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, is_own, read_change
 from gridpact.consensus.pbft.records import Accepted, Locked
 from gridpact.consensus.pbft.state import Slot, State
-from gridpact.consensus.state_machine import Judge, ReadReady, Refused
+from gridpact.consensus.state_machine import Judge, ReadReady, Reconfigure, Refused
 
 OWN_SUBJECT = b"\x00"
 """The subject of all internal blocks."""
@@ -70,13 +72,14 @@ class Voting:
         else:
             self._state.effects.append(Refused(token, self._state.leader))
 
-    def on_reconfigure(self, token: int, weights: tuple[tuple[str, int], ...]) -> None:
+    def on_reconfigure(self, request: Reconfigure) -> None:
         """Ours: propose a change of members or weights."""
-        change = change_bytes(self._change(weights))
+        weights = request.weights
+        change = change_bytes(replace(self._change(weights), keys=request.keys))
         if self.may_propose and read_change(change) and weights != self._state.members.voters:
             self._propose(change)
         else:
-            self._state.effects.append(Refused(token, self._state.leader))
+            self._state.effects.append(Refused(request.token, self._state.leader))
 
     def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
         """Build the change to these weights. All replicas must derive the same one."""
@@ -191,13 +194,13 @@ class Voting:
         self._state.effects.append(judge)
 
     def _judge_change(self, proposal: PrePrepare) -> None:
-        """Validate a membership change: its form here, and its weights in the application."""
+        """Validate a membership change: its form here, its weights and keys in the application."""
         state, change = self._state, read_change(proposal.payload)
-        weights = () if change is None else tuple(change.voters)
-        if change != self._change(weights) or weights == state.members.voters:
+        weights, keys = ((), ()) if change is None else (tuple(change.voters), change.keys)
+        if change != replace(self._change(weights), keys=keys) or weights == state.members.voters:
             self.on_judged(self._validation_token, b"")
         else:
-            state.effects.append(Judge(self._validation_token, b"", weights))
+            state.effects.append(Judge(self._validation_token, b"", weights, keys))
 
     def _find_carried_block(self, digest: bytes) -> bytes | None:
         """Return the block with this digest if this replica is the leader and has it."""

@@ -52,3 +52,11 @@ class Keyring:
         """Return whether `signature` is the keyed hash of `data` under the sender's key."""
         signer = self._signers.get(sender)
         return signer is not None and signer.sign(data) == signature
+
+    def public_key(self, name: str) -> bytes:
+        """Return the public key of a replica, which here is its name."""
+        return name.encode()
+
+    def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
+        """Return whether `signature` is the keyed hash of `data` by the holder of a public key."""
+        return self.verify(key.decode(), data, signature)

@@ -140,6 +140,10 @@ class _Trace:
         """Return the next recorded verification result."""
         return next(self._verdicts, False)
 
+    def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
+        """Return the next recorded verification result."""
+        return next(self._verdicts, False)
+
     def play(self, step: Step) -> list[Effect] | None:
         """Replay a step and return its effects, or None if it was unfinished or diverged."""
         played, replica = self.played, self.replica

@@ -80,6 +80,10 @@ class Keys:
         self.checked += 1
         return self.sign_as(sender, data) == signature
 
+    def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
+        """Verify a signature under a key, which here is the member's name."""
+        return self.verify(key.decode(), data, signature)
+
 
 class _KeyedSigner:
     """Signer of one replica, backed by `Keys`."""

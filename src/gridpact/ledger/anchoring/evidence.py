@@ -7,15 +7,19 @@ from dataclasses import dataclass
 
 from gridpact.consensus.configuration import configuration_of, is_usable
 from gridpact.consensus.engines import ENGINES, protocol_of
+from gridpact.consensus.pbft.certificates import certifies_keys
 from gridpact.consensus.state_machine import Finality
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.model import Party
 from gridpact.ledger.anchoring.types import AnchorBlocks, ChainValidator, SlaveChain
 from gridpact.ledger.kernel.blocks import Header, header_hash
 from gridpact.ledger.kernel.envelope import Envelope, signing_digest
-from gridpact.ledger.rules.interfaces import Call
+from gridpact.ledger.rules.interfaces import Call, rules_version
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind
+
+CERTIFIED_KEYS_SINCE = 6
+"""First version of the rules that accepts proofs from validators that joined a child chain."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +33,11 @@ class _Verifier:
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
         """Return whether `sender` is a registered validator that signed `data`."""
         key = self.keys.get(sender)
-        return key is not None and len(signature) == 64 and self.signed(key, data, signature)
+        return key is not None and self.verify_key(key, data, signature)
+
+    def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
+        """Return whether the holder of a key that the chain's validators certified signed."""
+        return (len(key), len(signature)) == (32, 64) and self.signed(key, data, signature)
 
 
 def can_prove(engine: str, validators: list[ChainValidator]) -> bool:
@@ -66,6 +74,8 @@ def attested_block(child: SlaveChain, signed: bytes) -> tuple[int, bytes] | None
 
 def verify_commit(call: Call, chain: bytes, child: SlaveChain, header: bytes, proof: bytes) -> bool:
     """Return whether the child chain's validators committed the block with this header."""
+    if rules_version(call.rules, call.draft) < CERTIFIED_KEYS_SINCE and certifies_keys(proof):
+        return False
     keys = {validator.name: validator.public_key for validator in child.validators}
     members, verifier = (
         configuration_of(0, _weights(child.validators)),

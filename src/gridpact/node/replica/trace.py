@@ -74,6 +74,12 @@ class Recorder:
         self._verdicts.append(verdict)
         return verdict
 
+    def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
+        """Verify a signature under a certified key and record the result."""
+        verdict = self._verifier.verify_key(key, data, signature)
+        self._verdicts.append(verdict)
+        return verdict
+
     def record_event(self, now_ms: int, event: Event | None) -> None:
         """Record the replica's next event; None stands for its start."""
         self._current = (now_ms, event)

@@ -108,7 +108,11 @@ class Ed25519Verifier:
     def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
         """Check that a known sender signed the data."""
         key = self._keys.get(sender)
-        return key is not None and len(signature) == 64 and verify_signature(key, data, signature)
+        return key is not None and self.verify_key(key, data, signature)
+
+    def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
+        """Check that the holder of a public key signed the data."""
+        return (len(key), len(signature)) == (32, 64) and verify_signature(key, data, signature)
 
 
 def is_withheld(frame: bytes) -> bool:

@@ -19,7 +19,7 @@ from gridpact.consensus.pbft.reconfiguration import Change, read_change
 from gridpact.consensus.pbft.replica import Receivers
 from gridpact.consensus.pbft.state import State
 from gridpact.consensus.pbft.voting import OWN_SUBJECT
-from gridpact.consensus.state_machine import Refused
+from gridpact.consensus.state_machine import Reconfigure, Refused
 
 
 class AgentVoting(QueueVoting):
@@ -36,9 +36,9 @@ class AgentVoting(QueueVoting):
     def _elected(self) -> ElectedCommittee:
         return cast(ElectedCommittee, self._state.members)
 
-    def on_reconfigure(self, token: int, weights: tuple[tuple[str, int], ...]) -> None:
+    def on_reconfigure(self, request: Reconfigure) -> None:
         """Reject the request: the application cannot change the committee."""
-        self._state.effects.append(Refused(token, self._state.leader))
+        self._state.effects.append(Refused(request.token, self._state.leader))
 
     def send_report(self) -> None:
         """Once per turn, draw a lottery ticket and broadcast this validator's report."""

@@ -10,7 +10,7 @@ from gridpact.consensus.pbft.reconfiguration import read_change
 from gridpact.consensus.pbft.replica import PbftReplica, Receivers
 from gridpact.consensus.pbft.state import State
 from gridpact.consensus.pbft.voting import OWN_SUBJECT, Voting
-from gridpact.consensus.state_machine import Compact, Effect, Event, Refused
+from gridpact.consensus.state_machine import Compact, Effect, Event, Reconfigure, Refused
 
 
 class TurnVoting(Voting):
@@ -20,9 +20,9 @@ class TurnVoting(Voting):
         super().__init__(state)
         self.turns = Turns(state)
 
-    def on_reconfigure(self, token: int, weights: tuple[tuple[str, int], ...]) -> None:
+    def on_reconfigure(self, request: Reconfigure) -> None:
         """Reject the request: the application cannot change the committee."""
-        self._state.effects.append(Refused(token, self._state.leader))
+        self._state.effects.append(Refused(request.token, self._state.leader))
 
     def _judge_change(self, proposal: PrePrepare) -> None:
         change = read_change(proposal.payload)
