@@ -20,7 +20,7 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node import cometbft, replica
 from gridpact.node.engine.identity import COMETBFT
 from gridpact.node.rpc import NodeStatus, RemoteEngine, door_path
-from gridpact.node.runtime.metrics import OverdueWork
+from gridpact.node.runtime.metrics import Address, OverdueWork
 from gridpact.node.runtime.private_files import check_private_files
 
 LOG = "validator.log"
@@ -42,14 +42,16 @@ def report_uncaught(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) ->
         loop.default_exception_handler(context)
 
 
-async def serve_home(home: Path, overdue: OverdueWork = list) -> None:
+async def serve_home(
+    home: Path, overdue: OverdueWork = list, metrics: Address | None = None
+) -> None:
     """Run the validator of a home folder until SIGTERM or SIGINT; raise any fatal error."""
     asyncio.get_running_loop().set_exception_handler(report_uncaught)
     check_private_files(home)
     if (home / COMETBFT).is_dir():
-        await cometbft.serve(home, overdue)
+        await cometbft.serve(home, overdue, metrics)
     else:
-        await replica.serve(home, overdue)
+        await replica.serve(home, overdue, metrics)
 
 
 class Devnet:

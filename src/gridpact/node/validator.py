@@ -11,9 +11,12 @@ from pathlib import Path
 import structlog
 
 from gridpact.node.engine.local import LocalEngine
+from gridpact.node.monitoring import read_ledger_gauges, read_peer_gauges
+from gridpact.node.p2p import Counts as LinkCounts
+from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.rpc import LocalApi, NodeStatus, door_path
 from gridpact.node.rpc.server import build_status
-from gridpact.node.runtime.metrics import Counts, Health, Metrics, OverdueWork
+from gridpact.node.runtime.metrics import Address, Counts, Health, Metrics, OverdueWork
 
 _log = structlog.get_logger(__name__)
 
@@ -34,6 +37,7 @@ class Validator(ABC):
         self._name, self._engine = name, engine
         self._local_api = LocalApi(engine, self.status, waited_for, self._report_peers)
         self._metrics = Metrics(self.status, self._counts, self.health)
+        self._metrics.gauges = self._read_gauges
 
     @abstractmethod
     async def close(self) -> None:
@@ -47,22 +51,30 @@ class Validator(ABC):
     def _counts(self) -> Counts: ...
 
     @abstractmethod
-    def _list_connected_peers(self) -> list[str]: ...
+    def _get_peers(self) -> tuple[LinkCounts, StatusExchange]: ...
+
+    def _read_gauges(self) -> Counts:
+        (links, statuses), height = self._get_peers(), self._engine.application.height
+        gauges = read_peer_gauges(height, links, statuses.peers)
+        return gauges | read_ledger_gauges(self._name, self._engine)
 
     def _report_peers(self) -> tuple[bool, list[str]]:
-        return self.health().is_well, self._list_connected_peers()
+        return self.health().is_well, sorted(self._get_peers()[0].reached)
 
     def status(self, number: int) -> NodeStatus:
         """Return this validator's status as the response to the request with this id."""
         return build_status(self._engine, self._name, number)
 
-    async def serve(self, home: Path, address: str, overdue: OverdueWork = list) -> None:
+    async def serve(
+        self, home: Path, address: str, overdue: OverdueWork = list, metrics: Address | None = None
+    ) -> None:
         """Serve until SIGTERM or SIGINT; raise any fatal error.
 
         Args:
             home: the validator's home folder.
             address: its peer address, for the log.
             overdue: lists the overdue work for `/health`.
+            metrics: the address of the metrics server, instead of that in `node.json`.
         """
         self._metrics.overdue = overdue
         for number in (signal.SIGTERM, signal.SIGINT):
@@ -72,6 +84,9 @@ class Validator(ABC):
             "validator started", name=self._name, address=address, engine=engine, home=str(home)
         )
         try:
+            if metrics is not None:
+                self._metrics.close()
+                self._metrics.start(*metrics)
             await self.until_over()
         finally:
             await self.close()

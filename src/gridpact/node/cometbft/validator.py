@@ -22,8 +22,17 @@ from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.process import CometbftProcess, find_program
 from gridpact.node.cometbft.rpc import RpcClient
 from gridpact.node.cometbft.server import AbciServer
+from gridpact.node.monitoring import has_quorum
+from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
-from gridpact.node.runtime.metrics import Counts, Health, OverdueWork, link_counts, verdict_counts
+from gridpact.node.runtime.metrics import (
+    Address,
+    Counts,
+    Health,
+    OverdueWork,
+    link_counts,
+    verdict_counts,
+)
 from gridpact.node.runtime.ports import listening_on
 from gridpact.node.signer.errors import SignerGoneError
 from gridpact.node.signer.folder import SOCKET
@@ -67,7 +76,7 @@ class CometbftValidator(Validator):
             self.adapter.close()
             raise
         # Releases that can run only untimed chains close a connection on an unknown channel.
-        self.link.mesh.statuses = StatusExchange(
+        self._statuses = self.link.mesh.statuses = StatusExchange(
             lambda: self.adapter.application.height, is_pushed=self.adapter.application.is_timed
         )
         self.adapter.fetch = self.link.fetch
@@ -122,7 +131,10 @@ class CometbftValidator(Validator):
     def health(self) -> Health:
         """Report whether the validator is running and CometBFT accepts transactions."""
         reason = str(self.failure or self.process.trouble or self.engine.describe_clock_problem())
-        return Health(is_well=not reason, reason=reason)
+        weights = dict(self.adapter.application.engine_state.validators)
+        reached = {self._settings.name, *self.link.mesh.counts.reached}
+        is_quorate = has_quorum(self.engine.ledger.engine, weights, reached)
+        return Health(is_well=not reason, reason=reason, has_quorum=is_quorate)
 
     async def _start_signer(self, folder: Path, passphrase_file: Path | None) -> None:
         signer = await asyncio.to_thread(SignerProcess, folder, passphrase_file=passphrase_file)
@@ -142,15 +154,15 @@ class CometbftValidator(Validator):
             asyncio.get_running_loop().remove_reader(signer)
             await asyncio.to_thread(signer.stop)
 
-    def _list_connected_peers(self) -> list[str]:
-        return sorted(self.link.mesh.counts.reached)
+    def _get_peers(self) -> tuple[LinkCounts, StatusExchange]:
+        return self.link.mesh.counts, self._statuses
 
     def _counts(self) -> Counts:
         return {**verdict_counts(self.engine.transactions), **link_counts(self.link.mesh.counts)}
 
 
-async def serve(home: Path, overdue: OverdueWork = list) -> None:
+async def serve(home: Path, overdue: OverdueWork = list, metrics: Address | None = None) -> None:
     """Run a validator until SIGTERM or SIGINT; raise any fatal error."""
     validator = await CometbftValidator.start(home)
     own = read_settings(home).member()
-    await validator.serve(home, f"{own.host}:{own.port}", overdue)
+    await validator.serve(home, f"{own.host}:{own.port}", overdue, metrics)

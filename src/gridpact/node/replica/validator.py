@@ -8,11 +8,13 @@ from pathlib import Path
 import structlog
 
 from gridpact.consensus.engines import ENGINES, protocol_of
-from gridpact.consensus.quorum import majority
 from gridpact.consensus.state_machine import Finality
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.rules.voting import FIXED
+from gridpact.node.monitoring import has_quorum
+from gridpact.node.p2p import Counts as LinkCounts
+from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.replica.blocks import encode_message
 from gridpact.node.replica.engine import ReplicaEngine
 from gridpact.node.replica.folders import GENESIS, LEDGER, check_voting, read_genesis
@@ -24,7 +26,14 @@ from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.settings import NODE, read_settings
 from gridpact.node.replica.sync import LedgerSync
 from gridpact.node.replica.thread import NetworkThread
-from gridpact.node.runtime.metrics import Counts, Health, OverdueWork, link_counts, verdict_counts
+from gridpact.node.runtime.metrics import (
+    Address,
+    Counts,
+    Health,
+    OverdueWork,
+    link_counts,
+    verdict_counts,
+)
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.validator import Validator
 
@@ -126,20 +135,20 @@ class ReplicaValidator(Validator):
             return Health(is_well=False, reason=str(self.failure))
         missing = {} if self._network.links is None else dict(self._network.links.missing)
         weights = dict(self.engine.leadership.weights)
-        reached = sum(weight for name, weight in weights.items() if name not in missing)
+        is_quorate = has_quorum(self.settings.engine, weights, weights.keys() - missing.keys())
         away = [f"{name} at {reason}" for name, reason in sorted(missing.items())]
         if not self.engine.leadership.leader:
             fact = "no leader is known"
         elif self.engine.is_catching_up:
             fact = "gets the blocks that it lacks from the others"
-        elif not majority(reached, sum(weights.values())):
+        elif not is_quorate:
             fact = "too few validators are reached to decide anything"
         elif not (fact := self.engine.describe_clock_problem()):
             return Health(is_well=True, reason="; ".join(away), voters=sorted(weights))
-        return Health(is_well=False, reason="; ".join([fact, *away]), voters=sorted(weights))
+        return Health(False, "; ".join([fact, *away]), sorted(weights), is_quorate)
 
-    def _list_connected_peers(self) -> list[str]:
-        return [] if self._network.links is None else sorted(self._network.links.reached)
+    def _get_peers(self) -> tuple[LinkCounts, StatusExchange]:
+        return self._network.links or LinkCounts(), self.engine.statuses
 
     def _counts(self) -> Counts:
         counts = verdict_counts(self.engine.transactions)
@@ -157,8 +166,8 @@ class ReplicaValidator(Validator):
         self.engine.on_output(output)
 
 
-async def serve(home: Path, overdue: OverdueWork = list) -> None:
+async def serve(home: Path, overdue: OverdueWork = list, metrics: Address | None = None) -> None:
     """Run a validator until SIGTERM or SIGINT; raise any fatal error."""
     validator = await ReplicaValidator.start(home)
     own = validator.settings.listening
-    await validator.serve(home, f"{own.host}:{own.port}", overdue)
+    await validator.serve(home, f"{own.host}:{own.port}", overdue, metrics)

@@ -6,10 +6,12 @@ A separate thread serves them at a configurable address. It only reads the node'
 from __future__ import annotations
 
 import json
+import socket
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from select import select
 from socketserver import ThreadingMixIn
 from typing import TYPE_CHECKING, Any
 from wsgiref.simple_server import WSGIRequestHandler, WSGIServer, make_server
@@ -24,9 +26,26 @@ if TYPE_CHECKING:
 REQUEST_WAITS_S = 5.0
 """Timeout for reading a client's request."""
 
+ERASURE = "confirm an erasure"
+"""Overdue work that is counted separately, because it may wait for a validator that is down."""
+GAUGES = {
+    "has_quorum": "Whether it is connected to enough validators to commit a block.",
+    "peer_connected": "Whether it has a connection to this peer.",
+    "blocks_behind": "Blocks by which the median of its peers is ahead.",
+    "clock_offset_seconds": "Its clock minus the median of its peers' clocks.",
+    "disk_free_bytes": "Free space on the disk of its ledger.",
+    "overdue_work": "Overdue work, by who is responsible.",
+    "unconfirmed_erasures": "Erasures without a confirmation, by the validator that owes it.",
+    "proposals_awaiting_vote": "Open proposals on which it has not voted.",
+    "rules_supported": "The newest rules version that its software can execute.",
+    "rules_proposed": "The newest rules version in an open proposal, or 0.",
+}
+"""Help texts of the gauges, by name without the prefix."""
+
 Labels = tuple[tuple[str, str], ...]
 Counts = Mapping[tuple[str, Labels], float]
 """Monotonic counters, by name and labels."""
+Address = tuple[str, int]
 OverdueWork = Callable[[], Sequence[Mapping[str, object]]]
 """Returns the market's overdue work as JSON objects."""
 
@@ -40,6 +59,7 @@ class Health:
     """Description of any problems, including unreachable peers; empty if there are none."""
     voters: Sequence[str] = ()
     """The validators that vote on the next block, as far as this node knows."""
+    has_quorum: bool = True
 
 
 def verdict_counts(transactions: Counter[str]) -> dict[tuple[str, Labels], float]:
@@ -78,7 +98,10 @@ class Metrics:
         """Prepare the server, which listens only after `start`."""
         self._status, self._counts, self._health = status, counts, health
         self.overdue: OverdueWork = list
-        self._server: WSGIServer | None = None
+        self.gauges: Callable[[], Counts] = dict
+        """Returns values for `GAUGES`."""
+        self._stop: socket.socket | None = None
+        """Closing this socket ends the server's thread."""
         self._thread: threading.Thread | None = None
 
     def start(self, host: str, port: int) -> None:
@@ -90,7 +113,7 @@ class Metrics:
         from prometheus_client import CollectorRegistry, make_wsgi_app
 
         registry = CollectorRegistry()
-        registry.register(_Collector(self._status, self._counts))
+        registry.register(_Collector(self._status, self._counts, self._read_gauges))
         metrics_app = make_wsgi_app(registry)
 
         def answer(environ: dict[str, Any], start: Callable[..., Any]) -> Iterable[bytes]:
@@ -107,19 +130,27 @@ class Metrics:
         except OSError as error:
             raise StoreError(
                 f"{host}:{port}: no metrics there: {error.strerror}; name an address that is free "
-                "in metrics_host and metrics_port of node.json, or port 0 for none"
+                "with --metrics, or in metrics_host and metrics_port of node.json"
             ) from error
-        self._server = server
-        self._thread = threading.Thread(target=server.serve_forever, name="metrics", daemon=True)
+        self._stop, stopped = socket.socketpair()
+        self._thread = threading.Thread(
+            target=_serve, args=(server, stopped), name="metrics", daemon=True
+        )
         self._thread.start()
 
     def close(self) -> None:
         """Stop serving."""
-        if self._server is not None and self._thread is not None:
-            self._server.shutdown()
-            self._server.server_close()
+        if self._stop is not None and self._thread is not None:
+            self._stop.close()
             self._thread.join()
-            self._server = None
+            self._stop = None
+
+    def _read_gauges(self) -> Counts:
+        overdue: Counter[tuple[str, Labels]] = Counter()
+        for item in self.overdue():
+            name = "unconfirmed_erasures" if item["what"] == ERASURE else "overdue_work"
+            overdue[name, (("responsible", str(item["responsible"])),)] += 1
+        return {("has_quorum", ()): self._health().has_quorum, **self.gauges(), **overdue}
 
     def _answer_health(self, start: Callable[..., Any]) -> Iterable[bytes]:
         health, status = self._health(), self._status(0)
@@ -141,11 +172,24 @@ class Metrics:
         return [json.dumps(facts).encode() + b"\n"]
 
 
+def _serve(server: WSGIServer, stopped: socket.socket) -> None:
+    """Serve until the other end of `stopped` closes; `serve_forever` would wake twice a second."""
+    with server, stopped:
+        server.timeout = 0
+        while stopped not in select([server, stopped], [], [])[0]:
+            server.handle_request()
+
+
 class _Collector:
     """Converts a node's status and counters into Prometheus metric families."""
 
-    def __init__(self, status: Callable[[int], NodeStatus], counts: Callable[[], Counts]) -> None:
-        self._status, self._counts = status, counts
+    def __init__(
+        self,
+        status: Callable[[int], NodeStatus],
+        counts: Callable[[], Counts],
+        gauges: Callable[[], Counts],
+    ) -> None:
+        self._status, self._counts, self._gauges = status, counts, gauges
 
     def collect(self) -> Iterable[Metric]:
         """Return all families; the registry calls it at each request."""
@@ -169,7 +213,12 @@ class _Collector:
             ("waiting", "Transactions taken in and not answered.", status.waiting),
         ):
             yield GaugeMetricFamily(f"gridpact_{name}", words, float(value))
-        families: dict[str, CounterMetricFamily] = {}
+        families: dict[str, CounterMetricFamily | GaugeMetricFamily] = {}
+        for (name, labels), level in sorted(self._gauges().items()):
+            if name not in families:
+                keys = [label for label, _ in labels]
+                families[name] = GaugeMetricFamily(f"gridpact_{name}", GAUGES[name], labels=keys)
+            families[name].add_metric([text for _, text in labels], float(level))
         for (name, labels), count in sorted(self._counts().items()):
             if name not in families:
                 words = name.replace("_", " ").capitalize() + "."

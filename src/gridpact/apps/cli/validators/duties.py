@@ -19,6 +19,7 @@ from gridpact.node.engine.clock import is_stepped
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.logs import log_as_json
+from gridpact.node.runtime.metrics import Address
 from gridpact.node.signer.keyfile import SigningKey
 from gridpact.operations.overdue import read_market_time_s, read_overdue_work
 from gridpact.operations.service import NodeService, run_until_signal
@@ -33,7 +34,7 @@ def build_service(folder: Path, office_key: SigningKey | None) -> NodeService:
     return NodeService(folder, office_agents(folder, office_key))
 
 
-def run_node(folder: Path) -> None:
+def run_node(folder: Path, metrics: Address | None = None) -> None:
     """Run a folder's duties until a signal arrives, beside its validator if it has one.
 
     Raises:
@@ -41,6 +42,9 @@ def run_node(folder: Path) -> None:
     """
     _check_no_node_runs(folder)
     is_validator = runs_by_itself(folder / LEDGER)
+    if metrics is not None and not is_validator:
+        text = f"{folder} has no validator; monitor /health of `gridpact serve` instead"
+        raise InputError([Problem("--metrics", text)])
     has_office = (folder / SETTINGS).is_file()
     # A validator must start even if its ledger and the office's records disagree: it may first
     # have to fetch the ledger, and the commands that repair the records need it.
@@ -52,7 +56,7 @@ def run_node(folder: Path) -> None:
     log_as_json()
     if is_validator:
         with service.in_background():
-            asyncio.run(serve_home(folder, service.list_overdue))
+            asyncio.run(serve_home(folder, service.list_overdue, metrics))
     else:
         asyncio.run(run_until_signal(service.run_forever()))
 

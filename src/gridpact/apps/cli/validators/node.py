@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import getpass
 import os
+import re
 from collections.abc import Coroutine
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -29,6 +30,13 @@ signer = typer.Typer(
 
 def node(
     home: Annotated[Path, typer.Argument(help="Folder of a trading community or a validator.")],
+    metrics: Annotated[
+        str | None,
+        typer.Option(
+            metavar="[HOST:]PORT",
+            help="Serve a validator's /metrics and /health there; the default host is 127.0.0.1.",
+        ),
+    ] = None,
 ) -> None:
     """Run a market's duties and agents, or a validator, until it is stopped.
 
@@ -39,10 +47,11 @@ def node(
     """
     from gridpact.node.duty_key import has_duties
 
+    address = None if metrics is None else _parse_address(metrics)
     if has_duties(home):
         from gridpact.apps.cli.validators.duties import run_node
 
-        run_node(home)
+        run_node(home, address)
         return
     if not (home / "node.json").is_file():
         text = "holds no validator (node.json expected) and no community that trades"
@@ -51,7 +60,27 @@ def node(
     from gridpact.node.runtime.logs import log_as_json
 
     log_as_json()
-    asyncio.run(serve_home(home))
+    asyncio.run(serve_home(home, metrics=address))
+
+
+def _parse_address(text: str) -> tuple[str, int]:
+    match = re.fullmatch(r"(?:([0-9A-Za-z_-]{1,63}(?:\.[0-9A-Za-z_-]{1,63})*):)?([0-9]{1,5})", text)
+    if match is None or not 0 < int(match[2]) < 2**16:
+        problem = f"{text!r} is no address; give a port such as 9464, or 10.0.0.2:9464"
+        raise InputError([Problem("--metrics", problem)])
+    return match[1] or "127.0.0.1", int(match[2])
+
+
+def alerts() -> None:
+    """Print Prometheus alert rules for validators that run with `gridpact node --metrics`.
+
+    `gridpact manual runbook` says what to do about each alert.
+
+    Example: `gridpact alerts > gridpact-alerts.yml`
+    """
+    from importlib.resources import files
+
+    typer.echo((files("gridpact") / "data" / "alerts.yml").read_text("utf-8"), nl=False)
 
 
 def load(

@@ -24,7 +24,6 @@ from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.rules.transactions import Barrier, Kind, MovePhase
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import NEVER_S, Author, Written
-from gridpact.node.replica.settings import NODE
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.ports import free_ports
@@ -119,18 +118,31 @@ def test_a_validator_without_a_quorum_lists_the_overdue_work(tmp_path, monkeypat
         options = ("--rehearsal", 1, "--local-validators", 2, "--engine", "raft")
         folder = init(tmp_path, "auction", *options)
     fellow = locate_local_validators(folder) / "validator-2"
-    settings = json.loads((fellow / NODE).read_text())
-    (fellow / NODE).write_text(json.dumps(settings | {"metrics_port": port}))
 
     def fetch_overdue():
         with suppress(ConnectionRefusedError):
             return json.loads(get(port, "/health")[1])["overdue"]
 
-    with start("node", fellow):
+    with start("node", fellow, "--metrics", port):
         wait_until(fetch_overdue)
         what = "set the tariff of 2026-11-01"
         work = {"what": what, "since_s": at(1), "responsible": "price authority"}
         assert work in fetch_overdue()
+        wait_until(lambda: "gridpact_has_quorum 0.0" in get(port, "/metrics")[1])
+        assert {
+            'gridpact_peer_connected{peer="operator"} 0.0',
+            'gridpact_overdue_work{responsible="price authority"} 1.0',
+        } <= set(get(port, "/metrics")[1].splitlines())
+
+
+@pytest.mark.parametrize("address", ["", "0", "70000", "a..b:1", "http://a:1", "9464"])
+def test_metrics_need_an_address_and_a_validator(tmp_path, address):
+    (tmp_path / "duty-key.json").touch()
+    outcome = call("node", tmp_path, "--metrics", address)
+    assert outcome.code == 2
+    assert (
+        "has no validator" if address == "9464" else f"{address!r} is no address"
+    ) in outcome.err
 
 
 @pytest.mark.slow

@@ -1,0 +1,94 @@
+# Prometheus alert rules for gridpact validators, scraped as the job "gridpact".
+# `gridpact manual runbook` has an entry for each alert.
+groups:
+  - name: gridpact
+    rules:
+      - alert: GridpactValidatorDown
+        expr: up{job="gridpact"} == 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer."
+
+      - alert: GridpactNoQuorum
+        expr: gridpact_has_quorum == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reaches too few validators to commit a block."
+
+      - alert: GridpactNoLeader
+        # CometBFT changes its proposer with every block and reports no leader.
+        expr: >-
+          gridpact_has_leader == 0
+          and on (job, instance) gridpact_has_quorum == 1
+          unless on (job, instance) gridpact_node_info{engine="cometbft"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reaches a quorum but knows no leader."
+
+      - alert: GridpactValidatorBehind
+        expr: gridpact_blocks_behind > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is {{ $value }} blocks behind its peers."
+
+      - alert: GridpactPeerUnreachable
+        expr: gridpact_peer_connected == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot connect to {{ $labels.peer }}."
+
+      - alert: GridpactClockSkew
+        # Validators reject each other's blocks from 15 s on.
+        expr: abs(gridpact_clock_offset_seconds) > 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}."
+
+      - alert: GridpactDiskFilling
+        expr: >-
+          predict_linear(gridpact_disk_free_bytes[1d], 14 * 86400) < 0
+          and gridpact_disk_free_bytes offset 1d
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within 14 days."
+
+      - alert: GridpactDiskFull
+        expr: gridpact_disk_free_bytes < 500e6
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize }}B of disk space left."
+
+      - alert: GridpactWorkOverdue
+        expr: gridpact_overdue_work > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Work is overdue; responsible: {{ $labels.responsible }}."
+
+      - alert: GridpactErasureUnconfirmed
+        expr: gridpact_unconfirmed_erasures > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.responsible }} has not confirmed an erasure for a day."
+
+      - alert: GridpactVotePending
+        expr: gridpact_proposals_awaiting_vote > 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "A proposal awaits the vote of {{ $labels.instance }}."
+
+      - alert: GridpactUpgradeNeeded
+        expr: gridpact_rules_proposed > gridpact_rules_supported
+        labels: {severity: warning}
+        annotations:
+          summary: "Rules {{ $value }} are proposed, which {{ $labels.instance }} cannot execute."

@@ -1,0 +1,85 @@
+"""The gauges of a validator on which the alert rules in `data/alerts.yml` rest."""
+
+from __future__ import annotations
+
+import shutil
+import statistics
+from collections.abc import Collection, Mapping
+
+from gridpact.consensus.engines import ENGINES, protocol_of
+from gridpact.consensus.quorum import byzantine_quorum, majority
+from gridpact.consensus.state_machine import Finality
+from gridpact.ledger.governance.types import ChangeProposal, list_proposals
+from gridpact.ledger.kernel import Draft
+from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.node.engine import clock
+from gridpact.node.engine.local import LocalEngine
+from gridpact.node.p2p import Counts as LinkCounts
+from gridpact.node.p2p.status import ReceivedStatus
+from gridpact.node.runtime.metrics import Labels
+
+Gauges = dict[tuple[str, Labels], float]
+
+
+def has_quorum(engine: str, weights: Mapping[str, int], names: Collection[str]) -> bool:
+    """Return whether these validators can commit a block without the others.
+
+    >>> five = dict.fromkeys("abcde", 1)
+    >>> [has_quorum(engine, five, "abc") for engine in ("raft", "pbft", "cometbft")]
+    [True, False, False]
+    """
+    weight, total = sum(weights.get(name, 0) for name in set(names)), sum(weights.values())
+    if not ENGINES[engine].protocol:
+        return 3 * weight > 2 * total  # CometBFT
+    if protocol_of(engine).finality is not Finality.BYZANTINE:
+        return majority(weight, total)
+    faulty = sum(sorted(weights.values(), reverse=True)[: (len(weights) - 1) // 3])
+    return byzantine_quorum(weight, total, faulty)
+
+
+def compute_blocks_behind(height: int, statuses: Collection[ReceivedStatus]) -> int:
+    """Return how far the peers' median height is ahead; no single peer's claim decides it."""
+    heights = [received.status.height for received in statuses]
+    return max(0, statistics.median_low(heights or [0]) - height)
+
+
+def compute_clock_offset_s(statuses: Collection[ReceivedStatus]) -> float:
+    """Return by how much this clock is ahead (+) of the peers' median clock; 0 without peers."""
+    now_s = clock.read_wall_s()
+    offsets_s = sorted(now_s - received.read_clock_s() for received in statuses) or [0.0]
+    # Of two middle clocks the closer one counts, so that one wrong peer of two is not held right.
+    return min(statistics.median_low(offsets_s), statistics.median_high(offsets_s), key=abs)
+
+
+def read_peer_gauges(
+    height: int, links: LinkCounts, statuses: Mapping[str, ReceivedStatus]
+) -> Gauges:
+    """Return the connection to each peer, and the comparison with the connected ones."""
+    reached = links.reached
+    current = [received for peer, received in statuses.items() if peer in reached]
+    gauges: Gauges = {
+        ("peer_connected", (("peer", peer),)): peer in reached
+        for peer in {*reached, *list(links.missing)}
+    }
+    gauges["blocks_behind", ()] = compute_blocks_behind(height, current)
+    gauges["clock_offset_seconds", ()] = compute_clock_offset_s(current)
+    return gauges
+
+
+def read_ledger_gauges(name: str, engine: LocalEngine) -> Gauges:
+    """Return the free disk space, and the open proposals that need this validator's attention."""
+    application = engine.application
+    state, now_s = Draft(application.state, application.phase), engine.read_time_s()
+    proposals = [proposal for proposal in list_proposals(state) if proposal.is_open(now_s)]
+    has_vote = name in get_seats(application.genesis, state).list_active()
+
+    def awaits_vote(proposal: ChangeProposal) -> bool:
+        return has_vote and name not in (*proposal.approvals, *proposal.rejections)
+
+    return {
+        ("disk_free_bytes", ()): shutil.disk_usage(engine.store.folder).free,
+        ("proposals_awaiting_vote", ()): sum(map(awaits_vote, proposals)),
+        ("rules_supported", ()): RULES_VERSION,
+        ("rules_proposed", ()): max((p.request.changes.rules for p in proposals), default=0),
+    }
