@@ -34,6 +34,7 @@ from tests.support.ledger_harness import (
     genesis_with,
     settled_by,
     verify_once,
+    with_one_seat,
 )
 
 from gridpact.core.codec import Wire, decode, sha256
@@ -91,12 +92,14 @@ GENESIS = {
         settled_by(
             settlement,
             with_carbon(
-                genesis_with(
-                    SimulatedKeys(7),
-                    tie=tie,
-                    orders_per_slot=2,
-                    parties=PARTIES,
-                    sealed_deposit_nano=DEPOSIT * sealed,
+                with_one_seat(
+                    genesis_with(
+                        SimulatedKeys(7),
+                        tie=tie,
+                        orders_per_slot=2,
+                        parties=PARTIES,
+                        sealed_deposit_nano=DEPOSIT * sealed,
+                    )
                 )
             ),
         ),

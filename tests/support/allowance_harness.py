@@ -10,7 +10,15 @@ from collections.abc import Sequence
 
 import msgspec
 from tests.support.carbon_harness import SLOTS, allotment, settle, with_carbon
-from tests.support.ledger_harness import LENGTH_S, SLOT, TARIFF, Bench, Signed, genesis_with
+from tests.support.ledger_harness import (
+    LENGTH_S,
+    SLOT,
+    TARIFF,
+    Bench,
+    Signed,
+    genesis_with,
+    with_one_seat,
+)
 
 from gridpact.core.model import Phase, Role, Side, Verdict
 from gridpact.ledger.allowances.keys import cycle_key, holding_key, holding_of, statement_key
@@ -92,7 +100,9 @@ class AllowanceBench(Bench):
         self.sent: list[Signed] = []
         """All transactions passed to `block`, in order."""
         keys = SimulatedKeys(7)
-        genesis = genesis_with(keys, parties=[(AUTHORITY, Role.ALLOWANCE_AUTHORITY), *parties])
+        genesis = with_one_seat(
+            genesis_with(keys, parties=[(AUTHORITY, Role.ALLOWANCE_AUTHORITY), *parties])
+        )
         genesis = with_carbon(genesis)
         scored = msgspec.structs.replace(genesis.markets[0], scores=scores)
         genesis = msgspec.structs.replace(genesis, markets=[scored, *genesis.markets[1:]])

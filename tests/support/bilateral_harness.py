@@ -6,6 +6,7 @@ from collections import defaultdict
 
 import msgspec
 from tests.support.certificate_harness import ROOF
+from tests.support.governance import adopt, changes, read
 from tests.support.ledger_harness import (
     AUDITOR,
     DAY,
@@ -26,10 +27,12 @@ from gridpact.core.model import BillLine, LineKind, Phase, Role, Side, SlotTarif
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
 from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, RegisterDevice
+from gridpact.ledger.governance.types import RoleChange
 from gridpact.ledger.kernel.blocks import Proposal
 from gridpact.ledger.kernel.envelope import countersign
 from gridpact.ledger.rules.genesis import PAPER_SCORING, Genesis, Scoring
 from gridpact.ledger.rules.keys import position_key, score_key
+from gridpact.ledger.rules.seats import needs_proposal
 from gridpact.ledger.rules.transactions import Curtail, CurtailedTrade, CurtailmentPayload, Kind
 from gridpact.ledger.settlement.score_parts import ScoreParts
 from gridpact.markets.bilateral.acceptance import Acceptance, OfferedEnergy
@@ -124,7 +127,10 @@ def fault(
 
 def register_device(bench: Bench, owner: str, market: str = MARKET, **terms: object) -> None:
     """Register a device behind a member's meter, opening a certificate zone if necessary."""
-    bench.accept(bench.grant(AUDITOR, Role.ISSUER))
+    if needs_proposal(bench.application.rules, read(bench)):
+        adopt(bench, changes(roles=[RoleChange(AUDITOR, int(Role.ISSUER), 1)]))
+    else:
+        bench.accept(bench.grant(AUDITOR, Role.ISSUER))
     barrier(bench)
     zone = OpenZone(market, market, AUDITOR, SCHEMES["granular"], 0)
     if bench.entry(f"zone/{market}/{market}") is None:

@@ -16,6 +16,7 @@ from tests.support.ledger_harness import (
     Bench,
     Signed,
     genesis_with,
+    with_one_seat,
 )
 
 from gridpact.core.codec import Wire
@@ -77,7 +78,7 @@ class Community(Bench):
 
     def __init__(self, key: SharingKey = SharingKey.DYNAMIC, rules: int = RULES_VERSION) -> None:
         keys = SimulatedKeys(7)
-        genesis = genesis_with(keys)
+        genesis = with_one_seat(genesis_with(keys))
         market = Market(MARKET, LENGTH_S, "sharing", SharingRules(key, MIDDLE, [], []))
         markets = [market, *genesis.markets[1:]]
         super().__init__(msgspec.structs.replace(genesis, markets=markets, app_version=rules), keys)

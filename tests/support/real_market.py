@@ -12,6 +12,7 @@ from tests.support.ledger_harness import (
     SLOT,
     Bench,
     genesis_with,
+    with_one_seat,
 )
 from tests.support.timetables import TERMS, with_terms
 
@@ -51,7 +52,9 @@ class RealBench(Bench):
         self.market = market or book_market(MARKET, LENGTH_S)
         defaults = {"timetable": None, "own_supplier": 1}
         terms = replace(TERMS, **defaults | {"readings": ReadingSource.METERING_OPERATOR} | terms)
-        genesis = genesis_with(SimulatedKeys(7), parties=[("gridco", Role.GRID_COMPANY)])
+        genesis = with_one_seat(
+            genesis_with(SimulatedKeys(7), parties=[("gridco", Role.GRID_COMPANY)])
+        )
         super().__init__(with_terms(replace(genesis, markets=[self.market]), terms))
         for name in members:
             self.accept(

@@ -12,6 +12,7 @@ from tests.support.ledger_harness import (
     VALIDATORS,
     Bench,
     genesis_with,
+    with_one_seat,
 )
 
 from gridpact.core.model import AccountMode, Phase, Role, SlotState, Verdict
@@ -72,7 +73,7 @@ class TimedBench(Bench):
         self.market = market or book_market(MARKET, LENGTH_S)
         self.terms = terms
         self.now_s = terms.start_s - SECONDS_PER_DAY
-        genesis = replace(genesis_with(SimulatedKeys(7)), markets=[self.market])
+        genesis = replace(with_one_seat(genesis_with(SimulatedKeys(7))), markets=[self.market])
         super().__init__(with_terms(genesis, terms))
 
     @property

@@ -8,7 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from tests.support.ledger_harness import LENGTH_S, MARKET, SLOT, UNIT, Bench, Signed, genesis_with
+from tests.support.ledger_harness import (
+    LENGTH_S,
+    MARKET,
+    SLOT,
+    UNIT,
+    Bench,
+    Signed,
+    genesis_with,
+    with_one_seat,
+)
 
 from gridpact.core.codec import sha256
 from gridpact.core.model import AccountMode, Clock, Phase, Role
@@ -52,7 +61,7 @@ class TraceBench(Bench):
     ) -> None:
         keys = SimulatedKeys(7)
         parties = [(name, Role.SUBSTATION) for name in STATIONS]
-        super().__init__(genesis or genesis_with(keys, parties=parties), keys)
+        super().__init__(genesis or with_one_seat(genesis_with(keys, parties=parties)), keys)
         self.time_s = SLOT - LENGTH_S
         """Start of the slot that the next barrier opens, and that `pass_time` closes."""
         self.accept(self.register(DSO, AccountMode.POSTPAID), self.deposit(DSO, UNIT))

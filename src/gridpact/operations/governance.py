@@ -25,11 +25,12 @@ def enact_proposals(context: Context) -> Iterator[Step]:
     view = context.view
     if context.market != view.genesis.markets[0]:
         return  # duties run once per market, but proposals belong to the whole ledger
+    seats = get_seats(view.genesis, view)
+    if context.party not in seats.list_active():
+        return
     for proposal in list_proposals(view):
         request = proposal.request
-        if not proposal.is_open(context.now_s):
-            continue
-        if count_missing_approvals(get_seats(view.genesis, view), proposal):
+        if not proposal.is_open(context.now_s) or count_missing_approvals(seats, proposal):
             continue
         if context.now_s < request.effective_s:
             yield Wake(request.effective_s)

@@ -17,6 +17,7 @@ from tests.support import (
     certificate_cases,
     chain_cases,
     community_cases,
+    governance_cases,
     lifecycle_cases,
     participation_cases,
     path_cases,
@@ -615,7 +616,6 @@ def barrier_rows() -> list[Row]:
         ("reporter unknown", OPERATOR, lambda b: b.meter("eve", "x", reporter="nobody")),
         ("a rival meter", OPERATOR, rival_meter),
         ("a rival signed earlier", OPERATOR, rival),
-        ("role of nobody", OPERATOR, lambda b: b.grant("nobody", Role.ISSUER)),
         ("deposit for nobody", OPERATOR, lambda b: b.deposit("nobody", 1)),
         ("deposit for a party without account", OPERATOR, lambda b: b.deposit(AUDITOR, 1)),
         ("end of a party without account", OPERATOR, close(AUDITOR)),
@@ -739,13 +739,18 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("market_terms", list_terms_rows(row(Kind.MARKET_TERMS))),
     ("standing_instructions", standing_instructions()),
     ("bill_day", community_cases.list_bill_day_rows(row(Kind.BILL_DAY))),
-    *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in lifecycle_cases.ROWS.items()),
+    *(
+        (kind.name.lower(), rows(row(kind), Odd(1)))
+        for kind, rows in (lifecycle_cases.ROWS | governance_cases.ROWS).items()
+    ),
 ]
 BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)
+BY_KIND += (governance_cases,)
 WORLDS = {kind.name.lower(): part.world for part in BY_KIND for kind in part.ROWS}
 WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
 WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_world)
 WORLDS["participation"] = participation_cases.world
+WORLDS |= dict.fromkeys(("grant_role", "raise_rules", "market_terms"), lifecycle_cases.world)
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 
@@ -789,6 +794,8 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     elsewhere.add(Verdict.DAY_UNBALANCED)  # compared between rules 5 and 6 in test_days.py
     elsewhere.add(Verdict.CORRECTION_PENDING)  # test_billing.py
     elsewhere |= {Verdict.REFERENCE_BOOKED, Verdict.ACCOUNT_MODE_WRONG}  # test_money, test_meters
+    elsewhere |= {Verdict.SEATS_FIXED, Verdict.PROPOSAL_REQUIRED}  # tests/unit/ledger/governance
+    elsewhere |= {Verdict.TOO_MANY_PROPOSALS, Verdict.NOT_CAUGHT_UP}
     unseen = set(Verdict) - shown - set(verdicts) - set(told_later) - set(told_of_days) - elsewhere
     assert not unseen, f"no row of TABLE shows {', '.join(verdict.name for verdict in unseen)}"
 

@@ -4,7 +4,16 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tests.support.ledger_harness import KWH, LENGTH_S, SLOT, UNIT, Bench, Signed, genesis_with
+from tests.support.ledger_harness import (
+    KWH,
+    LENGTH_S,
+    SLOT,
+    UNIT,
+    Bench,
+    Signed,
+    genesis_with,
+    with_one_seat,
+)
 
 from gridpact.core.model import Party, Phase, Quality
 from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
@@ -25,7 +34,7 @@ class WrittenBench(Bench):
 
     def __init__(self, folder: Path, genesis: Genesis | None = None) -> None:
         keys = SimulatedKeys(SEED)
-        super().__init__(genesis or genesis_with(keys), keys)
+        super().__init__(genesis or with_one_seat(genesis_with(keys)), keys)
         self.folder = folder
         self.store = LedgerStore.create(folder, self.genesis)
         self.store.save_initial(dict(self.application.state.entries))

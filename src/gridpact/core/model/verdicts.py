@@ -407,8 +407,7 @@ class Verdict(IntEnum):
     ROLE_VACANT = 275
     """The market would be left without an operator, price authority or metering operator."""
     SEAT_WRONG = 276
-    """A validator's keys or address are missing or in use, none would remain, or the sender has no
-    seat to take."""
+    """A validator's keys or address are missing or in use, or no validator would remain."""
     NOT_CAUGHT_UP = 277
     """The validator's ledger is too far behind for it to vote."""
 

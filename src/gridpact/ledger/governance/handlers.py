@@ -60,7 +60,7 @@ def propose(call: Call, body: Propose, _: None) -> Verdict:
     """
     draft, time_s = call.draft, call.time_s
     if call.sender not in get_seats(call.rules.genesis, draft).list_active():
-        return Verdict.NOT_A_VALIDATOR
+        return _reject_outsider(call)
     if not max(time_s, body.effective_s) < body.expires_s <= time_s + LIFETIME_MAX_S:
         return Verdict.PROPOSAL_WRONG
     earlier = list_proposals(draft)
@@ -83,7 +83,7 @@ def vote(call: Call, body: Vote, _: None) -> Verdict:
     """
     seats = get_seats(call.rules.genesis, call.draft)
     if call.sender not in seats.list_active():
-        return Verdict.NOT_A_VALIDATOR
+        return _reject_outsider(call)
     proposal = find_proposal(call.draft, body.number)
     if proposal is None or not proposal.is_open(call.time_s):
         return Verdict.PROPOSAL_CLOSED
@@ -108,10 +108,13 @@ def vote(call: Call, body: Vote, _: None) -> Verdict:
 def enact(call: Call, body: Enact, _: None) -> Verdict:
     """Apply a proposal that the current validators have approved.
 
-    Rejections: PROPOSAL_CLOSED, PROPOSAL_WRONG, TOO_EARLY, APPROVALS_MISSING, and those of
-    `find_obstacle`, since the state may have changed after the proposal was made.
+    Rejections: NOT_A_VALIDATOR, PROPOSAL_CLOSED, PROPOSAL_WRONG, TOO_EARLY, APPROVALS_MISSING,
+    and those of `find_obstacle`, since the state may have changed after the proposal was made.
     """
     draft, changes = call.draft, body.changes
+    seats = get_seats(call.rules.genesis, draft)
+    if call.sender not in seats.list_active():
+        return _reject_outsider(call)
     proposal = find_proposal(draft, body.number)
     if proposal is None or not proposal.is_open(call.time_s):
         return Verdict.PROPOSAL_CLOSED
@@ -119,7 +122,6 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
         return Verdict.PROPOSAL_WRONG
     if call.time_s < proposal.request.effective_s:
         return Verdict.TOO_EARLY
-    seats = get_seats(call.rules.genesis, draft)
     if count_missing_approvals(seats, proposal):
         return Verdict.APPROVALS_MISSING
     if obstacle := find_obstacle(call.rules, draft, read_parties(draft), changes):
@@ -149,16 +151,20 @@ def enter_changes(draft: Draft, _: str, body: Enact) -> None:
 
 
 def take_seat(call: Call, body: TakeSeat, _: None) -> Verdict:
-    """Give an admitted validator its vote. Rejections: SEAT_WRONG, NOT_CAUGHT_UP."""
+    """Give an admitted validator its vote. Rejections: NOT_A_VALIDATOR, NOT_CAUGHT_UP."""
     seats = get_seats(call.rules.genesis, call.draft)
     own = [seat for seat in seats.joining if seat.name == call.sender]
     if not own:
-        return Verdict.SEAT_WRONG
+        return _reject_outsider(call)
     if not 0 <= call.draft.require(CLOCK, Clock).phase - body.phase <= PHASES_BEHIND_MAX:
         return Verdict.NOT_CAUGHT_UP
     joining = [seat for seat in seats.joining if seat.name != call.sender]
     _store_seats(call.draft, seats, Seats([*seats.active, *own], joining, seats.former))
     return Verdict.ACCEPTED
+
+
+def _reject_outsider(call: Call) -> Verdict:
+    return Verdict.NOT_A_VALIDATOR if call.roles else Verdict.ROLE_MISSING
 
 
 def _store(draft: Draft, proposal: ChangeProposal) -> None:
@@ -180,7 +186,7 @@ _ANYBODY = Role(0)  # the handlers ask for a seat, which no operator can grant o
 GOVERNANCE_KINDS: dict[int, KindRule] = {
     Kind.PROPOSE: KindRule(_ANYBODY, propose, since=GOVERNANCE_SINCE),
     Kind.VOTE: KindRule(_ANYBODY, vote, since=GOVERNANCE_SINCE),
-    Kind.ENACT: KindRule(Role.VALIDATOR | Role.OPERATOR, enact, since=GOVERNANCE_SINCE),
+    Kind.ENACT: KindRule(_ANYBODY, enact, since=GOVERNANCE_SINCE),
     Kind.TAKE_SEAT: KindRule(_ANYBODY, take_seat, since=GOVERNANCE_SINCE),
 }
 GOVERNANCE_LEAVES = (Leaf(PROPOSALS, Proposals, Privacy.PUBLIC), Leaf(SEATS, Seats, Privacy.PUBLIC))

@@ -12,6 +12,7 @@ from random import Random
 
 import msgspec
 import pytest
+from tests.support.governance import seat_of
 from tests.support.ledger_harness import (
     LENGTH_S,
     MARKET,
@@ -105,7 +106,7 @@ def test_a_chain_starts_with_a_clock_three_accounts_and_its_parties() -> None:
 
 
 def test_every_genesis_field_affects_the_chain_id() -> None:
-    genesis = Bench().genesis
+    genesis = genesis_with(SimulatedKeys(7))
     names = {genesis_hash(genesis)}
     for field, value in {
         "version": 1,
@@ -125,6 +126,7 @@ def test_every_genesis_field_affects_the_chain_id() -> None:
     names.add(genesis_hash(with_terms(genesis)))
     names.add(genesis_hash(with_terms(genesis, TERMS)))
     names.add(genesis_hash(with_terms(genesis, rehearsal=Rehearsal(0, 0, 0))))
+    names.add(genesis_hash(msgspec.structs.replace(with_terms(genesis), seats=[seat_of("val-1")])))
     named = set(genesis.__struct_fields__) - {"released"}  # a released file is hashed as it is
     assert len(names) == 2 + len(named)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from tests.support.ledger_harness import Bench
+from tests.support.ledger_harness import genesis_with
 
 from gridpact.core.errors import InputError
 from gridpact.core.model import CarbonRules
@@ -21,8 +21,9 @@ from gridpact.ledger.app.genesis_files import (
 )
 from gridpact.ledger.rules.interfaces import RELEASED_RULES
 from gridpact.markets.microgrid.rules import BargainRules, BargainWeight
+from gridpact.node import SimulatedKeys
 
-GENESIS = Bench().genesis
+GENESIS = genesis_with(SimulatedKeys(7))
 FILE: dict[str, Any] = json.loads(genesis_to_json(GENESIS))
 
 

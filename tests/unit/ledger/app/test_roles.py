@@ -20,7 +20,17 @@ from tests.support.carbon_harness import ANN, SLOTS
 from tests.support.certificate_cases import CERTIFICATE_BODIES
 from tests.support.chain_harness import CHAIN_BODIES
 from tests.support.community_cases import COMMUNITY_BODIES
-from tests.support.ledger_harness import MARKET, METERING, SLOT, TARIFF, Bench, Signed, genesis_with
+from tests.support.governance_cases import GOVERNANCE_BODIES
+from tests.support.ledger_harness import (
+    MARKET,
+    METERING,
+    SLOT,
+    TARIFF,
+    Bench,
+    Signed,
+    genesis_with,
+    with_one_seat,
+)
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES
 from tests.support.path_cases import PATH_BODIES
 from tests.support.request_harness import request, supply
@@ -147,6 +157,8 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.METER_SERVICE: {Role.OPERATOR},
     Kind.REPLACE_METER: {Role.OPERATOR},
     Kind.REQUEST_KEY: {Role.OPERATOR, Role.VALIDATOR, Role.MEMBER},
+    # These need a seat instead of a role.
+    **{kind: set(Role) for kind in GOVERNANCE_BODIES},
 }
 """Permitted roles according to docs/reference/transactions.md."""
 ORDER = OrderPayload(Side.BID, 200_000, 1, 200_000, 0)
@@ -155,7 +167,7 @@ MICROGRID = bids_of()["ann"]
 STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
-WRITTEN |= LIFECYCLE_BODIES
+WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES
 WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     Kind.REGISTER_PARTICIPANT: lambda bench, sender: bench.register(f"of-{sender}", sender=sender),
     Kind.REGISTER_METER: lambda bench, sender: bench.meter("ann", f"m-{sender}", sender=sender),
@@ -231,7 +243,7 @@ def one_party_per_role() -> Bench:
     """`has-<role>` holds that role alone; the member is a participant with account and meter."""
     keys = SimulatedKeys(7)
     parties = [(name_of(role), role) for role in Role if role != Role.MEMBER]
-    bench = Bench(genesis_with(keys, parties=parties), keys)
+    bench = Bench(with_one_seat(genesis_with(keys, parties=parties)), keys)
     bench.join("ann", name_of(Role.MEMBER))
     bench.open()
     return bench

@@ -2,7 +2,7 @@
 
 import pytest
 from msgspec.structs import replace
-from tests.support.ledger_harness import MARKET, OPERATOR, SLOT, TARIFF, Bench
+from tests.support.ledger_harness import MARKET, OPERATOR, SLOT, TARIFF, Bench, genesis_with
 from tests.support.lifecycle_cases import apply, pass_barrier
 from tests.support.timetables import TERMS, TIMETABLE, TimedBench
 
@@ -12,6 +12,7 @@ from gridpact.ledger.days.member_keys import KEY_DELAY_S, RequestKey
 from gridpact.ledger.days.types import SetMemberKey
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.node import SimulatedKeys
 
 
 def set_key(bench, key_of="new", own=0):
@@ -59,7 +60,7 @@ def test_custody_cannot_be_declared_later():
 
 @pytest.mark.parametrize("approver", ["val-2", "ann"])
 def test_own_key_is_replaced_after_a_second_approval_of_the_same_key(approver):
-    bench = join(Bench())
+    bench = join(Bench(genesis_with(SimulatedKeys(7))))
     request(bench, OPERATOR)
     request(bench, approver, "another")
     assert not is_replaced(bench)

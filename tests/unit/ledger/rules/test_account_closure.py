@@ -22,6 +22,7 @@ from tests.support.ledger_harness import (
     Bench,
     Signed,
     genesis_with,
+    with_one_seat,
 )
 from tests.support.lifecycle_cases import apply
 from tests.support.path_cases import PATH_BODIES
@@ -66,7 +67,7 @@ def personal(bench: Bench, member: str) -> dict[str, Entry]:
 def traded_bench() -> Bench:
     """Two members with a final slot behind them."""
     keys = SimulatedKeys(7)
-    bench = Bench(genesis_with(keys, parties=[(SECOND, Role.OPERATOR)]), keys)
+    bench = Bench(with_one_seat(genesis_with(keys, parties=[(SECOND, Role.OPERATOR)])), keys)
     bench.join("ann", "bob", deposit_nano=10 * UNIT)
     bench.open()
     bench.accept(bench.bid("ann", 200_000, KWH), bench.offer("bob", 100_000, KWH))

@@ -24,7 +24,7 @@ from gridpact.core.codec import encode
 from gridpact.core.errors import InputError
 from gridpact.core.model import AccountMode, Party, Phase, Role, Verdict
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_to_json
-from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.app.transaction_types import LEAVES, rules_of
 from gridpact.ledger.kernel import Draft, Entry, Privacy, State, account_key
 from gridpact.ledger.kernel.blocks import validators_id
 from gridpact.ledger.rules.delegates import elect_by_score
@@ -135,7 +135,10 @@ def test_closure_deletes_the_ballot(bench: Bench) -> None:
     assert end_day(bench, 1) == equal("3456")
 
 
-def test_ballot_of_a_former_member_does_not_count(bench: Bench) -> None:
+def test_ballot_of_a_former_member_does_not_count() -> None:
+    bench = Bench(elections().genesis, rules=5)  # later rules revoke the role only by a closure
+    bench.join(*MEMBERS)
+    bench.open()
     vote(bench, ann="1234", bob="3456")
     bench.accept(bench.grant("ann", Role.MEMBER, granted=0))
     assert end_day(bench) == equal("3456")
@@ -214,7 +217,7 @@ def test_election_matches_a_manual_count(ballots: Mapping[str, set[str]], left: 
         name: 1 for name in NAMES if sum(name in named for named in counted) > len(counted) / 2
     }
     held = {"v1": 5, "v2": 4, "v3": 4, "v4": 4}
-    weights = elect(None, Draft(state, 1), held)  # type: ignore[arg-type]
+    weights = elect(rules_of(decided_by(NAMES, SimulatedKeys(7))), Draft(state, 1), held)
     assert weights == (elected if len(elected) >= 4 else held)
 
 

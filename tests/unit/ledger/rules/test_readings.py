@@ -14,6 +14,7 @@ from tests.support.ledger_harness import (
     UNIT,
     Bench,
     genesis_with,
+    with_one_seat,
 )
 
 from gridpact.core.codec import Wire
@@ -39,7 +40,9 @@ LIMIT = DEFAULT_LIMITS.slots_per_phase
 def bench() -> Bench:
     """A delivered slot; Ann's meter has a metering operator and Bob's has none."""
     keys = SimulatedKeys(7)
-    bench = Bench(genesis_with(keys, parties=[(OTHER_METERING, Role.METERING_OPERATOR)]), keys)
+    bench = Bench(
+        with_one_seat(genesis_with(keys, parties=[(OTHER_METERING, Role.METERING_OPERATOR)])), keys
+    )
     bench.accept(bench.register("ann"), bench.meter("ann", reporter=METERING))
     bench.join("bob", deposit_nano=UNIT)
     bench.open()

@@ -19,6 +19,7 @@ from tests.support.ledger_harness import (
     VALIDATORS,
     Bench,
     genesis_with,
+    with_one_seat,
 )
 
 from gridpact.core.codec import Wire, decode, encode
@@ -44,7 +45,7 @@ SECOND = "operator-2"
 def bench() -> Bench:
     """A bench with a second, competing operator."""
     keys = SimulatedKeys(7)
-    return Bench(genesis_with(keys, parties=[(SECOND, Role.OPERATOR)]), keys)
+    return Bench(with_one_seat(genesis_with(keys, parties=[(SECOND, Role.OPERATOR)])), keys)
 
 
 def barrier(bench: Bench) -> None:

@@ -20,6 +20,7 @@ from gridpact.core.errors import StoreError
 from gridpact.core.model import Verdict
 from gridpact.ledger.app import application, decoder
 from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.governance import support
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import RULES, RulesInForce
 from gridpact.ledger.rules.transactions import Kind, RaiseRules, SetDayTariff
@@ -36,6 +37,7 @@ def newer(monkeypatch: pytest.MonkeyPatch) -> None:
     """Simulate a later release whose next rules version introduces day tariffs."""
     kinds = {**KINDS, Kind.DAY_TARIFF: replace(KINDS[Kind.DAY_TARIFF], since=NEXT)}
     monkeypatch.setattr(application, "RULES_VERSION", NEXT)
+    monkeypatch.setattr(support, "RULES_VERSION", NEXT)
     monkeypatch.setattr(application, "KINDS", kinds)
     monkeypatch.setattr(decoder, "KINDS", kinds)
 
@@ -102,6 +104,7 @@ def test_barrier_stops_before_activating_unsupported_rules(
     bench = Bench()
     with monkeypatch.context() as later:
         later.setattr(application, "RULES_VERSION", NEXT)
+        later.setattr(support, "RULES_VERSION", NEXT)
         bench.accept(raise_version(bench, NEXT))
     with pytest.raises(StoreError, match=f"rules version {NEXT} is of a newer gridpact"):
         bench.open()

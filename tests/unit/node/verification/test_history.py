@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from tests.support.ledger_harness import OPERATOR, SLOT, Signed, genesis_with
+from tests.support.ledger_harness import OPERATOR, SLOT, Signed, genesis_with, with_one_seat
 from tests.support.timetables import TERMS, with_terms
 from tests.unit.node.written_ledger import SEED, WrittenBench, written_day
 
@@ -100,7 +100,7 @@ def test_bytes_that_are_no_transaction_are_found(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("source", ["genesis", "transaction", "snapshot"])
 def test_a_due_phase_from_one_validator_is_a_barrier(tmp_path: Path, source: str) -> None:
-    genesis, in_genesis = genesis_with(SimulatedKeys(SEED)), source == "genesis"
+    genesis, in_genesis = with_one_seat(genesis_with(SimulatedKeys(SEED))), source == "genesis"
     bench = WrittenBench(tmp_path / "ledger", with_terms(genesis, *[TERMS] if in_genesis else []))
     if not in_genesis:
         bench.accept(bench.write(OPERATOR, Kind.MARKET_TERMS, SetTerms(TERMS, 0)))

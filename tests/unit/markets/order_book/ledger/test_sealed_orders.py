@@ -22,6 +22,7 @@ from tests.support.ledger_harness import (
     UNIT,
     Bench,
     genesis_with,
+    with_one_seat,
 )
 
 from gridpact.core.codec import Wire, decode, sha256
@@ -66,7 +67,9 @@ def market(
 ) -> Bench:
     """Members with 10 each and a meter, two slots open."""
     keys = SimulatedKeys(7)
-    genesis = genesis_with(keys, sealed_deposit_nano=deposit_nano, tie=tie, orders_per_slot=cap)
+    genesis = with_one_seat(
+        genesis_with(keys, sealed_deposit_nano=deposit_nano, tie=tie, orders_per_slot=cap)
+    )
     bench = Bench(genesis, keys)
     bench.join(*members, deposit_nano=TEN)
     bench.open(slots=2)
