@@ -162,6 +162,7 @@ def _build_genesis(folder: Path, founding: Founding) -> Genesis:
         fallback=FallbackRule(quorum=len(nodes) // 2 + 1, delay_s=SECONDS_PER_DAY),
         terms=[terms],
         rehearsal=rehearsal,
+        seats=founding.consortium.list_seats(),
     )
 
 

@@ -1,58 +1,67 @@
 """The validators of a new trading community, and their folders.
 
-A fellow organisation creates its own duty key and sends only the public half, in a candidate file.
-Its consensus keys follow from `gridpact join` once the genesis file exists.
+A fellow organisation creates its own keys and sends only their public halves, in a candidate file.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING
 
 import msgspec
 from nacl.utils import random
 
 from gridpact.community.office import OFFICE, require_empty
-from gridpact.consensus.engines import NETWORK_ENGINES, REPLICA_ENGINES
+from gridpact.consensus.engines import NETWORK_ENGINES
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import read_text, write_atomically, written_aside
+from gridpact.core.files import write_atomically, written_aside
 from gridpact.core.model import Role
 from gridpact.ledger.app.genesis_files import genesis_to_json
-from gridpact.ledger.rules.genesis import GenesisParty
+from gridpact.ledger.rules.genesis import GenesisParty, list_seat_problems
+from gridpact.node.candidacy import (
+    CANDIDATE,
+    SEAT_ENGINES,
+    Candidate,
+    ValidatorKeys,
+    join_network,
+    read_candidate,
+    write_candidate,
+)
 from gridpact.node.devnet import Devnet
-from gridpact.node.duty_key import DUTY_KEY, DUTY_ROLES
+from gridpact.node.duty_key import DUTY_KEY, DUTY_ROLES, SEALED_DUTY_KEY
 from gridpact.node.engine.identity import EMBEDDED
-from gridpact.node.replica import make_founder, write_member
-from gridpact.node.replica.folders import GENESIS
-from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey, new_key, public_key
+from gridpact.node.replica.folders import GENESIS, LINK_KEY, SIGNER
+from gridpact.node.replica.settings import NODE
+from gridpact.node.rpc import door_path
+from gridpact.node.rpc.server import is_listening
+from gridpact.node.runtime.ports import free_ports
+from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey, new_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from gridpact.ledger.rules.genesis import Genesis
+    from gridpact.ledger.rules.genesis import Genesis, Seat
 
 OPERATOR = "operator"
 """Duty party and validator name of the office's own node."""
-INTRODUCTION = "operator.json"
-"""File that the fellow validators pass to `gridpact admit`."""
+RETIRED = "retired-{name}"
+"""Folder into which the files of a replaced validator are moved."""
 
 
-class Candidate(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """An organisation that will run a validator, with the public half of its duty key."""
+def create_candidate(
+    home: Path, name: str, engine: str, host: str, port: int, *, replace: bool = False
+) -> Candidate:
+    """Create a validator's folder with all its keys, and return its candidate file.
 
-    name: Name
-    duty_key: Annotated[str, msgspec.Meta(pattern=r"^[0-9a-f]{64}\Z")]
+    A candidate's folder keeps its keys, so a lost file or a wrong address can be written again.
 
-
-def create_candidate(home: Path, name: str, output: Path) -> None:
-    """Create a fellow validator's folder with its duty key, and write its candidate file.
-
-    A folder that has a duty key keeps it, so a lost candidate file can be written again.
+    Args:
+        replace: whether the folder holds a lost or removed validator, which is set aside.
 
     Raises:
-        InputError: the folder has other content, or the name is not allowed.
+        InputError: the folder has other content, or a choice is not allowed.
     """
     try:
         msgspec.convert(name, Name)
@@ -61,21 +70,49 @@ def create_candidate(home: Path, name: str, output: Path) -> None:
         raise InputError([Problem("--name", text)]) from error
     if problems := list(_check_names([name])):
         raise InputError(problems)
-    if not (home / DUTY_KEY).is_file():
+    keys = ValidatorKeys.generate(name, engine, host, port)
+    if replace:
+        _retire_validator(home, name)
+        keys.write(home)
+    elif (home / CANDIDATE).is_file():
+        return _update_candidate(home, keys.candidate)
+    else:
         require_empty(home)
         with written_aside(home) as aside:
-            new_key(aside / DUTY_KEY, None)
-    candidate = Candidate(name, public_key(home / DUTY_KEY).hex())
-    write_atomically(output, msgspec.json.format(msgspec.json.encode(candidate)) + b"\n")
+            keys.write(aside)
+    return keys.candidate
 
 
-def read_candidate(path: Path) -> Candidate:
-    """Read a candidate file, or raise InputError."""
-    try:
-        return msgspec.json.decode(read_text(path), type=Candidate)
-    except msgspec.MsgspecError as error:
-        text = f"is not a file of `gridpact community candidate`: {error}"
-        raise InputError([Problem(str(path), text)]) from error
+def _update_candidate(home: Path, wanted: Candidate) -> Candidate:
+    """Give a candidate the engine and address of `wanted`, as long as it has not joined."""
+    old = read_candidate(home / CANDIDATE)
+    new = msgspec.structs.replace(old, engine=wanted.engine, host=wanted.host, port=wanted.port)
+    if old.name != wanted.name or ((home / NODE).exists() and new != old):
+        text = (
+            f"has the keys of {old.name} at {old.host}:{old.port} on {old.engine}; give these "
+            "options, or choose a new folder"
+        )
+        raise InputError([Problem(str(home), text)])
+    write_candidate(home / CANDIDATE, new)
+    return new
+
+
+def _retire_validator(home: Path, name: str) -> None:
+    """Move the keys, settings and consensus log of a folder's validator into a subfolder."""
+    if not (home / CANDIDATE).is_file():
+        text = f"has no {CANDIDATE}, so it holds no validator to replace; leave out --replace"
+        raise InputError([Problem(str(home), text)])
+    old = read_candidate(home / CANDIDATE)
+    if name == old.name or (home / RETIRED.format(name=name)).exists():
+        raise InputError([Problem("--name", f"{name!r} was used before; choose a new name")])
+    if is_listening(door_path(home)):
+        raise InputError([Problem(str(home), "a node runs in this folder; stop it first")])
+    retired = home / RETIRED.format(name=old.name)
+    retired.mkdir(mode=0o700, exist_ok=True)
+    # The candidate file goes last, so that an interrupted run can be repeated.
+    for pattern in (NODE, DUTY_KEY, SEALED_DUTY_KEY, LINK_KEY, SIGNER, "*.wal", CANDIDATE):
+        for path in home.glob(pattern):
+            path.replace(retired / path.name)
 
 
 def locate_local_validators(folder: Path) -> Path:
@@ -95,33 +132,47 @@ class Consortium:
     host: str = "127.0.0.1"
     port: int = 7101
     """Address at which the candidates reach the office's node."""
+    _keys: list[ValidatorKeys] = field(init=False, repr=False, default_factory=list)
+    """Keys of the validators on this machine, the office's first."""
     _seeds: dict[str, bytes] = field(init=False, repr=False, default_factory=dict)
-    """Duty keys that are created here, by party."""
+    """Duty keys of the nodes that get no seat in the genesis, by party."""
 
     def __post_init__(self) -> None:
         """Check the choices, and create the keys."""
         if problems := list(self._check()):
             raise InputError(problems)
         names = (OPERATOR, *(f"validator-{n + 2}" for n in range(self.local_fellows)))
-        self._seeds.update({name: random(SEED_BYTES) for name in names})
+        if self.engine not in SEAT_ENGINES:
+            self._seeds.update({name: random(SEED_BYTES) for name in names})
+            return
+        ports = free_ports(self.host, len(names)) if self.local_fellows else [self.port]
+        for name, port in zip(names, ports, strict=True):
+            self._keys.append(ValidatorKeys.generate(name, self.engine, self.host, port))
+        if problems := list(_check_founders(self._list_founders(), self.engine)):
+            raise InputError(problems)
 
     def _check(self) -> Iterator[Problem]:
         if self.candidates and self.local_fellows:
             yield Problem("--validator", "cannot be combined with --local-validators")
-        engines = REPLICA_ENGINES if self.candidates else NETWORK_ENGINES
+        engines = SEAT_ENGINES if self.candidates else NETWORK_ENGINES
         if not (self.candidates or self.local_fellows):
             if self.engine != EMBEDDED:
                 yield Problem("--engine", "needs --validator or --local-validators")
         elif self.engine not in engines:
             yield Problem("--engine", f"{self.engine!r} is not one of: {', '.join(engines)}")
         yield from _check_names([candidate.name for candidate in self.candidates])
-        if len({candidate.duty_key for candidate in self.candidates}) < len(self.candidates):
-            yield Problem("--validator", "two candidates have the same key; each needs its own")
+
+    def _list_founders(self) -> list[Candidate]:
+        return [*(keys.candidate for keys in self._keys), *self.candidates]
+
+    def list_seats(self) -> list[Seat]:
+        """Return the validators' seats, or none if the office's node keeps the ledger alone."""
+        return [founder.to_seat() for founder in self._list_founders()]
 
     def list_parties(self) -> list[GenesisParty]:
         """Return the validators' parties. The first fellow is the standby operator."""
         keys = {name: SigningKey(seed).public for name, seed in self._seeds.items()}
-        keys |= {fellow.name: bytes.fromhex(fellow.duty_key) for fellow in self.candidates}
+        keys |= {founder.name: bytes.fromhex(founder.duty_key) for founder in self._list_founders()}
         return [
             GenesisParty(name, key, int(DUTY_ROLES if index <= 1 else Role.VALIDATOR))
             for index, (name, key) in enumerate(keys.items())
@@ -129,18 +180,39 @@ class Consortium:
 
     def write_folders(self, home: Path, fellows: Path, genesis: Genesis) -> None:
         """Write the node's files into the community's folder `home`, and local fellows' folders."""
-        new_key(home / DUTY_KEY, None, seed=self._seeds[OPERATOR])
-        if self.candidates:
-            write_atomically(home / GENESIS, genesis_to_json(genesis))
-            own = home / OPERATOR
-            member = make_founder(own, home / GENESIS, self.engine, OPERATOR, self.host, self.port)
-            write_member(home / INTRODUCTION, member)
-            _move_files(own, home)
-        elif self.local_fellows:
+        for keys in self._keys:
+            folder = home if keys.candidate.name == OPERATOR else fellows / keys.candidate.name
+            keys.write(folder)
+            write_atomically(folder / GENESIS, genesis_to_json(genesis))
+            join_network(folder, folder / GENESIS)
+        if self._seeds and self.local_fellows:
             Devnet.create(fellows, genesis, self.engine)
             _move_files(fellows / OPERATOR, home)
-            for name in self._seeds.keys() - {OPERATOR}:
-                new_key(fellows / name / DUTY_KEY, None, seed=self._seeds[name])
+        for name, seed in self._seeds.items():
+            new_key((home if name == OPERATOR else fellows / name) / DUTY_KEY, None, seed=seed)
+
+
+def _check_founders(founders: Sequence[Candidate], engine: str) -> Iterator[Problem]:
+    for index, founder in enumerate(founders):
+        if founder.engine != engine:
+            text = (
+                f"is a candidate for {founder.engine}, not for {engine}; change --engine, or have "
+                f"it repeat `gridpact community candidate` with --engine {engine}"
+            )
+            yield Problem(founder.name, text)
+        earlier = founders[:index]
+        for text in list_seat_problems(founder.to_seat(), [c.to_seat() for c in earlier], []):
+            yield Problem("--validator", text)
+        if any(founder.duty_key == other.duty_key for other in earlier):
+            yield Problem(founder.name, "has the duty key of another candidate; each needs its own")
+    local = [founder.name for founder in founders if _is_loopback(founder.host)]
+    if 0 < len(local) < len(founders):
+        text = "has an address that other machines cannot reach; give it one with --host"
+        yield from (Problem(name, text) for name in local)
+
+
+def _is_loopback(host: str) -> bool:
+    return host in {"localhost", "::1"} or host.startswith("127.")
 
 
 def _check_names(names: Sequence[str]) -> Iterator[Problem]:

@@ -36,8 +36,13 @@ def get_seats(genesis: Genesis, state: StateReader) -> Seats:
     """Return the current seats. If the genesis file has none, the founders' have only a name."""
     if (stored := state.get(SEATS, Seats)) is not None:
         return stored
-    named = (Seat(validator.party, b"", b"", "", 0, "", 0) for validator in genesis.validators)
+    named = (name_seat(validator.party) for validator in genesis.validators)
     return Seats(list(genesis.seats or named), [], [])
+
+
+def name_seat(name: str) -> Seat:
+    """Return a seat without keys and address, which each validator's settings then supply."""
+    return Seat(name, b"", b"", "", 0, "", 0)
 
 
 def compute_threshold(seats: int) -> int:

@@ -1,8 +1,9 @@
 """Peer connections between validators: TLS 1.3, pinned certificates and best-effort frames."""
 
 from gridpact.node.p2p.connection import Limits
+from gridpact.node.p2p.counts import Counts
 from gridpact.node.p2p.identity import Member, make_identity, write_key
-from gridpact.node.p2p.mesh import UNKNOWN, Counts, Mesh
+from gridpact.node.p2p.mesh import UNKNOWN, Mesh
 from gridpact.node.p2p.rejections import LinkError, Reason
 
 __all__ = [

@@ -10,13 +10,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import os
 import random
 import socket
-import ssl
-from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
@@ -35,45 +31,21 @@ from gridpact.node.p2p.connection import (
     Limits,
     frame_on,
 )
+from gridpact.node.p2p.counts import Counts
 from gridpact.node.p2p.identity import Member, client_context, pin, server_context
 from gridpact.node.p2p.rejections import LinkError, Reason
+from gridpact.node.p2p.sockets import describe_failure, listen, tls_errors
 from gridpact.node.p2p.status import STATUS_CHANNEL, StatusExchange
 
 UNKNOWN = "unknown"
 """Name under which unauthenticated peers are counted."""
 CHANNEL_MAX = 255
-_BACKLOG = 128
 _ACCEPT_AGAIN_S = 0.5
 """Delay before accepting again when the operating system is out of sockets."""
-_CERTIFICATE_FAULTS = {"CERTIFICATE_VERIFY_FAILED", "PEER_DID_NOT_RETURN_A_CERTIFICATE"}
+_DISMISSAL = b"removed"
+"""Frame on the greeting's channel that tells a removed validator why it is refused."""
 
 _log = structlog.get_logger(__name__)
-
-
-@dataclass(slots=True)
-class Counts:
-    """Traffic and connection counters of a mesh since its creation."""
-
-    frames_in: int = 0
-    frames_out: int = 0
-    """Frames written to a connection; they may still be lost with it."""
-    bytes_in: int = 0
-    """Bytes of complete frames, including headers."""
-    bytes_out: int = 0
-    away: int = 0
-    """Frames dropped because the peer was not connected."""
-    behind: int = 0
-    """Frames dropped because the peer's send buffer was full."""
-    connected: int = 0
-    """Outbound connections with a valid greeting."""
-    unreached: int = 0
-    """Connection attempts that ended before a greeting, without a protocol violation."""
-    missing: dict[str, str] = field(default_factory=dict)
-    """Address and failure reason of each peer whose last connection attempt failed, by name."""
-    refusals: Counter[tuple[str, Reason]] = field(default_factory=Counter)
-    """Rejected connections by peer (or `UNKNOWN`) and reason."""
-    reached: frozenset[str] = frozenset()
-    """Peers with an outbound connection. It is replaced whole, because other threads read it."""
 
 
 class Mesh:
@@ -108,6 +80,8 @@ class Mesh:
         self.counts = Counts()
         self.statuses: StatusExchange | None = None
         """If set before `start`, it gets the frames of `STATUS_CHANNEL` and answers probes."""
+        self.dismissed: Callable[[str], None] = lambda _peer: None
+        """Called with each peer that reports that this validator was removed."""
         self._own = own
         self._limits = limits or Limits()
         invariant(self._limits.frame_bytes_max <= FRAME_BYTES_MOST, "frames of 16 MiB at most")
@@ -132,7 +106,7 @@ class Mesh:
         self._unknown: dict[socket.socket, asyncio.Task[None]] = {}
         """Unauthenticated connections, in order of arrival."""
         self._serving: set[asyncio.Task[None]] = set()
-        self._dialling: list[asyncio.Task[None]] = []
+        self._dialling: dict[str, asyncio.Task[None]] = {}
         self._fresh: set[socket.socket] = set()
         """Accepted sockets whose serving task has not started yet."""
         self._again: asyncio.TimerHandle | None = None
@@ -155,15 +129,14 @@ class Mesh:
             OSError: the address is in use or does not belong to this machine.
         """
         if listener is None:
-            listener = await _listen(self._own.host, self._own.port)
+            listener = await listen(self._own.host, self._own.port)
         listener.setblocking(False)
         self._listener = listener
         self._listen_to(listener)
         if self.statuses is not None:
             self.statuses.start(self.send)
-        self._dialling = [
-            asyncio.create_task(self._stay_connected(peer)) for peer in self._peers.values()
-        ]
+        for peer in self._peers.values():
+            self._dialling[peer.name] = asyncio.create_task(self._stay_connected(peer))
 
     def meet(self, peer: Member) -> None:
         """Add a peer and dial it; must be called between `start` and `close`.
@@ -171,15 +144,38 @@ class Mesh:
         Raises:
             InputError: its name or certificate is a duplicate or invalid.
         """
-        known = {self._own.fingerprint(), *self._names}
-        if peer.name in (self._own.name, *self._peers) or peer.fingerprint() in known:
+        self._pin(peer)
+        self._peers[peer.name] = peer
+        self._returned[peer.name] = asyncio.Event()
+        self._dialling[peer.name] = asyncio.create_task(self._stay_connected(peer))
+
+    def dismiss(self, peer: Member) -> None:
+        """Drop a removed validator, even one that was no peer since the start; see `drop`.
+
+        Raises:
+            InputError: its name or certificate is another's, or invalid.
+        """
+        if peer.name not in self._names.values():
+            self._pin(peer)
+        self.drop(peer.name)
+
+    def drop(self, name: str) -> None:
+        """Stop exchanging frames with a peer for good, and tell it so whenever it connects."""
+        self._peers.pop(name, None)
+        self.counts.missing.pop(name, None)
+        self._outbound.pop(name, None)
+        if dialling := self._dialling.get(name):
+            dialling.cancel()
+        if inbound := self._inbound.get(name):
+            inbound.abort()
+
+    def _pin(self, peer: Member) -> None:
+        names = {self._own.fingerprint(): self._own.name, **self._names}
+        if peer.name in names.values() or peer.fingerprint() in names:
             raise InputError([Problem(peer.name, "there is a member of this name or certificate")])
         for context in (self._as_server, self._as_client):
             pin(context, [peer])
-        self._peers[peer.name] = peer
         self._names[peer.fingerprint()] = peer.name
-        self._returned[peer.name] = asyncio.Event()
-        self._dialling.append(asyncio.create_task(self._stay_connected(peer)))
 
     async def close(self) -> None:
         """Stop listening, flush for at most `Limits.close_s` and close all connections.
@@ -201,7 +197,7 @@ class Mesh:
             connection.close()
         if leaving:
             await asyncio.wait([c.ended for c in leaving], timeout=self._limits.close_s)
-        tasks = [*self._dialling, *self._serving]
+        tasks = [*self._dialling.values(), *self._serving]
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
@@ -279,6 +275,11 @@ class Mesh:
         try:
             await self._shake_hands(connection, sock)
             peer = self._name_of(connection)
+            await self._wait_for_greeting(connection)
+            # Nothing suspends between this check and the registration, so `drop` misses nothing.
+            if peer not in self._peers:
+                await self._send_last(connection, frame_on(GREETING, _DISMISSAL))
+                raise LinkError(Reason.REMOVED, "it was removed from the network")
             if await self._answer_probe(connection, peer):
                 return
             await self._greet(connection, peer)
@@ -300,7 +301,7 @@ class Mesh:
                 sock.shutdown(socket.SHUT_RDWR)
 
     async def _shake_hands(self, connection: Connection, sock: socket.socket) -> None:
-        with _handshake(self._limits):
+        with tls_errors(self._limits):
             await asyncio.get_running_loop().connect_accepted_socket(
                 lambda: connection,
                 sock,
@@ -315,10 +316,13 @@ class Mesh:
         if hello.version != PROBE_VERSION or self.statuses is None:
             return False
         status = self.statuses.encode(self.counts.missing.get(peer, ""))
-        connection.send(frame_on(STATUS_CHANNEL, status))
+        await self._send_last(connection, frame_on(STATUS_CHANNEL, status))
+        return True
+
+    async def _send_last(self, connection: Connection, frame: bytes) -> None:
+        connection.send(frame)
         connection.close()
         await asyncio.wait([connection.ended], timeout=self._limits.close_s)
-        return True
 
     def _register_inbound(self, peer: str, connection: Connection) -> None:
         """Receive a peer's frames on this connection and abort its previous one."""
@@ -379,9 +383,11 @@ class Mesh:
         except LinkError as error:
             self._refuse(peer.name, error)
             self._mark_unreachable(peer, error.detail)
+            if error.reason is Reason.REMOVED:
+                self.dismissed(peer.name)
         except (OSError, UnicodeError) as error:  # UnicodeError is raised for malformed host names
             self.counts.unreached += 1
-            self._mark_unreachable(peer, _reason(error))
+            self._mark_unreachable(peer, describe_failure(error))
         finally:
             connection.abort()
             self._outbound.pop(peer.name, None)
@@ -408,7 +414,7 @@ class Mesh:
 
     async def _reach(self, connection: Connection, peer: Member) -> None:
         limits = self._limits
-        with _handshake(limits):
+        with tls_errors(limits):
             async with asyncio.timeout(limits.greeting_s):
                 await asyncio.get_running_loop().create_connection(
                     lambda: connection,
@@ -430,7 +436,7 @@ class Mesh:
 
     async def _wait_for_greeting(self, connection: Connection) -> Hello:
         try:
-            with _handshake(self._limits):
+            with tls_errors(self._limits):
                 async with asyncio.timeout(self._limits.greeting_s):
                     return await connection.greeting
         except TimeoutError:
@@ -457,35 +463,6 @@ class Mesh:
 
 def _reject_frame(channel: int, data: bytes) -> None:
     """Reject a frame on an outbound connection; peers send only on connections that they dial."""
+    if (channel, data) == (GREETING, _DISMISSAL):
+        raise LinkError(Reason.REMOVED, "it reports that this validator was removed")
     raise LinkError(Reason.MALFORMED, f"a frame on channel {channel} the wrong way")
-
-
-def _reason(error: OSError | UnicodeError) -> str:
-    """Describe a failed connection attempt, with the operating system's message if any."""
-    if isinstance(error, TimeoutError) and not error.errno:
-        return "no answer"
-    if isinstance(error, OSError) and not isinstance(error, socket.gaierror) and error.errno:
-        return os.strerror(error.errno)  # asyncio's own text repeats the address
-    return str(getattr(error, "strerror", None) or error) or "it hung up"
-
-
-@contextlib.contextmanager
-def _handshake(limits: Limits) -> Iterator[None]:
-    """Convert TLS errors into `LinkError`."""
-    try:
-        yield
-    except ssl.SSLError as error:
-        fault = error.reason in _CERTIFICATE_FAULTS
-        reason = Reason.CERTIFICATE if fault else Reason.TLS
-        raise LinkError(reason, f"no handshake: {error.reason}") from error
-    except ConnectionAbortedError as error:  # asyncio's signal for a handshake timeout
-        limit = limits.greeting_s
-        raise LinkError(Reason.SLOW, f"no handshake within {limit:g} s") from error
-
-
-async def _listen(host: str, port: int) -> socket.socket:
-    addresses = await asyncio.get_running_loop().getaddrinfo(
-        host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
-    )
-    family, *_, address = addresses[0]
-    return socket.create_server(address, family=family, backlog=_BACKLOG)

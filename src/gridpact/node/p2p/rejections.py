@@ -26,6 +26,8 @@ class Reason(StrEnum):
     """A handshake or a frame was not completed in time."""
     CROWDED = "crowded"
     """The connection was evicted because too many were unauthenticated."""
+    REMOVED = "removed"
+    """The peer was removed from the network, or reports that we were."""
 
 
 class LinkError(Exception):

@@ -2,6 +2,7 @@
 
 from gridpact.node.replica.folders import (
     accept_rotation,
+    read_peers,
     trusted_by,
     wal_path,
     write_homes,
@@ -24,6 +25,7 @@ __all__ = [
     "make_founder",
     "make_newcomer",
     "read_member",
+    "read_peers",
     "read_settings",
     "serve",
     "trusted_by",

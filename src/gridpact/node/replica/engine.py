@@ -21,7 +21,6 @@ from gridpact.consensus.protocol import Leadership
 from gridpact.consensus.state_machine import (
     Decide,
     Judge,
-    Met,
     Overdue,
     ReadReady,
     Restore,
@@ -88,7 +87,7 @@ class ReplicaEngine(LocalEngine):
             network: the thread that runs the replica and the peer connections.
             weights: returns the voting weights for the next block; empty if the protocol chooses
                 its voters itself.
-            others: all other validators; those that join later are appended.
+            others: all other validators; the list changes as they join and leave.
             leaders_lie: whether the protocol can replace a leader that censors transactions. If so,
                 long-pending transactions are broadcast to all validators.
         """
@@ -97,6 +96,8 @@ class ReplicaEngine(LocalEngine):
         """Fetches blocks that were compacted out of the log from other validators."""
         self.failed: Callable[[Exception], None] = lambda _error: None
         """Called with the error that stopped the engine."""
+        self.advanced: Callable[[], None] = lambda: None
+        """Called after each block, snapshot and change of the voters."""
         self._network = network
         self._others = [] if others is None else others
         self._outputs: deque[ReplicaOutput] = deque()
@@ -271,8 +272,6 @@ class ReplicaEngine(LocalEngine):
                 self._catching_up = asyncio.create_task(self._catch_up(self.catch_up, point))
         elif isinstance(output, Judge):
             self._proposal_checks.ask(output)
-        elif isinstance(output, Met):
-            self._others.append(output.peer)
         elif isinstance(output, ReadReady):
             self._reads.ready(output.token)
         elif not self._proposals.on_rejection(output.token):
@@ -281,6 +280,7 @@ class ReplicaEngine(LocalEngine):
     async def _catch_up(self, source: LedgerSync, point: Point) -> None:
         try:
             await source.to(point)
+            self.advanced()
         except Exception as error:  # noqa: BLE001 - told to everybody who waits
             self.fail(error)
             self.failed(error)
@@ -327,6 +327,7 @@ class ReplicaEngine(LocalEngine):
             changed = {key.removeprefix(_PARTY) for key in result.changes if key.startswith(_PARTY)}
             self._recheck(changed.__contains__)
         self._changed.set()
+        self.advanced()
 
     def _recheck(self, of_interest: Callable[[str], bool]) -> None:
         """Reject pending transactions that became invalid, such as by a used nonce or expiry."""
@@ -358,6 +359,7 @@ class ReplicaEngine(LocalEngine):
             self._reads.ask_again()
             self._offer_all()
         self._changed.set()
+        self.advanced()
         self._proposals.propose()
 
     def _offer_all(self) -> None:

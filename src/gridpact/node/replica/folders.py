@@ -15,6 +15,7 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.voting import ELECTIONS, FIXED
 from gridpact.node.p2p import make_identity, write_key
 from gridpact.node.replica.blocks import BLOCK_BYTES_MAX, ITEM_BYTES
+from gridpact.node.replica.roster import Roster
 from gridpact.node.replica.settings import (
     ReplicaMember,
     ReplicaSettings,
@@ -110,6 +111,11 @@ def read_genesis(path: Path) -> Genesis:
     return genesis
 
 
+def read_peers(home: Path) -> list[ReplicaMember]:
+    """Return the other validators as a folder last knew them; raise InputError if it is damaged."""
+    return Roster(home, read_settings(home), read_genesis(home / GENESIS)).peers.live
+
+
 def trusted_by(home: Path) -> TrustAnchor:
     """Return the trust anchor for commit proofs from a validator's settings and genesis.
 
@@ -118,7 +124,7 @@ def trusted_by(home: Path) -> TrustAnchor:
     """
     settings, genesis = read_settings(home), read_genesis(home / GENESIS)
     weights = {validator.party: validator.weight for validator in genesis.validators}
-    keys = {member.name: bytes.fromhex(member.public_key) for member in settings.members}
+    keys = Roster(home, settings, genesis).list_keys()
     members = configuration_of(0, weights)
     return TrustAnchor(genesis_hash(genesis), settings.engine, members, Ed25519Verifier(keys))
 

@@ -23,7 +23,6 @@ from gridpact.consensus.state_machine import (
     Event,
     Judge,
     Late,
-    Met,
     Persist,
     Persisted,
     ReadReady,
@@ -49,7 +48,7 @@ SUSPECTS_LOGGED = 20
 _log = structlog.get_logger(__name__)
 
 
-ReplicaOutput = Decide | Restore | ReadReady | Refused | Judge | Leadership | Met
+ReplicaOutput = Decide | Restore | ReadReady | Refused | Judge | Leadership
 
 
 class Host:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
+from collections.abc import Callable
 from contextlib import AsyncExitStack
 from functools import partial
 from pathlib import Path
@@ -13,16 +13,17 @@ import structlog
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.protocol import Origin, Position, Promises
-from gridpact.consensus.state_machine import Met
+from gridpact.consensus.state_machine import Met, Parted
+from gridpact.core.errors import InputError
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.p2p import Mesh
 from gridpact.node.replica.folders import LINK_KEY, SIGNER, wal_path
 from gridpact.node.replica.host import Host
 from gridpact.node.replica.idle_timers import IdleTimers
-from gridpact.node.replica.newcomers import watch_members
 from gridpact.node.replica.records import Records
-from gridpact.node.replica.settings import NODE, ReplicaMember, ReplicaSettings
+from gridpact.node.replica.roster import Peers, Roster
+from gridpact.node.replica.settings import NODE, ReplicaSettings
 from gridpact.node.replica.thread import NetworkThread, StartedHost
 from gridpact.node.replica.trace import Recorder
 from gridpact.node.replica.wal import WriteAheadLog
@@ -45,7 +46,7 @@ _log = structlog.get_logger(__name__)
 
 
 async def make_network(
-    home: Path, settings: ReplicaSettings, genesis: Genesis, thread: NetworkThread
+    home: Path, settings: ReplicaSettings, genesis: Genesis, roster: Roster, thread: NetworkThread
 ) -> StartedHost:
     """Open the write-ahead log, start the signer, listen for peers and start the replica.
 
@@ -74,8 +75,8 @@ async def make_network(
         if owed := protocol.promises.owed(position, begun.position):
             wal.append(owed)
             stored, position = protocol.recover(first, [*records, *owed])
-        origin = _origin(settings, stored, chain)
-        keys = {member.name: bytes.fromhex(member.public_key) for member in settings.members}
+        origin = _origin(settings, roster.others, stored, chain)
+        keys = roster.list_keys()
         verifier = Ed25519Verifier(keys)
         recorder = Recorder(home, origin, signer, verifier) if settings.trace else None
         replica = protocol.replica(origin, recorder or signer, recorder or verifier)
@@ -104,7 +105,8 @@ async def make_network(
         mesh = Mesh(
             own,
             home / LINK_KEY,
-            settings.others,
+            # An error in `node.json` stops the start; one in a seat must not (`update_peers`).
+            [peer for peer in roster.peers.live if peer in settings.members],
             chain=chain,
             version=LINK_VERSION,
             received=on_frame,
@@ -114,19 +116,45 @@ async def make_network(
         stack.push_async_callback(mesh.close)
         with listening_on(own.host, own.port, home / NODE, _OTHER_ADDRESS):
             await mesh.start()
+
+        def update_peers(peers: Peers) -> None:
+            _update_peers(peers, mesh, keys)
+            for name in sorted(contacts.symmetric_difference(mesh.peers)):
+                host.feed(Parted(name) if name in contacts else Met(name))
+                contacts.symmetric_difference_update([name])
+
+        def on_dismissal(peer: str) -> None:
+            dismissed_by.add(peer)
+            try:
+                roster.check_dismissals(dismissed_by)
+            except InputError as error:
+                thread.failed(error)
+
+        contacts, dismissed_by = set(roster.others), set[str]()
+        mesh.dismissed = on_dismissal
+        _update_peers(roster.peers, mesh, keys)
+        roster.changed = lambda peers: thread.schedule(partial(update_peers, peers))
         host.start()
-
-        def meet(member: ReplicaMember) -> None:
-            mesh.meet(member)
-            keys[member.name] = bytes.fromhex(member.public_key)
-            met = Met(member.name)
-            thread.tell(met)
-            host.feed(met)
-
-        watching = asyncio.create_task(watch_members(home, settings, meet))
-        stack.callback(watching.cancel)
         return host, mesh.send, stack.pop_all().aclose
     raise AssertionError  # an exit stack swallows nothing
+
+
+def _update_peers(peers: Peers, mesh: Mesh, keys: dict[str, bytes]) -> None:
+    """Connect to new peers and drop all others."""
+    live = {member.name: member for member in peers.live}
+    steps: list[Callable[[], None]] = [
+        partial(mesh.drop, name) for name in mesh.peers if name not in live
+    ]
+    steps += [partial(mesh.dismiss, member) for member in peers.former]
+    steps += [partial(mesh.meet, member) for name, member in live.items() if name not in mesh.peers]
+    for member in (*peers.live, *peers.former):
+        keys[member.name] = bytes.fromhex(member.public_key)
+    for step in steps:
+        try:
+            step()
+        except InputError as error:
+            # The ledger cannot parse certificates. A bad one must not stop every validator.
+            _log.warning("peer is unusable", reason=str(error))
 
 
 def _stale_log_error(
@@ -141,14 +169,14 @@ def _stale_log_error(
     )
 
 
-def _origin(settings: ReplicaSettings, stored: object, chain: bytes) -> Origin:
+def _origin(settings: ReplicaSettings, others: list[str], stored: object, chain: bytes) -> Origin:
     """Return the replica's initial conditions; `stored` must not be mutated afterwards."""
     return Origin(
         kind=settings.engine,
         chain=chain,
         name=settings.name,
         one_way_ms=settings.one_way_ms,
-        contacts=[member.name for member in settings.members],
+        contacts=[settings.name, *others],
         seed=SystemRandom().getrandbits(64),
         stored=stored,
     )

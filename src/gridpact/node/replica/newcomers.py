@@ -1,7 +1,7 @@
-"""Adding validators to a running network: their home folders and their admission by peers.
+"""Home folders of validators that found or join a network, and their admission by peers.
 
-No restart is needed: each validator polls its `node.json` and connects to new members. All other
-changes to that file take effect at the next start.
+If the genesis has seats, a folder needs nothing else. Otherwise `node.json` lists the peers' keys,
+and each validator polls it for new members. Other changes to it take effect at the next start.
 """
 
 from __future__ import annotations
@@ -13,13 +13,19 @@ from pathlib import Path
 import msgspec
 import structlog
 
-from gridpact.consensus.engines import ENGINES, REPLICA_ENGINES
+from gridpact.consensus.engines import ENGINES, REPLICA_ENGINES, protocol_of
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically, write_durably
-from gridpact.ledger.app.genesis_files import genesis_hash
-from gridpact.ledger.rules.genesis import Genesis
-from gridpact.node.duty_key import DUTY_KEY
-from gridpact.node.replica.folders import GENESIS, check_genesis, make_keys, read_genesis
+from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_json
+from gridpact.ledger.rules.genesis import Genesis, Seat
+from gridpact.node.replica.folders import GENESIS, SIGNER, check_genesis, make_keys, read_genesis
+from gridpact.node.replica.known_seats import (
+    KNOWN_SEATS,
+    KnownSeats,
+    read_known_seats,
+    write_known_seats,
+)
+from gridpact.node.replica.roster import Roster, to_member
 from gridpact.node.replica.settings import (
     NODE,
     ReplicaMember,
@@ -28,13 +34,61 @@ from gridpact.node.replica.settings import (
     read_settings,
     write_settings,
 )
+from gridpact.node.signer.folder import bind_key
 
+ONE_WAY_MS = 5
+"""Message delay in new settings, which suits one machine or a local network."""
 LOOK_S = 1.0
 """Interval at which a validator polls its settings file after its start, and after a change."""
 LOOK_GROWTH, LOOK_MAX_S = 1.1, 10.0
 """While the file stays the same, the interval grows by this factor up to this limit."""
 
 _log = structlog.get_logger(__name__)
+
+
+def write_seated_home(
+    home: Path, genesis: Genesis, engine: str, seat: Seat, like: Path | None
+) -> None:
+    """Complete a folder that has the keys of a seat; see `gridpact.node.candidacy.join_network`.
+
+    Raises:
+        InputError: the engine cannot run this chain or add the seat, or its name is taken.
+    """
+    check_genesis(genesis, engine)
+    known = None if like is None else read_known_seats(like, genesis)
+    _check_seat(seat, known)
+    if not ENGINES[engine].changes_seats and all(seat.name != s.name for s in genesis.seats):
+        text = f"has no seat for {seat.name!r}, and {engine} cannot add validators later"
+        raise InputError([Problem(GENESIS, text)])
+    members = [to_member(seat)]
+    if not genesis.seats:
+        if like is None:
+            text = "has no keys of its validators; add --like with a copy of a validator's files"
+            raise InputError([Problem(GENESIS, text)])
+        members += [member for member in read_settings(like).members if member.name != seat.name]
+    kind = protocol_of(engine).family
+    bind_key(home / SIGNER, kind=kind, chain=genesis_hash(genesis), name=seat.name)
+    write_atomically(home / GENESIS, genesis_to_json(genesis))
+    own = read_known_seats(home, genesis)
+    if known is not None and (own is None or own.height < known.height):
+        write_known_seats(home, known)
+    # The settings come last, because they mark the folder as a validator's.
+    if not (home / NODE).exists():
+        write_settings(home, ReplicaSettings(engine, seat.name, members, ONE_WAY_MS, trace=False))
+
+
+def _check_seat(own: Seat, known: KnownSeats | None) -> None:
+    """Reject a seat whose name another validator has or had."""
+    if known is None:
+        return
+    keys = own.consensus_key, own.certificate
+    others = [seat for seat in known.live if (seat.consensus_key, seat.certificate) != keys]
+    if any(seat.name == own.name for seat in (*others, *known.former)):
+        text = (
+            f"the name {own.name!r} belongs to another or a removed validator, and names are never "
+            "reused; run `gridpact community candidate` with a new name"
+        )
+        raise InputError([Problem(KNOWN_SEATS, text)])
 
 
 def make_newcomer(home: Path, like: Path, name: str, host: str, port: int) -> ReplicaMember:
@@ -54,7 +108,7 @@ def make_newcomer(home: Path, like: Path, name: str, host: str, port: int) -> Re
             network's engine cannot add validators.
     """
     settings = read_settings(like)
-    _check_engine(settings, read_genesis(like / GENESIS), name)
+    _check_newcomer(like, settings, name)
     return _write_home(home, like / GENESIS, settings, name, host, port)
 
 
@@ -82,7 +136,7 @@ def make_founder(
         text = f"{name!r} is not one of the validators of {genesis}: {', '.join(founders)}"
         raise InputError([Problem("--name", text)])
     return _write_home(
-        home, genesis, ReplicaSettings(engine, name, [], 5, trace=False), name, host, port
+        home, genesis, ReplicaSettings(engine, name, [], ONE_WAY_MS, trace=False), name, host, port
     )
 
 
@@ -90,8 +144,7 @@ def _write_home(
     home: Path, genesis: Path, settings: ReplicaSettings, name: str, host: str, port: int
 ) -> ReplicaMember:
     """Write a home folder whose members are those of `settings` plus the new validator."""
-    # A community's validator needs its duty key before the genesis file exists.
-    if home.exists() and any(path.name != DUTY_KEY for path in home.iterdir()):
+    if home.exists() and any(home.iterdir()):
         raise InputError([Problem(str(home), "is not empty; choose a new folder")])
     own = msgspec.structs.replace(settings, name=name, trace=False, listen_host="", listen_port=0)
     own = msgspec.structs.replace(own, metrics_port=0, changes=[])
@@ -127,18 +180,41 @@ def admit(home: Path, member: ReplicaMember) -> None:
             validators.
     """
     settings = read_settings(home)
-    _check_engine(settings, read_genesis(home / GENESIS), member.name)
+    _check_newcomer(home, settings, member.name)
     if member not in settings.members:
         write_settings(home, _add_member(settings, member, str(home / NODE)))
 
 
-def _check_engine(settings: ReplicaSettings, genesis: Genesis, name: str) -> None:
-    """Reject a validator that is not in the genesis if the engine cannot add validators."""
-    founders = {validator.party for validator in genesis.validators}
-    if name not in founders and not ENGINES[settings.engine].grows:
+def check_admits(home: Path) -> None:
+    """Raise InputError if all peers of a folder come from its ledger."""
+    genesis = read_genesis(home / GENESIS)
+    if genesis.seats:
+        raise InputError([Problem(str(home), _explain_admission(read_settings(home).engine))])
+
+
+def _check_newcomer(home: Path, settings: ReplicaSettings, name: str) -> None:
+    """Reject a validator that `node.json` cannot add to the network of a folder."""
+    genesis = read_genesis(home / GENESIS)
+    is_founder = any(validator.party == name for validator in genesis.validators)
+    if is_founder and not genesis.seats:
+        return
+    if Roster(home, settings, genesis).is_governed:
+        raise InputError([Problem(str(home), _explain_admission(settings.engine))])
+    if not ENGINES[settings.engine].grows:
         able = ", ".join(name for name, engine in ENGINES.items() if engine.grows)
         text = f"{settings.engine} adds no validators while it runs; these do: {able}"
         raise InputError([Problem("engine", text)])
+
+
+def _explain_admission(engine: str) -> str:
+    """Return how a network under rules 6 gets another validator."""
+    if not ENGINES[engine].changes_seats:
+        return f"only the founders take part in this network, because {engine} cannot add seats"
+    return (
+        "this network admits validators by proposal: the newcomer runs `gridpact community "
+        "candidate`, and a validator passes its file to `gridpact proposal new FOLDER --admit "
+        "FILE`; founders need no `admit`"
+    )
 
 
 def _add_member(settings: ReplicaSettings, member: ReplicaMember, where: str) -> ReplicaSettings:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
@@ -44,7 +45,7 @@ class ReplicaSettings(msgspec.Struct, frozen=True):
     name: str
     """Party id of this validator."""
     members: list[ReplicaMember]
-    """All validators including this one; `host` and `port` are their advertised addresses."""
+    """This validator, and those whose keys are not on the ledger, with advertised addresses."""
     one_way_ms: int
     """99th percentile of the one-way message delay, from which the timeouts are derived."""
     trace: bool
@@ -59,6 +60,8 @@ class ReplicaSettings(msgspec.Struct, frozen=True):
     changes: list[WeightChange] = []
     """Weight changes in order of height, identical on all validators. They apply only to chains
     with a version 3 genesis file; later chains keep their weights in the ledger."""
+    addresses: dict[str, str] = {}
+    """`HOST:PORT` of validators that have moved since they got their seat, by name."""
 
     def weights_at(self, height: int, first: Mapping[str, int]) -> tuple[tuple[str, int], ...]:
         """Return the voting weights for a ledger height, which take effect two commits later.
@@ -174,8 +177,19 @@ def find_invalid_values(settings: ReplicaSettings) -> Iterator[str]:
         if not minimum <= value <= maximum:
             yield f"{key} {value} is not in {minimum}..{maximum}; {remedy}"
     for key, host in hosts:
-        if not _is_host(host):
+        if not is_host(host):
             yield f"{key} {host!r} is no name or address of a machine; correct it"
+    for name, address in settings.addresses.items():
+        if split_address(address) is None:
+            yield f"addresses.{name} {address!r} is not HOST:PORT, such as 10.0.0.2:7101"
+
+
+def split_address(text: str) -> tuple[str, int] | None:
+    """Return the host and port of `HOST:PORT`, or None if the text has another form."""
+    host, _, port = text.rpartition(":")
+    if host and is_host(host) and re.fullmatch("[0-9]{1,5}", port) and 0 < int(port) <= PORT_MAX:
+        return host.strip("[]"), int(port)
+    return None
 
 
 def _is_public_key(text: str) -> bool:
@@ -185,7 +199,7 @@ def _is_public_key(text: str) -> bool:
         return False
 
 
-def _is_host(host: str) -> bool:
+def is_host(host: str) -> bool:
     """Return whether the name can be passed to the resolver, whether or not it resolves.
 
     Python raises UnicodeError instead of OSError for malformed host names.

@@ -108,6 +108,10 @@ class NetworkThread:
         """Schedule a frame for a peer, without a delivery guarantee."""
         self._call_thread(lambda: self._send(peer, channel, data))
 
+    def schedule(self, call: Callable[[], object]) -> None:
+        """Run a function in the thread, in order with events and frames."""
+        self._call_thread(call)
+
     def _call_thread(self, call: Callable[..., object], *arguments: object) -> None:
         # The thread may close its loop at any moment; the cause is reported through `failed`.
         with contextlib.suppress(RuntimeError):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from functools import partial
 from pathlib import Path
 
@@ -20,9 +21,11 @@ from gridpact.node.replica.engine import ReplicaEngine
 from gridpact.node.replica.folders import GENESIS, LEDGER, check_voting, read_genesis
 from gridpact.node.replica.host import ReplicaOutput
 from gridpact.node.replica.network import make_network
+from gridpact.node.replica.newcomers import watch_members
 from gridpact.node.replica.proposals import Weights
 from gridpact.node.replica.reads import APPLICATION_CHANNEL
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
+from gridpact.node.replica.roster import Roster
 from gridpact.node.replica.settings import NODE, read_settings
 from gridpact.node.replica.sync import LedgerSync
 from gridpact.node.replica.thread import NetworkThread
@@ -56,18 +59,21 @@ class ReplicaValidator(Validator):
             text = "changes: this chain's ledger gives the voting weights; remove the key"
             raise InputError([Problem(str(home / NODE), text)])
         check_voting(genesis, self.settings.engine, str(home / GENESIS))
+        self.roster = Roster(home, self.settings, genesis)
+        self._watching: asyncio.Task[None] | None = None
         if (home / LEDGER).exists():
             store = LedgerStore.open(home / LEDGER)
         else:
             store = LedgerStore.create(home / LEDGER, genesis)
         try:
             self.ledger = ReplicatedLedger(store, self.settings.engine)
+            self.roster.follow(self.ledger.application, ())
         except BaseException:
             store.close()
             raise
-        others = [member.name for member in self.settings.others]
+        others = self.roster.others
         self._network = NetworkThread(
-            partial(make_network, home, self.settings, genesis),
+            partial(make_network, home, self.settings, genesis, self.roster),
             self._on_output,
             lambda peer, _channel, data: self.engine.on_message(peer, data),
             self._on_failure,
@@ -82,6 +88,9 @@ class ReplicaValidator(Validator):
         )
         self.engine.failed = self._on_failure
         self._network.statuses = self.engine.statuses
+        self.engine.advanced = lambda: self.roster.follow(
+            self.ledger.application, dict(self.engine.leadership.weights)
+        )
         self.engine.catch_up = LedgerSync(
             self.ledger, others, self._send_message, self.engine.after_block
         )
@@ -107,10 +116,17 @@ class ReplicaValidator(Validator):
         except BaseException:
             await validator.close()
             raise
+        roster = validator.roster
+        roster.log_start()
+        if roster.needs_members:
+            watching = watch_members(home, settings, roster.add_member)
+            validator._watching = asyncio.create_task(watching)
         return validator
 
     async def close(self) -> None:
         """Stop the RPC server, the network thread and the engine, and close the ledger."""
+        if self._watching is not None:
+            self._watching.cancel()
         await self._stop_serving()
         await self._network.close()
         await self.engine.close()
@@ -137,7 +153,9 @@ class ReplicaValidator(Validator):
         weights = dict(self.engine.leadership.weights)
         is_quorate = has_quorum(self.settings.engine, weights, weights.keys() - missing.keys())
         away = [f"{name} at {reason}" for name, reason in sorted(missing.items())]
-        if not self.engine.leadership.leader:
+        if self.roster.is_waiting:
+            fact = self.roster.describe_wait()
+        elif not self.engine.leadership.leader:
             fact = "no leader is known"
         elif self.engine.is_catching_up:
             fact = "gets the blocks that it lacks from the others"

@@ -93,9 +93,24 @@ def make_key(
         raise InputError([Problem(str(folder), "is not empty; a signer begins in a new folder")])
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     public = new_key(key_path(folder, 1), passphrase, effort=effort)
-    create_position(folder / POSITION, first_position(kind))
-    _write_settings(folder, Settings(FORMAT, kind, chain.hex(), name, 1, chain_id))
+    bind_key(folder, kind=kind, chain=chain, name=name, chain_id=chain_id)
     return public
+
+
+def bind_key(folder: Path, *, kind: str, chain: bytes, name: str, chain_id: str = "") -> None:
+    """Make a folder with a first key the signer of one chain; see `make_key`.
+
+    A signer that is bound already stays as it is, because a new sign state could sign twice.
+
+    Raises:
+        InputError: the key is missing.
+    """
+    public_key(key_path(folder, 1))
+    if (folder / SETTINGS).exists():
+        return
+    if not (folder / POSITION).exists():
+        create_position(folder / POSITION, first_position(kind))
+    _write_settings(folder, Settings(FORMAT, kind, chain.hex(), name, 1, chain_id))
 
 
 def read_settings(folder: Path) -> Settings:

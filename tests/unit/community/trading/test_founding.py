@@ -7,17 +7,15 @@ import sys
 from importlib import resources
 
 import pytest
-from tests.support.trading_community import init, run
+from tests.support.trading_community import init
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.office import SETTINGS, Office
 from gridpact.core.errors import InputError
-from gridpact.core.model import Role
 from gridpact.core.registry import MARKETS
 from gridpact.energy.grid.reference import load_network
 from gridpact.ledger.rules.terms import ReadingSource
 from gridpact.node.duty_key import open_duty_author
-from gridpact.node.replica import read_settings
 
 NOVEMBER_S = 1_793_487_600
 """Start of 1 November 2026 in Vienna."""
@@ -99,34 +97,6 @@ def test_settings_cannot_contradict_the_ledger(tmp_path, old, new, message):
         Office.open(path.parent)
 
 
-def test_organisations_found_a_network_by_exchanging_public_files(tmp_path):
-    fellows = {"stadtwerk": 7102, "gemeinde": 7103}
-    for name in fellows:
-        run("community", "candidate", tmp_path / name, "--name", name, "-o", tmp_path / f"{name}.c")
-    files = [part for name in fellows for part in ("--validator", tmp_path / f"{name}.c")]
-    folder = init(tmp_path, "auction", "--rehearsal", 60, "--engine", "raft", *files)
-    introductions = [folder / "operator.json"]
-    for name, port in fellows.items():
-        introductions.append(tmp_path / f"{name}.json")
-        options = ("--engine", "raft", "--name", name, "--port", port, "-o", introductions[-1])
-        run("join", tmp_path / name, "--genesis", folder / "genesis.json", *options)
-    office, homes = Office.open(folder), [folder, *(tmp_path / name for name in fellows)]
-    for home in homes:
-        for introduction in introductions:
-            run("admit", home, introduction)
-    parties = [open_duty_author(home, office.entries).party for home in homes]
-    assert parties == ["operator", "stadtwerk", "gemeinde"]
-    assert len({frozenset(read_settings(home).members) for home in homes}) == 1
-    operators = [party.party for party in office.genesis.parties if party.roles & Role.OPERATOR]
-    assert operators == ["office", "operator", "stadtwerk"]
-
-
-@pytest.mark.parametrize("name", ["office", "m1", "m2-meter1", "Stadt Werk"])
-def test_a_candidate_cannot_take_the_name_of_another_party(tmp_path, name):
-    done = call("community", "candidate", "v", "--name", name, "-o", "v.json", cwd=tmp_path)
-    assert (done.code, list(tmp_path.iterdir())) == (2, [])
-
-
 @pytest.mark.parametrize(("market", "extra"), [("microgrid", "microgrid"), ("blocks", "agents")])
 def test_a_market_is_not_founded_without_its_solver(tmp_path, monkeypatch, market, extra):
     monkeypatch.setitem(sys.modules, MARKETS[market].solver_packages[0], None)
@@ -135,9 +105,3 @@ def test_a_market_is_not_founded_without_its_solver(tmp_path, monkeypatch, marke
     )
     assert (done.code, (tmp_path / "c").exists()) == (2, False)
     assert f".[{extra}]" in done.err
-
-
-def test_a_lost_candidate_file_is_written_again_with_the_same_key(tmp_path):
-    for name in ("a.json", "b.json"):
-        run("community", "candidate", tmp_path / "v", "--name", "werk", "-o", tmp_path / name)
-    assert (tmp_path / "a.json").read_bytes() == (tmp_path / "b.json").read_bytes()

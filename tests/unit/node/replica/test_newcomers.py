@@ -31,7 +31,7 @@ PORT = 7105
 
 @pytest.fixture
 def genesis() -> Genesis:
-    return genesis_with(SimulatedKeys(7))
+    return msgspec.structs.replace(genesis_with(SimulatedKeys(7)), app_version=5)
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 import pytest
-from tests.support.ledger_harness import VALIDATORS, Bench, Signed
+from tests.support.ledger_harness import VALIDATORS, Bench, Signed, genesis_with
 from tests.support.waiting import HANG_S
 from tests.unit.node.cometbft.dialogue import blocks_of_a_slot
 
@@ -18,6 +18,7 @@ from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.rules.keys import CLOCK
+from gridpact.node import SimulatedKeys
 from gridpact.node.replica import ReplicaValidator, write_homes
 from gridpact.node.replica.blocks import Point
 from gridpact.node.replica.folders import LEDGER, SIGNER
@@ -31,7 +32,7 @@ class Network:
     """The running validators, by name."""
 
     def __init__(self, folder: Path) -> None:
-        self.bench = Bench()
+        self.bench = Bench(genesis_with(SimulatedKeys(7)))
         homes = write_homes(folder / "net", self.bench.genesis, engine="weighted-raft")
         self.homes = {home.name: home for home in homes}
         self.running: dict[str, ReplicaValidator] = {}
@@ -92,7 +93,7 @@ def run(tmp_path: Path) -> Run:
 
 def test_three_validators_agree_and_tolerate_one_failure(run: Run) -> None:
     async def work(network: Network) -> None:
-        blocks = blocks_of_a_slot(Bench())
+        blocks = blocks_of_a_slot(Bench(genesis_with(SimulatedKeys(7))))
         await network.start(*VALIDATORS)
         for number, transactions in enumerate(blocks[:3]):
             await network.decide(*transactions, at=VALIDATORS[number])

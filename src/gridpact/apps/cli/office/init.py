@@ -140,7 +140,9 @@ def init(
     ] = None,
     engine: Annotated[
         str | None,
-        typer.Option(help="Consensus engine. Default: pbft.", rich_help_panel=_VALIDATORS),
+        typer.Option(
+            help="Engine. Default: the candidates', or pbft.", rich_help_panel=_VALIDATORS
+        ),
     ] = None,
     host: Annotated[
         str,
@@ -180,11 +182,14 @@ def init(
     founding = None
     if market != SHARING:
         from gridpact.community.trading.creation import Founding
-        from gridpact.community.trading.validators import Consortium, read_candidate
+        from gridpact.community.trading.validators import Consortium
+        from gridpact.node.candidacy import read_candidate
 
         candidates = [read_candidate(path) for path in validator or ()]
         local_fellows = (local_validators or 1) - 1
-        default_engine = "pbft" if candidates or local_fellows else "embedded"
+        default_engine = "pbft" if local_fellows else "embedded"
+        if candidates:
+            default_engine = candidates[0].engine
         founding = Founding(
             mechanism=market,
             first_day=start.date() if start else None,
@@ -272,7 +277,8 @@ def _describe(folder: Path, founding: Founding, genesis: Genesis) -> Iterator[st
     """Describe the new market, and the commands that start its nodes."""
     from gridpact.community.office import node_command
     from gridpact.community.trading.terms import format_terms, warn_of_low_prices
-    from gridpact.community.trading.validators import INTRODUCTION, locate_local_validators
+    from gridpact.community.trading.validators import locate_local_validators
+    from gridpact.ledger.app.genesis_files import genesis_hash
 
     terms, consortium = genesis.terms[0], founding.consortium
     kind = "market" if genesis.rehearsal is None else "rehearsal"
@@ -287,12 +293,10 @@ def _describe(folder: Path, founding: Founding, genesis: Genesis) -> Iterator[st
         yield f"carbon: {founding.grid_g_per_kwh:g} g of CO2 per kWh from the grid"
     node = node_command(folder, genesis)
     if consortium.candidates:
-        yield f"send {folder / 'genesis.json'} and {folder / INTRODUCTION} to the fellow validators"
-        yield (
-            f"each runs `gridpact join FOLDER --genesis genesis.json --engine {consortium.engine} "
-            "--name NAME --host HOST --port PORT -o NAME.json`"
-        )
-        yield "everybody runs `gridpact admit FOLDER FILE` for the others' files, and then:"
+        yield f"chain {genesis_hash(genesis).hex()}"
+        yield f"send {folder / 'genesis.json'} to the fellow validators"
+        yield "each runs `gridpact join FOLDER --genesis genesis.json` and `gridpact node FOLDER`"
+        yield "start your own validator before you admit members:"
         yield f"  {node}"
     elif consortium.local_fellows:
         fellows = locate_local_validators(folder if folder.name else folder.resolve())
@@ -308,16 +312,33 @@ def candidate(
     folder: Annotated[Path, typer.Argument(help="Folder to create for your validator.")],
     name: Annotated[str, typer.Option(help="Name of your validator, unique in the community.")],
     output: Annotated[
-        Path, typer.Option("--output", "-o", help="Public file to write for the office.")
+        Path, typer.Option("--output", "-o", help="Public file to write for the others.")
     ],
+    host: Annotated[
+        str, typer.Option(help="Host name or address at which the other validators reach it.")
+    ] = "127.0.0.1",
+    port: Annotated[
+        int, typer.Option(min=1, max=65_535, help="Port on which they connect.")
+    ] = 7101,
+    engine: Annotated[str, typer.Option(help="Consensus engine of the network.")] = "pbft",
+    replace: Annotated[
+        bool,
+        typer.Option(
+            "--replace",
+            help="Set aside the folder's lost or removed validator, and keep its other files.",
+        ),
+    ] = False,
 ) -> None:
-    """Create a key as a fellow validator of a trading community that is being founded.
+    """Create all keys of a validator, and the public file with which it applies for a seat.
 
-    The private key stays in the folder. The office passes the file to `community init --validator`.
+    The file goes to `community init --validator`, or later to `proposal new --admit`. The private
+    keys stay in the folder.
 
-    Example: `gridpact community candidate stadtwerk --name stadtwerk -o candidate.json`
+    Example: `gridpact community candidate node --name werk --host 10.0.0.2 -o werk.candidate`
     """
     from gridpact.community.trading.validators import create_candidate
+    from gridpact.node.candidacy import write_candidate
 
-    create_candidate(folder, name, output)
-    typer.echo(f"{output}: send it to the office, which answers with the genesis file")
+    write_candidate(output, create_candidate(folder, name, engine, host, port, replace=replace))
+    typer.echo(f"{output}: send it to the office, or to a validator of a running network")
+    typer.echo(f"with their genesis file, run `gridpact join {folder} --genesis genesis.json`")

@@ -1,0 +1,168 @@
+"""An organisation's way into a network: its keys, its public candidate file, and its folder.
+
+All keys are created before the genesis or a proposal names them, so one file per organisation is
+all that the others need.
+"""
+
+from __future__ import annotations
+
+import ssl
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Annotated
+
+import msgspec
+from nacl.utils import random
+
+from gridpact.consensus.engines import REPLICA_ENGINES
+from gridpact.core.codec import Name
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import read_text, write_atomically
+from gridpact.ledger.rules.genesis import Genesis, Seat
+from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.p2p import make_identity, write_key
+from gridpact.node.replica.folders import GENESIS, LINK_KEY, SIGNER, read_genesis
+from gridpact.node.replica.newcomers import write_seated_home
+from gridpact.node.replica.settings import PORT_MAX, is_host
+from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey, key_path, new_key
+
+CANDIDATE = "candidate.json"
+"""A folder's copy of its own candidate file."""
+SEAT_ENGINES = REPLICA_ENGINES
+"""Engines whose validators start from the seats in a genesis file."""
+
+_HexKey = Annotated[str, msgspec.Meta(pattern=r"^[0-9a-f]{64}\Z")]
+
+
+class Candidate(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The public keys and the address of an organisation that will run a validator."""
+
+    name: Name
+    engine: str
+    duty_key: _HexKey
+    """Key of the validator's party, which signs its duties and its votes on proposals."""
+    consensus_key: _HexKey
+    certificate: str
+    """TLS certificate, in PEM form."""
+    host: str
+    port: Annotated[int, msgspec.Meta(ge=1, le=PORT_MAX)]
+    node_id: str = ""
+    node_port: Annotated[int, msgspec.Meta(ge=0, le=PORT_MAX)] = 0
+    """CometBFT's peer id and port; empty and 0 on other engines."""
+
+    def to_seat(self) -> Seat:
+        """Return the seat that a genesis file or a proposal gives this candidate."""
+        key = bytes.fromhex(self.consensus_key)
+        certificate = ssl.PEM_cert_to_DER_cert(self.certificate)
+        return Seat(self.name, key, certificate, self.host, self.port, self.node_id, self.node_port)
+
+
+@dataclass(frozen=True, slots=True)
+class ValidatorKeys:
+    """The private keys of a new validator, until they are written into its folder."""
+
+    candidate: Candidate
+    duty_seed: bytes = field(repr=False)
+    consensus_seed: bytes = field(repr=False)
+    tls_key: bytes = field(repr=False)
+
+    @classmethod
+    def generate(cls, name: str, engine: str, host: str, port: int) -> ValidatorKeys:
+        """Create random keys; raise InputError if the engine or the address is not allowed."""
+        check_options(engine, host)
+        seeds = random(SEED_BYTES), random(SEED_BYTES)
+        duty_key, consensus_key = (SigningKey(seed).public.hex() for seed in seeds)
+        tls_key, certificate = make_identity(name)
+        candidate = Candidate(name, engine, duty_key, consensus_key, certificate, host, port)
+        return cls(candidate, *seeds, tls_key)
+
+    def write(self, home: Path) -> None:
+        """Write the keys and the candidate file into a folder that has none."""
+        (home / SIGNER).mkdir(mode=0o700, parents=True)
+        new_key(home / DUTY_KEY, None, seed=self.duty_seed)
+        new_key(key_path(home / SIGNER, 1), None, seed=self.consensus_seed)
+        write_key(home / LINK_KEY, self.tls_key)
+        write_candidate(home / CANDIDATE, self.candidate)
+
+
+def check_options(engine: str, host: str) -> None:
+    """Raise InputError unless a candidate may have this engine and host."""
+    if engine not in SEAT_ENGINES:
+        text = f"{engine!r} is not one of: {', '.join(SEAT_ENGINES)}"
+        raise InputError([Problem("--engine", text)])
+    if not _is_reachable_host(host):
+        text = f"{host!r} is no address at which others reach a machine; give its name or address"
+        raise InputError([Problem("--host", text)])
+
+
+def _is_reachable_host(host: str) -> bool:
+    is_wildcard = not host.strip("0.:")
+    has_port = host.count(":") == 1
+    is_plain = host.isprintable() and not set(host) & set(" /@")
+    return is_host(host) and is_plain and not is_wildcard and not has_port
+
+
+def write_candidate(path: Path, candidate: Candidate) -> None:
+    """Write a candidate file."""
+    write_atomically(path, msgspec.json.format(msgspec.json.encode(candidate)) + b"\n")
+
+
+def read_candidate(path: Path) -> Candidate:
+    """Read a candidate file, or raise InputError."""
+    try:
+        candidate = msgspec.json.decode(read_text(path), type=Candidate)
+        # A certificate that TLS cannot load would give a seat to which nobody can connect.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations(cadata=candidate.to_seat().certificate)
+        check_options(candidate.engine, candidate.host)
+    except (msgspec.MsgspecError, ValueError, ssl.SSLError, InputError) as error:
+        text = f"is not a file of `gridpact community candidate`: {error}"
+        raise InputError([Problem(str(path), text)]) from error
+    return candidate
+
+
+def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bool:
+    """Complete a candidate's folder; return whether the genesis gives the candidate a seat.
+
+    It can be repeated, for example with a newer `like`.
+
+    Args:
+        like: a copy of a validator's public files, which name the validators of today.
+
+    Raises:
+        InputError: the folder is no candidate's or belongs to another network, or the network has
+            other keys or another address under the candidate's name.
+    """
+    if not (home / CANDIDATE).is_file():
+        text = (
+            f"has no {CANDIDATE}; create the keys with `gridpact community candidate {home}`, "
+            "and send its file to the office or to a validator"
+        )
+        raise InputError([Problem(str(home), text)])
+    candidate, genesis = read_candidate(home / CANDIDATE), read_genesis(genesis_path)
+    if (home / GENESIS).is_file() and read_genesis(home / GENESIS) != genesis:
+        text = f"has joined another network than that of {genesis_path}; use a new folder"
+        raise InputError([Problem(str(home), text)])
+    is_founder = _check_founder(candidate, genesis, genesis_path)
+    write_seated_home(home, genesis, candidate.engine, candidate.to_seat(), like)
+    return is_founder
+
+
+def _check_founder(candidate: Candidate, genesis: Genesis, path: Path) -> bool:
+    """Return whether the genesis names the candidate; raise InputError if with other keys."""
+    own = candidate.to_seat()
+    party = next((party for party in genesis.parties if party.party == own.name), None)
+    seat = next((seat for seat in genesis.seats if seat.name == own.name), None)
+    if party is None:
+        return False
+    if (
+        seat is None
+        or party.public_key.hex() != candidate.duty_key
+        or (seat.consensus_key, seat.certificate) != (own.consensus_key, own.certificate)
+    ):
+        text = (
+            f"has other keys under the name {own.name!r} than this folder; do not use it, and ask "
+            f"the office to found the network again with this folder's {CANDIDATE}"
+        )
+        raise InputError([Problem(str(path), text)])
+    return True

@@ -1,0 +1,185 @@
+"""The peers of a validator, which follow the seats on its ledger.
+
+Under rules 6 only seats are peers, and `node.json` supplies just the keys that a seat lacks. Under
+older rules the ledger has no seats, and every member in `node.json` is a peer.
+"""
+
+from __future__ import annotations
+
+import ssl
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
+from pathlib import Path
+
+import msgspec
+import structlog
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.ledger.app.application import Application
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.rules.genesis import Genesis, Seat
+from gridpact.ledger.rules.interfaces import rules_version
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats, name_seat
+from gridpact.node.replica.known_seats import KnownSeats, read_known_seats, write_known_seats
+from gridpact.node.replica.settings import ReplicaMember, ReplicaSettings, split_address
+
+_log = structlog.get_logger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class Peers:
+    """The other validators of a network."""
+
+    live: list[ReplicaMember]
+    former: list[ReplicaMember]
+    """Removed validators, whose signatures on old blocks remain valid."""
+
+
+class Roster:
+    """The current peers of one validator."""
+
+    def __init__(self, home: Path, settings: ReplicaSettings, genesis: Genesis) -> None:
+        """Start from `seats.json`, or without it from the genesis; raise InputError if damaged."""
+        self.changed: Callable[[Peers], None] = lambda _peers: None
+        """Called after every change of the peers."""
+        self.others: list[str] = []
+        """Names of the live peers. The list is changed in place, because others keep it."""
+        self._home, self._settings, self._genesis = home, settings, genesis
+        self._members = {member.name: member for member in settings.members}
+        self._known = read_known_seats(home, genesis)
+        if self._known is None and genesis.app_version >= GOVERNANCE_SINCE:
+            founders = genesis.seats or [name_seat(v.party) for v in genesis.validators]
+            self._known = KnownSeats(genesis_hash(genesis).hex(), 0, founders, [])
+        self._publish()
+
+    @property
+    def is_governed(self) -> bool:
+        """Whether the ledger decides who is a peer."""
+        return self._known is not None
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether this validator has not seen a proposal admit it."""
+        if self._known is None:
+            return False
+        seats = (*self._known.live, *self._known.former)
+        return all(seat.name != self._settings.name for seat in seats)
+
+    @property
+    def needs_members(self) -> bool:
+        """Whether `node.json` supplies the keys of some peers."""
+        return not self._genesis.seats
+
+    def has_seat(self, name: str) -> bool:
+        """Return whether a validator has a seat, with or without a vote."""
+        return self._known is not None and any(seat.name == name for seat in self._known.live)
+
+    def list_keys(self) -> dict[str, bytes]:
+        """Return the consensus keys of all present and former validators, by name."""
+        members = (self._settings.own, *self.peers.live, *self.peers.former)
+        return {member.name: bytes.fromhex(member.public_key) for member in members}
+
+    def add_member(self, member: ReplicaMember) -> None:
+        """Take note of a member that was added to `node.json`."""
+        self._members[member.name] = member
+        self._publish()
+        self._warn_of(member.name)
+
+    def follow(self, application: Application, voters: Collection[str]) -> None:
+        """Adopt the ledger's seats, unless newer ones are known.
+
+        Args:
+            voters: the voters of the replica's configuration; empty if they are not known yet.
+
+        Raises:
+            StoreError: `seats.json` cannot be written.
+        """
+        before = self._known
+        is_behind = before is not None and application.height < before.height
+        state = application.state.draft(application.phase)
+        if not is_behind and rules_version(application.rules, state) >= GOVERNANCE_SINCE:
+            seats = get_seats(self._genesis, state)
+            live = [*seats.active, *seats.joining]
+            # The old configuration commits the new one, and may need a removed validator's vote.
+            departing = {seat.name: seat for seat in self._list_live()}
+            for seat in live:
+                departing.pop(seat.name, None)
+            live += [seat for name, seat in departing.items() if not voters or name in voters]
+            former = [seat for seat in seats.former if seat not in live]
+            if before is None or (live, former) != (before.live, before.former):
+                chain = application.genesis_hash.hex()
+                self._adopt(KnownSeats(chain, application.height, live, former))
+
+    def check_dismissals(self, peers: Collection[str]) -> None:
+        """Raise InputError if more peers report this validator's removal than can be faulty.
+
+        The own ledger is no reason to stop: the others may still need the block with the change.
+        """
+        if len(set(peers) & set(self.others)) > len(self.others) // 3:
+            text = (
+                f"the validator {self._settings.name} was removed from the network and cannot run "
+                "again; to return, apply under a new name with `gridpact community candidate`"
+            )
+            raise InputError([Problem(str(self._home), text)])
+
+    def log_start(self) -> None:
+        """Log what a newcomer waits for, and the members of `node.json` that have no seat."""
+        if self.is_waiting:
+            _log.warning("waiting for admission", reason=self.describe_wait())
+        for member in self._settings.others:
+            self._warn_of(member.name)
+
+    def describe_wait(self) -> str:
+        """Return what a validator without a seat waits for."""
+        name = self._settings.name
+        return (
+            f"the other validators refuse {name} until a proposal that admits it takes effect; if "
+            f"{', '.join(self.others)} have all left, run `gridpact join` again with --like"
+        )
+
+    def _warn_of(self, name: str) -> None:
+        if not self.is_governed:
+            if all(founder.party != name for founder in self._genesis.validators):
+                reason = "it receives all payloads; under rules 6 only seats do"
+                _log.warning("peer has no seat", peer=name, reason=reason)
+        elif not self.has_seat(name):
+            reason = "node.json lists it, but only a proposal gives it a seat"
+            _log.warning("peer is ignored", peer=name, reason=reason)
+
+    def _list_live(self) -> list[Seat]:
+        return list(map(name_seat, self._members)) if self._known is None else self._known.live
+
+    def _adopt(self, known: KnownSeats) -> None:
+        # The file is written first, so that a restart never reconnects to a dropped peer.
+        write_known_seats(self._home, known)
+        before = {seat.name for seat in self._list_live()}
+        self._known = known
+        after = {seat.name for seat in known.live}
+        for name in sorted(before ^ after):
+            event = "validator admitted" if name in after else "validator removed"
+            _log.info(event, name=name, height=known.height)
+        self._publish()
+
+    def _publish(self) -> None:
+        former = [] if self._known is None else self._known.former
+        self.peers = Peers(self._resolve(self._list_live()), self._resolve(former))
+        self.others[:] = [member.name for member in self.peers.live]
+        self.changed(self.peers)
+
+    def _resolve(self, seats: list[Seat]) -> list[ReplicaMember]:
+        """Return the other validators among these seats, as far as their keys are known."""
+        members = []
+        for seat in seats:
+            member = to_member(seat) if seat.certificate else self._members.get(seat.name)
+            if member is None or seat.name == self._settings.name:
+                continue
+            if address := split_address(self._settings.addresses.get(seat.name, "")):
+                member = msgspec.structs.replace(member, host=address[0], port=address[1])
+            members.append(member)
+        return members
+
+
+def to_member(seat: Seat) -> ReplicaMember:
+    """Return the identity and address of a seat that has keys."""
+    certificate = ssl.DER_cert_to_PEM_cert(seat.certificate)
+    return ReplicaMember(seat.name, seat.host, seat.port, certificate, seat.consensus_key.hex())

@@ -1,0 +1,163 @@
+"""Founding a network with one exchange of files, and preparing a later validator."""
+
+from __future__ import annotations
+
+import json
+import shutil
+
+import pytest
+from tests.support.trading_community import init, run
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.community.office import Office
+from gridpact.core.model import Role
+from gridpact.node.candidacy import read_candidate
+from gridpact.node.duty_key import open_duty_author
+from gridpact.node.replica import read_peers
+from gridpact.node.signer import show
+
+FELLOWS = {"stadtwerk": 7102, "gemeinde": 7103}
+
+
+def apply(home, name, *options):
+    """Create a candidate's folder, and return its public file."""
+    path = home.with_suffix(".candidate")
+    run("community", "candidate", home, "--name", name, "-o", path, *options)
+    return path
+
+
+def found(parent, *options):
+    files = [apply(parent / name, name, "--port", port, *options) for name, port in FELLOWS.items()]
+    return init(parent, "auction", "--rehearsal", 60, *(f"--validator={file}" for file in files))
+
+
+def read_files(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def assert_refused(folder, message, *arguments):
+    before, done = read_files(folder), call(*arguments)
+    assert (done.code, read_files(folder)) == (2, before)
+    assert message in " ".join(done.err.split())
+
+
+@pytest.fixture(scope="module")
+def founded(tmp_path_factory):
+    return found(tmp_path_factory.mktemp("founded")).parent
+
+
+@pytest.fixture
+def network(founded, tmp_path):
+    """The office's folder `c`, beside the folders of two fellows that have not joined yet."""
+    return shutil.copytree(founded, tmp_path / "network")
+
+
+def test_organisations_found_a_network_with_one_exchange_of_files(tmp_path):
+    folder = found(tmp_path, "--engine", "raft")
+    for name in FELLOWS:
+        run("join", tmp_path / name, "--genesis", folder / "genesis.json")
+    office, homes = Office.open(folder), [folder, *(tmp_path / name for name in FELLOWS)]
+    for home, seat in zip(homes, office.genesis.seats, strict=True):
+        assert open_duty_author(home, office.entries).party == seat.name
+        signer = show(home / "signer")
+        assert (signer.public, signer.settings.kind) == (seat.consensus_key, "raft")
+        assert {peer.port for peer in read_peers(home)} == {7101, 7102, 7103} - {seat.port}
+    operators = [party.party for party in office.genesis.parties if party.roles & Role.OPERATOR]
+    assert operators == ["office", "operator", "stadtwerk"]
+
+
+def test_joining_again_keeps_the_sign_state_and_the_settings(network):
+    home, arguments = network / "gemeinde", ("--genesis", network / "c/genesis.json")
+    run("join", home, *arguments)
+    for name in ("signer/position", "node.json"):
+        (home / name).write_bytes((home / name).read_bytes() + b" ")
+    before = read_files(home)
+    run("join", home, *arguments)
+    assert read_files(home) == before
+
+
+def test_a_genesis_with_other_keys_under_the_name_is_refused(network):
+    apply(network / "other", "gemeinde", "--port", 7103)
+    arguments = "join", network / "other", "--genesis", network / "c/genesis.json"
+    assert_refused(network, "other keys under the name 'gemeinde'", *arguments)
+
+
+def test_a_validator_does_not_join_a_second_network(network, tmp_path):
+    run("join", network / "gemeinde", "--genesis", network / "c/genesis.json")
+    second = init(
+        tmp_path, "auction", "--rehearsal", 60, "--validator", network / "gemeinde.candidate"
+    )
+    arguments = "join", network / "gemeinde", "--genesis", second / "genesis.json"
+    assert_refused(network, "has joined another network", *arguments)
+
+
+def test_the_commands_for_networks_without_seats_explain_what_replaces_them(network):
+    options = "--name", "coop", "--port", 7104, "-o", network / "coop.json"
+    like = "--like", network / "c"
+    assert_refused(network, "community candidate", "join", network / "coop", *like, *options)
+    assert_refused(network, "leave it out", "join", network / "gemeinde", *like, *options)
+    assert_refused(network, "--admit", "admit", network / "c", network / "gemeinde.candidate")
+
+
+def test_a_newcomer_is_told_that_it_needs_a_proposal(network):
+    apply(network / "coop", "coop", "--port", 7104)
+    output = run("join", network / "coop", "--genesis", network / "c/genesis.json")
+    assert "once a proposal has admitted it" in output
+    assert len(read_peers(network / "coop")) == 3
+
+
+def test_an_engine_with_fixed_seats_has_no_newcomers(network):
+    apply(network / "coop", "coop", "--engine", "raft")
+    arguments = "join", network / "coop", "--genesis", network / "c/genesis.json"
+    assert_refused(network, "raft cannot add validators", *arguments)
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        *(("--name", name) for name in ("office", "operator", "m1", "m2-meter1", "Stadt Werk")),
+        *(("--host", host) for host in ("", "0.0.0.0", "::", "a b", "werk:7101", "a..b")),  # noqa: S104
+        ("--engine", "embedded"),
+        ("--replace",),
+    ],
+)
+def test_a_wrong_option_creates_no_candidate(tmp_path, options):
+    done = call("community", "candidate", "v", "--name", "v", "-o", "v.c", *options, cwd=tmp_path)
+    assert (done.code, list(tmp_path.iterdir())) == (2, [])
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ({"engine": "raft"}, "is a candidate for raft"),
+        ({"port": 7101}, "address"),
+        ({"host": "gemeinde.invalid"}, "other machines cannot reach"),
+        ({"certificate": "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----"}, "is not"),
+        ({"consensus_key": "00"}, "is not a file of"),
+    ],
+)
+def test_a_wrong_candidate_founds_nothing(network, change, message):
+    path = network / "gemeinde.candidate"
+    path.write_text(json.dumps(json.loads(path.read_text()) | change))
+    options = "--name", "C", "--market", "auction", "--unsealed", "--engine", "pbft"
+    arguments = "community", "init", network / "d", *options, "--validator", path
+    assert_refused(network, message, *arguments)
+
+
+def test_a_candidate_keeps_its_keys_and_may_change_its_address_until_it_joins(network):
+    home, before = network / "gemeinde", read_candidate(network / "gemeinde.candidate")
+    assert read_candidate(apply(home, "gemeinde", "--port", 7200)).port == 7200
+    assert read_candidate(apply(home, "gemeinde", "--port", 7103)) == before
+    run("join", home, "--genesis", network / "c/genesis.json")
+    arguments = "community", "candidate", home, "-o", network / "x", "--name", "gemeinde"
+    assert_refused(network, "has the keys of gemeinde at 127.0.0.1:7103", *arguments)
+
+
+def test_the_office_replaces_its_lost_node_and_keeps_its_records(network):
+    folder = network / "c"
+    shutil.rmtree(folder / "signer")
+    new = read_candidate(apply(folder, "operator-2", "--replace", "--port", 7110))
+    run("join", folder, "--genesis", folder / "genesis.json")
+    assert show(folder / "signer").public.hex() == new.consensus_key
+    assert read_candidate(folder / "retired-operator/candidate.json").duty_key != new.duty_key
+    assert Office.open(folder).settings.name == "Sonnfeld"
