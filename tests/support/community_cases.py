@@ -21,6 +21,7 @@ from tests.support.ledger_harness import (
 
 from gridpact.core.codec import Wire
 from gridpact.core.model import AccountMode, Bill, BillLine, Clock, FeePayer, LineKind, Verdict
+from gridpact.ledger.archive.types import ArchiveDay, ArchivedDays, ArchivePeriod
 from gridpact.ledger.days.trading import DayPrices, SlotPrice, TradedDay, TradedSlot
 from gridpact.ledger.days.types import (
     BillDay,
@@ -53,6 +54,7 @@ from gridpact.ledger.days.types import (
     TimedPrices,
     midnight_s,
 )
+from gridpact.ledger.kernel.archive import Archive
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, bill_key
@@ -173,6 +175,8 @@ COMMUNITY_BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     Kind.SETTLE_TIMED_DAY: (timed_day(EVENING), None),
     Kind.MARKED_DAY_ENERGY: (REPORT, marked([0], [1, 2])),
     Kind.BILL_DAY: (BillDay(MARKET, DAY, PERIOD, 7), None),
+    Kind.ARCHIVE_PERIOD: (ArchivePeriod(MARKET, PERIOD, 7), None),
+    Kind.ARCHIVE_DAY: (ArchiveDay(MARKET, ENDED, PERIOD, 7), None),
 }
 
 LINE = BillLine(
@@ -190,6 +194,8 @@ COMMUNITY_VALUES = (
     DayMarks([PointMarks("ann.point", [0], [1, 2])]),
     TradedDay(1, [TradedSlot(900, 9, 0, 8, 0, 1, 0, 5, -650_000, 0, 0)]),
     DayPrices(DAY, 900, 1_800, 0, 1, FeePayer.BUYER, [SlotPrice(900, 7, 8)], KEY),
+    Archive(2, [CONTENT]),
+    ArchivedDays([(ENDED, DAY)], 5),
 )
 
 
@@ -249,6 +255,12 @@ ROWS: dict[Kind, Callable[[Make, Wire], list[Any]]] = {
         ("another number inside", IssueDocuments(MARKET, "ann", PERIOD, 2, 0), PAPERS),
     ),
     Kind.END_DAY: _rows(Kind.END_DAY),
+    Kind.ARCHIVE_PERIOD: _rows(
+        Kind.ARCHIVE_PERIOD, ("named like a day", ArchivePeriod(MARKET, DAY, 0), None)
+    ),
+    Kind.ARCHIVE_DAY: _rows(
+        Kind.ARCHIVE_DAY, ("no such day", ArchiveDay(MARKET, "2026-02-30", PERIOD, 0), None)
+    ),
     Kind.MEMBER_KEY: _rows(Kind.MEMBER_KEY),
     Kind.SETTLE_TIMED_DAY: _rows(
         Kind.SETTLE_TIMED_DAY,
@@ -296,6 +308,7 @@ def barrier_rows(make: Callable[[Kind], Make]) -> list[Any]:
         ),
         make(Kind.SETTLE_DAY)("documents are out", OPERATOR, settled),
         make(Kind.ISSUE_DOCUMENTS)("another amount", OPERATOR, documents, wrong),
+        make(Kind.ARCHIVE_PERIOD)("an open bill", OPERATOR, ArchivePeriod(MARKET, PERIOD, 0)),
         *(
             make(Kind.MEMBER_KEY)(fault, OPERATOR, SetMemberKey(MARKET, name, KEY, 1, 0))
             for fault, name in (("the key of no member", "prices"), ("has a meter", "sun"))

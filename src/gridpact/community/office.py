@@ -219,7 +219,7 @@ class Office:
     folder: Path
     settings: Settings
     entries: Mapping[str, Entry]
-    """The ledger's state, by key."""
+    """The ledger's live and archived entries, by key."""
     sharing_key: str = ""
     """Name of the key by which energy is shared."""
     genesis_hash: bytes = b""
@@ -237,12 +237,14 @@ class Office:
         *,
         may_lack_members: bool = False,
         known: Mapping[str, Entry] | None = None,
+        with_archive: bool = True,
     ) -> Office:
         """Read a community.
 
         Args:
             may_lack_members: as for `check_against_ledger`.
             known: an earlier state, whose unchanged entries need not be decoded again.
+            with_archive: False skips the archived entries, whose number grows with the years.
         Raises:
             InputError: the folder has no community, or its settings are invalid.
             StoreError: the ledger cannot be read or is damaged.
@@ -251,7 +253,7 @@ class Office:
             text = f"has no {SETTINGS}; `{command_line('init', folder)}` makes a community"
             raise InputError([Problem(str(folder), text)])
         office = cls(folder, read_settings(folder / SETTINGS), known or {})
-        office.read(may_lack_members=may_lack_members)
+        office.read(may_lack_members=may_lack_members, with_archive=with_archive)
         office._check_calendar()
         return office
 
@@ -334,11 +336,13 @@ class Office:
         """Open the ledger for reading; to be used in `with`."""
         return closing(LedgerStore.open(self.folder / LEDGER, writable=False))
 
-    def read(self, *, may_lack_members: bool = False) -> None:
+    def read(self, *, may_lack_members: bool = False, with_archive: bool = True) -> None:
         """Read the state of the ledger, and check the database against it."""
         with self.ledger() as store:
             check_currency(self.settings, store.genesis.currency)
-            self.entries = dict(store.read_entries(self.entries))
+            self.entries = dict(
+                store.read_entries(self.entries) if with_archive else store.entries()
+            )
             check_against_ledger(
                 self.folder, store, self.entries, may_lack_members=may_lack_members
             )

@@ -14,6 +14,7 @@ from gridpact.community.ledger_days import settled_day
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.office import MARKET, Task
+from gridpact.community.periods.archiving import archive_periods
 from gridpact.community.periods.bill_lines import BillLines
 from gridpact.community.periods.design import apply_design, read_design
 from gridpact.community.periods.documents import documents_of, list_billed_fees
@@ -283,7 +284,7 @@ def _draft_bills(
 
 
 def end_days(office: Office, key: SigningKey, today: date) -> None:
-    """End the days that can no longer be corrected; their readings leave the state."""
+    """End the days that can no longer be corrected; then archive the periods that are complete."""
     last = today - timedelta(days=office.settings.correction_days)
     issued, first_day = office.issued_periods(), get_first_day(office)
     billed = [day for day in office.open_days() if office.settings.period(day) in issued]
@@ -294,3 +295,4 @@ def end_days(office: Office, key: SigningKey, today: date) -> None:
         if day < last
     ]
     office.write(tasks, key)
+    archive_periods(office, key, last)

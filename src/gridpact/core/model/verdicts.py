@@ -387,6 +387,14 @@ class Verdict(IntEnum):
     TERMS_TOO_LATE = 251
     """The first day of the terms already has its tariff."""
 
+    # 290 to 292: archiving.
+    PERIOD_NOT_INVOICED = 290
+    """The period has a bill without documents or no documents at all, or its archive is missing."""
+    DAY_IN_USE = 291
+    """The day can still be corrected, or valid certificates or carbon allowances depend on it."""
+    ALREADY_ARCHIVED = 292
+    """The day or period has left the live state already."""
+
     # 260 and 261: the life of members' accounts.
     REFERENCE_BOOKED = 260
     """A deposit or payout with this bank reference is already booked for the member."""

@@ -27,6 +27,7 @@ from gridpact.ledger.allowances.types import (
     StateEmissions,
     VerifyCycle,
 )
+from gridpact.ledger.archive.types import ArchivedDays
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.kernel import Account, Draft, account_key, owner_of
 from gridpact.ledger.rules.calendar import Calendar, calendar_key
@@ -176,7 +177,12 @@ def final_days(draft: Draft, rules: Rules, first_day: str, last_day: str) -> lis
 
     Returns:
         None if a slot in the range is not final, or if no slot on or after the last day is final.
+        Also None if a day in the range is archived, since its emissions would be missing.
     """
+    for key in draft.group("archived-days"):
+        spans = draft.require(key, ArchivedDays).spans
+        if any(first <= last_day and first_day <= last for first, last in spans):
+            return None
     begin_s = _utc_s(first_day) - SECONDS_PER_DAY
     end_s = _utc_s(last_day) + 2 * SECONDS_PER_DAY
     days = set()

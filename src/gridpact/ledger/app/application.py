@@ -36,6 +36,7 @@ from gridpact.ledger.kernel import (
     State,
     system_key,
 )
+from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.blocks import (
     FORMAT_VERSION,
     EngineState,
@@ -111,6 +112,8 @@ class BlockResult:
     documents: list[Document]
     events: list[Event]
     state_map: StateMap
+    archived: Sequence[ArchivedEntry] = ()
+    """Deleted entries that the store keeps in the archive."""
 
 
 class SignatureCheck(Protocol):
@@ -344,6 +347,7 @@ class Application:
         changes: dict[str, Entry | None] = {}
         documents: list[Document] = []
         events: list[Event] = []
+        archived: list[ArchivedEntry] = []
         payload_hashes: list[bytes] = []
         for candidate in candidates:
             if isinstance(candidate, Unreadable):
@@ -354,6 +358,7 @@ class Application:
             changes.update(draft.writes)
             documents.extend(draft.documents)
             events.extend(draft.events)
+            archived.extend(draft.archived)
             receipts.append(Receipt(candidate.transaction.id, int(verdict), postings))
             payload_hashes.append(candidate.transaction.envelope.payload_hash)
         state_map = self.state_map.updated(_contents(changes))
@@ -375,7 +380,7 @@ class Application:
             engine=decided_by.engine,
             state_root=state_root(state_map.root, engine),
         )
-        return BlockResult(record, receipts, changes, documents, events, state_map)
+        return BlockResult(record, receipts, changes, documents, events, state_map, archived)
 
     def commit(self, result: BlockResult) -> None:
         """Make an executed block the current state, once it is durable."""

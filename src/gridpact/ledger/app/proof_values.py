@@ -66,7 +66,8 @@ def open_claim(claim: StateClaim) -> Statement:
 
 def with_genesis(proof: ProofFile, genesis: Genesis) -> ProofFile:
     """Add the chain's genesis to a proof, so that the verifier knows the currency."""
-    return msgspec.structs.replace(proof, version=2, genesis=genesis_to_bytes(genesis))
+    version = max(2, proof.version)
+    return msgspec.structs.replace(proof, version=version, genesis=genesis_to_bytes(genesis))
 
 
 def currency_of(proof: ProofFile, record: Record) -> str:

@@ -11,6 +11,7 @@ from gridpact.ledger.allowances.transfers import ALLOWANCE_GOODS
 from gridpact.ledger.anchoring.instructions import INSTRUCTION_KINDS, INSTRUCTION_LEAVES
 from gridpact.ledger.anchoring.transactions import ANCHORING_KINDS, ANCHORING_LEAVES
 from gridpact.ledger.app.markets import MECHANISMS
+from gridpact.ledger.archive.handlers import ARCHIVE_KINDS, ARCHIVE_LEAVES
 from gridpact.ledger.certificates.handlers import CERTIFICATE_KINDS
 from gridpact.ledger.certificates.keys import LEAVES as CERTIFICATE_LEAVES
 from gridpact.ledger.certificates.measurements import keep_final_slots
@@ -192,6 +193,7 @@ REGISTER_KINDS = (
     ANCHORING_KINDS,
     INSTRUCTION_KINDS,
     DAY_KINDS,
+    ARCHIVE_KINDS,
     GOVERNANCE_KINDS,
 )
 """Transaction types of the registries, which are available with any market."""
@@ -207,6 +209,7 @@ REGISTER_LEAVES = (
     ANCHORING_LEAVES,
     INSTRUCTION_LEAVES,
     DAY_LEAVES,
+    ARCHIVE_LEAVES,
     GOVERNANCE_LEAVES,
 )
 BEFORE_FINAL = (keep_final_slots,)

@@ -158,7 +158,7 @@ CERTIFICATE_GOODS = Register(
 
 def cut_to_holding(rules: Rules, draft: Draft, owner: str, zone_name: str, day: str) -> None:
     """Reduce a member's offers to its remaining certificates after a withdrawal."""
-    for name in _goods_of(rules, draft, zone_name, day):
+    for name in list_goods(rules, draft, zone_name, day):
         key = orders_key(owner, REGISTER, name)
         if draft.entry(key) is not None:
             cut_offers(
@@ -170,11 +170,12 @@ def cut_to_holding(rules: Rules, draft: Draft, owner: str, zone_name: str, day: 
 
 def empty_books(rules: Rules, draft: Draft, zone_name: str, day: str) -> None:
     """Cancel all orders for the expired certificates of a day."""
-    for name in _goods_of(rules, draft, zone_name, day):
+    for name in list_goods(rules, draft, zone_name, day):
         empty_book(rules, draft, CERTIFICATE_GOODS, name)
 
 
-def _goods_of(rules: Rules, draft: Draft, zone_name: str, day: str) -> Iterator[str]:
+def list_goods(rules: Rules, draft: Draft, zone_name: str, day: str) -> Iterator[str]:
+    """Yield the names under which a zone's certificates of a day are traded."""
     zone, final = zone_of(rules, draft, zone_name), draft.get(final_slots_key(day), FinalSlots)
     if zone is not None and final is not None:
         starts_s = final.starts_s if zone.scheme.same_slot else final.starts_s[:1]

@@ -24,6 +24,7 @@ from gridpact.core.model import (
     Verdict,
 )
 from gridpact.core.units import floor_divide, split_by_largest_remainder
+from gridpact.ledger.archive.types import has_day_ended, is_bill_closed
 from gridpact.ledger.days.corrections import SlotShare, divide_day
 from gridpact.ledger.days.intervals import DayReadings
 from gridpact.ledger.days.lines import ENERGY_KINDS, sum_energy_lines, sum_other_lines
@@ -32,11 +33,9 @@ from gridpact.ledger.days.trading import DayPrices, day_prices_key
 from gridpact.ledger.days.types import (
     BillDay,
     CommunityDay,
-    Issued,
     MemberDay,
     PointDay,
     day_key,
-    issued_key,
     member_day_key,
 )
 from gridpact.ledger.kernel import Draft, owner_of
@@ -93,7 +92,7 @@ def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
         for owner, now in billing.members.items()
     }
     if any(
-        lines and draft.get(issued_key(owner, body.period), Issued) is not None
+        lines and is_bill_closed(draft, body.market, owner, body.period)
         for owner, lines in changes.items()
     ):
         return Verdict.BILL_ISSUED
@@ -129,8 +128,7 @@ def check_billed(draft: Draft, market: Market, day: str) -> Verdict:
 
 
 def _read_final_day(draft: Draft, market: Market, day: str) -> DayReadings | Verdict:
-    billed = draft.get(day_key(market.market, day), CommunityDay)
-    if billed is not None and billed.ended:
+    if has_day_ended(draft, market.market, day):
         return Verdict.DAY_ENDED
     prices = draft.get(day_prices_key(market.market, day), DayPrices)
     if prices is None or not _is_final(draft, market, prices):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from gridpact.core.model import Bill, BillLine, LineKind, SlotTariff, Verdict
+from gridpact.ledger.archive.types import is_bill_closed
 from gridpact.ledger.days.memberships import keeps_days
 from gridpact.ledger.days.types import (
     DocumentCount,
@@ -32,7 +33,7 @@ def apply_documents(claimed: Claimed, body: IssueDocuments, payload: Issued) -> 
     Rejections: BILL_ISSUED, NUMBER_WRONG, TOTAL_WRONG, UNKNOWN_PARTY, OVERFLOW.
     """
     draft, key = claimed.draft, count_key(body.market)
-    if draft.get(issued_key(body.participant, body.period), Issued) is not None:
+    if is_bill_closed(draft, body.market, body.participant, body.period):
         return Verdict.BILL_ISSUED
     count = draft.get(key, DocumentCount) or DocumentCount(0)
     if body.first_number != count.issued + 1:

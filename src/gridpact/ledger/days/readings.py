@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from gridpact.core.model import Verdict
+from gridpact.ledger.archive.types import has_day_ended
 from gridpact.ledger.days.memberships import keeps_days
 from gridpact.ledger.days.types import (
-    CommunityDay,
     DayEnergy,
     DayMarks,
     MarkedEnergy,
     MarkedPoint,
     Membership,
     ReportDay,
-    day_key,
     energy_key,
     marks_key,
     membership_key,
@@ -42,8 +41,7 @@ def report_day(call: Call, body: ReportDay, payload: DayEnergy) -> Verdict:
     stored = call.draft.get(key, DayEnergy)
     if payload.version != body.version or (stored is not None and stored.version >= body.version):
         return Verdict.VERSION_STALE
-    day = call.draft.get(day_key(body.market, body.day), CommunityDay)
-    if day is not None and day.ended:
+    if has_day_ended(call.draft, body.market, body.day):
         return Verdict.DAY_ENDED
     call.draft.put(key, payload)
     marks = marks_key(body.participant, body.market, body.day)

@@ -13,6 +13,7 @@ import msgspec
 
 from gridpact.core.codec import CodecError, decode, encode, sha256
 from gridpact.core.errors import GridpactError
+from gridpact.ledger.kernel.archive import Archive, ArchivePath, archive_key, archive_leaf
 from gridpact.ledger.kernel.blocks import Receipt, Record, read_record, record_hash
 from gridpact.ledger.kernel.statemap import MapProof, verify_map_proof
 from gridpact.ledger.kernel.trees import leaf_hash, verify_inclusion
@@ -30,16 +31,18 @@ class ProvedDocument(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     data: bytes
 
 
-class StateClaim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class StateClaim(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """A claim that a state key has a given value or is absent."""
 
     key: str
     salt: bytes
     value: bytes | None
-    """Canonical value, or None if the key is absent from the state."""
+    """Canonical value, or None if the key is absent from the live state."""
     path: bytes
-    """Canonical `MapProof`."""
+    """Canonical `MapProof` of the key, or of its archive."""
     documents: list[ProvedDocument]
+    archive: ArchivePath | None = None
+    """Set if the entry has left the live state."""
 
 
 class TransactionClaim(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -56,8 +59,8 @@ class ProofFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_de
     """The file that `prove` writes and `verify` reads: JSON with bytes in base64."""
 
     format: Literal["gridpact-proof"]
-    version: Literal[1, 2]
-    """Format version: 2 if the proof includes the genesis, otherwise 1."""
+    version: Literal[1, 2, 3]
+    """Format version: 3 for an archived entry, else 2 with the genesis and 1 without."""
     record: bytes
     claim: Literal["state", "transaction"]
     state: StateClaim | None
@@ -91,7 +94,7 @@ def read_proof(data: bytes) -> ProofFile:
     """
     try:
         head = msgspec.json.decode(data, type=_Head)
-        if problem := version_problem("proof version", head.version, [1, 2]):
+        if problem := version_problem("proof version", head.version, [1, 2, 3]):
             raise ProofError(problem)
         return msgspec.json.decode(data, type=ProofFile)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
@@ -135,9 +138,28 @@ def _check_state(claim: StateClaim, record: Record) -> None:
     except CodecError as error:
         raise ProofError(f"the path is malformed: {error}") from error
     content = None if claim.value is None else sha256(claim.salt + claim.value)
-    if not verify_map_proof(record.market_root, claim.key.encode(), content, path):
+    key = claim.key
+    if claim.archive is not None:
+        _check_archived(key, content, claim.archive)
+        key, content = archive_key(claim.archive.period), sha256(claim.archive.value)
+    if not verify_map_proof(record.market_root, key.encode(), content, path):
         assertion = "is absent" if claim.value is None else "has the given value"
         raise ProofError(f"the path does not show that {claim.key!r} {assertion}")
+
+
+def _check_archived(key: str, content: bytes | None, path: ArchivePath) -> None:
+    try:
+        archive = decode(Archive, path.value)
+    except CodecError as error:
+        raise ProofError(f"the archive is malformed: {error}") from error
+    if content is None or not verify_inclusion(
+        archive_leaf(key, content),
+        path.index,
+        archive.entries,
+        path.siblings,
+        archive.compute_root(),
+    ):
+        raise ProofError(f"the archive does not hold {key!r} with the given value")
 
 
 def _check_transaction(claim: TransactionClaim, record: Record) -> Receipt:
@@ -167,7 +189,8 @@ def state_proof(
     claim: StateClaim,
 ) -> ProofFile:
     """Make a proof about one state key."""
-    return ProofFile("gridpact-proof", 1, encode(record), "state", claim, None)
+    version: Literal[1, 3] = 1 if claim.archive is None else 3
+    return ProofFile("gridpact-proof", version, encode(record), "state", claim, None)
 
 
 def transaction_proof(record: Record, claim: TransactionClaim) -> ProofFile:

@@ -7,7 +7,7 @@ against the record's market root. The caller must authenticate the record itself
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Annotated
 
 import msgspec
@@ -15,6 +15,7 @@ from msgspec import Meta
 
 from gridpact.core.codec import CodecError, Hash, Natural, Wire, decode, encode, sha256
 from gridpact.core.errors import GridpactError
+from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Record
 from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.kernel.state import Document, Entry, Namespace, Privacy
@@ -22,6 +23,8 @@ from gridpact.ledger.kernel.statemap import StateMap
 from gridpact.ledger.kernel.versions import version_problem
 
 SNAPSHOT_VERSION = 1
+ARCHIVE_VERSION = 2
+"""Version of a snapshot with archives; any other stays readable for earlier releases."""
 _MAGIC = b"gridpact snapshot\n"
 _LENGTH_BYTES = 8
 _HASH_BYTES = 32
@@ -82,6 +85,13 @@ class Snapshot(Wire, frozen=True):
     private: PrivatePart
 
 
+class ArchiveSnapshot(Snapshot, frozen=True):
+    """The snapshot of a state that commits to archives."""
+
+    archive: list[ArchivedEntry]
+    """Sorted by period and index. Like the private part, it is for executing replicas only."""
+
+
 class _PublicHead(msgspec.Struct, array_like=True):
     """The prefix shared by all versions of the public part; decoding skips the rest."""
 
@@ -102,6 +112,7 @@ def snapshot_of(
     entries: Mapping[str, Entry],
     documents: list[Document],
     namespaces: Mapping[str, Namespace],
+    archive: Sequence[ArchivedEntry] = (),
 ) -> Snapshot:
     """Make the snapshot of a state, with the personal records that its values commit to."""
     values: list[tuple[str, bytes]] = []
@@ -116,10 +127,10 @@ def snapshot_of(
             openings.append(Opening(key, entry.salt, entry.encoded))
     stored_documents = [KeptDocument(d.owner, d.series, d.index, d.salt, d.data) for d in documents]
     stored_documents.sort(key=lambda document: (document.series, document.index))
-    public = PublicPart(
-        SNAPSHOT_VERSION, record.genesis, record.height, record, values, commitments
-    )
-    return Snapshot(genesis, public, PrivatePart(openings, stored_documents))
+    version = ARCHIVE_VERSION if archive else SNAPSHOT_VERSION
+    public = PublicPart(version, record.genesis, record.height, record, values, commitments)
+    parts = genesis, public, PrivatePart(openings, stored_documents)
+    return ArchiveSnapshot(*parts, list(archive)) if archive else Snapshot(*parts)
 
 
 def snapshot_bytes(snapshot: Snapshot) -> bytes:
@@ -146,9 +157,11 @@ def read_snapshot(data: bytes) -> Snapshot:
         raise SnapshotError("damaged: the content does not match its checksum")
     try:
         version = msgspec.msgpack.decode(body, type=_Head).public.version
-        if problem := version_problem("snapshot version", version, [SNAPSHOT_VERSION]):
+        if problem := version_problem(
+            "snapshot version", version, [SNAPSHOT_VERSION, ARCHIVE_VERSION]
+        ):
             raise SnapshotError(problem)
-        snapshot = decode(Snapshot, body)
+        snapshot = decode(ArchiveSnapshot if version == ARCHIVE_VERSION else Snapshot, body)
     except (CodecError, msgspec.MsgspecError, RecursionError) as error:
         raise SnapshotError(f"malformed: {error}") from error
     if problem := version_problem(

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from functools import lru_cache
-from typing import ClassVar
+from typing import TYPE_CHECKING, ClassVar
 
 import msgspec
 
@@ -30,6 +30,9 @@ from gridpact.core.codec import (
 from gridpact.core.errors import InvariantError
 from gridpact.core.units import INT64_MAX, INT64_MIN
 from gridpact.ledger.kernel.trees import Frontier, leaf_hash, merkle_root
+
+if TYPE_CHECKING:
+    from gridpact.ledger.kernel.archive import ArchivedEntry
 
 
 class Account(Wire, frozen=True):
@@ -212,6 +215,7 @@ class Draft:
     __slots__ = (
         "_deleted_secrets",
         "_listed",
+        "archived",
         "documents",
         "events",
         "legs",
@@ -228,6 +232,7 @@ class Draft:
         self.legs: list[Leg] = []
         self.documents: list[Document] = []
         self.events: list[Event] = []
+        self.archived: list[ArchivedEntry] = []
         self._listed: dict[str, dict[str, bool]] = {}
         self._deleted_secrets: dict[str, bytes] = {}
         """Secrets deleted by this draft, by owner. They are still needed to salt its postings."""

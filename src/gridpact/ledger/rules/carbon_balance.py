@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 
 from gridpact.core.model import CarbonStatement, CarbonStore, SlotCarbon, SlotState
+from gridpact.ledger.archive.types import ArchivedDays
 from gridpact.ledger.kernel import State
 from gridpact.ledger.rules.keys import slot_key
 
@@ -30,6 +31,9 @@ def carbon_residuals(state: State) -> list[str]:
     problems = []
     by_day: dict[str, list[int]] = defaultdict(lambda: [0] * len(SUMMED))
     stored: dict[str, int] = defaultdict(int)
+    for key in state.group("archived-days"):
+        if isinstance(archived := state.entries[key].value, ArchivedDays):
+            stored[key.partition("/")[2]] = archived.stored_ug
     for key in sorted(state.group("slot-carbon")):
         carbon, (_, market, start_s) = state.entries[key].value, key.split("/")
         slot = state.entries[slot_key(market, int(start_s))].value

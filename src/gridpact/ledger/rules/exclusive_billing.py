@@ -8,6 +8,7 @@ from __future__ import annotations
 from datetime import UTC, date, datetime, time
 
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.ledger.archive.types import is_day_archived
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import has_slots
 from gridpact.ledger.rules.interfaces import Rules, rules_version
@@ -24,7 +25,7 @@ def are_slots_taken(rules: Rules, draft: Draft, market: str, period: range, day:
     # New terms can move the start of trading onto a day that was shared by key. Unlike a day that
     # the market has billed, it is settled without having prices.
     is_shared = draft.entry(f"day/{market}/{day}") and not draft.entry(f"day-prices/{market}/{day}")
-    if is_shared and is_real_market(draft, market):
+    if (is_shared or is_day_archived(draft, market, day)) and is_real_market(draft, market):
         return True
     return _is_settled_elsewhere(rules, draft, market, day) or any(
         has_slots(draft, other, period.start, period.stop)

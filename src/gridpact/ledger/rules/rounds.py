@@ -19,7 +19,7 @@ def ended_days(draft: Draft, market: Market, starts: range) -> list[SlotTariff]:
     """Return one tariff for each billing day that these newly final slots complete."""
     ended: dict[str, SlotTariff] = {}
     unfinished = set()
-    for start_s in _slots_near(draft, market, starts):
+    for start_s in list_nearby_slots(draft, market, starts):
         slot = draft.get(slot_key(market.market, start_s), SlotState)
         if slot is None:
             tariff = draft.get(tariff_key(market.market, start_s), SlotTariff)
@@ -31,7 +31,7 @@ def ended_days(draft: Draft, market: Market, starts: range) -> list[SlotTariff]:
     return [ended[day] for day in sorted(ended.keys() - unfinished)]
 
 
-def _slots_near(draft: Draft, market: Market, starts: range) -> Iterator[int]:
+def list_nearby_slots(draft: Draft, market: Market, starts: range) -> Iterator[int]:
     """Return the starts of all slots that may share a billing day with these."""
     calendar = draft.get(calendar_key(market.market), Calendar)
     length_s = market.slot_length_s

@@ -63,7 +63,7 @@ def export_participant(folder: Path, participant: str) -> dict[str, object]:
     store = LedgerStore.open(folder, writable=False)
     try:
         with store.one_moment():
-            entries = dict(store.entries())
+            entries = dict(store.read_entries())
             require_participant(entries, participant)
             tip = store.tip()
             if tip is None:

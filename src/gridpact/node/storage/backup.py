@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.files import OWNER_ONLY, write_durably
 from gridpact.node.engine.identity import stored_engine
 from gridpact.node.engine.local import LiveLedger
+from gridpact.node.storage.integrity import check_soundness
 from gridpact.node.storage.store import DATABASE, GENESIS, LedgerStore
 from gridpact.node.storage.tables import store_errors
 
@@ -34,7 +35,7 @@ def copy_database(database: Path, target: Path) -> None:
 
 
 def copy_ledger(ledger: Path, target: Path) -> int:
-    """Make a consistent copy of a ledger, check it as a starting node does, and return its height.
+    """Make a consistent copy of a ledger, check its pages and its state, and return its height.
 
     Args:
         target: a folder that does not exist yet.
@@ -47,4 +48,5 @@ def copy_ledger(ledger: Path, target: Path) -> int:
         write_durably(target / GENESIS, (ledger / GENESIS).read_bytes())
     copy_database(ledger / DATABASE, target / DATABASE)
     with closing(LedgerStore.open(target)) as store:
+        check_soundness(store, all_pages=True)
         return LiveLedger(store, stored_engine(store)).application.height

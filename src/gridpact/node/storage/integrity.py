@@ -2,7 +2,7 @@
 
 SQLite checks the pages, rows are checked against the hashes in their block records, and the state
 is compared with its root on loading. To keep startup time bounded, blocks too old to be served to
-peers and the lines of bills are left to `gridpact audit`.
+peers, the archive, the lines of bills and the pages of a large file are left to `gridpact audit`.
 """
 
 from __future__ import annotations
@@ -20,20 +20,23 @@ from gridpact.node.storage.tables import StoredTransaction
 
 BLOCKS_MOST = 2_000
 """Number of recent blocks whose rows are checked; a peer further behind uses a snapshot."""
-PAGES_BYTES_MAX = 256 * 2**20
-"""Largest database whose pages are checked; this size takes about a second."""
+PAGES_BYTES_MAX = 4 * 2**20
+"""Largest database whose pages are all checked, so that a start does not grow with history."""
 SHOWN_MOST = 5
 """Maximum number of problems in one error message."""
 
 
-def check_soundness(store: LedgerStore) -> None:
+def check_soundness(store: LedgerStore, *, all_pages: bool = False) -> None:
     """Reject a corrupt ledger.
+
+    Args:
+        all_pages: whether to check the pages of a large database too.
 
     Raises:
         StoreError: names the corrupt pages or rows and the remedy.
     """
     try:
-        problems = list(islice(_damage(store), SHOWN_MOST))
+        problems = list(islice(_damage(store, all_pages), SHOWN_MOST))
     except StoreError as error:  # an unreadable record or page
         raise StoreError(f"{error}; {remedy(store.folder)}") from error
     if problems:
@@ -48,10 +51,10 @@ def remedy(folder: Path) -> str:
     )
 
 
-def _damage(store: LedgerStore) -> Iterator[str]:
+def _damage(store: LedgerStore, all_pages: bool) -> Iterator[str]:
     """Yield the corruption found; rows are checked only if all pages are intact."""
     is_small = (store.folder / DATABASE).stat().st_size <= PAGES_BYTES_MAX
-    if is_small and (problems := store.damage()):
+    if (is_small or all_pages) and (problems := store.damage()):
         yield from problems
         return
     height, base = store.height(), store.base()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sqlite3
 
 from gridpact.ledger.kernel.versions import is_newer, newer_gridpact
+from gridpact.node.storage import archive_table
 from gridpact.node.storage.decision_table import TABLE as PROOFS
 from gridpact.node.storage.decision_table import wrong_proofs
 from gridpact.node.storage.writer_versions import CREATE, TABLE, last_writer, wrong_writers
@@ -65,7 +66,8 @@ def damage_of(db: sqlite3.Connection) -> list[str]:
     problems = [] if problems == ["ok"] else [f"database: {text}" for text in problems]
     defined, expected = schema_of(db), expected_schema()
     older = [row for row in expected if row[2] != TABLE]
-    if defined not in (expected, older):
+    archive = ("table", archive_table.TABLE, archive_table.TABLE, archive_table.CREATE)
+    if [row for row in defined if row != archive] not in (expected, older):
         writer = last_writer(db)
         remedy = f"; {newer_gridpact(writer)}" if is_newer(writer) else ""
         problems.append(f"database: its tables are not those of this release{remedy}")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,8 +18,10 @@ from gridpact.ledger.app.genesis_files import (
 )
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Document, Entry
+from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.blocks import Record, record_hash
 from gridpact.ledger.kernel.snapshots import (
+    ArchiveSnapshot,
     Snapshot,
     SnapshotError,
     opened_entries,
@@ -30,6 +33,7 @@ from gridpact.ledger.kernel.snapshots import (
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES
 from gridpact.ledger.rules.upgrades import rules_problem
+from gridpact.node.storage.archive_check import open_archive
 from gridpact.node.storage.base_state import check_lines, line_count
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.history import first_state_of
@@ -58,13 +62,18 @@ def snapshot_at(store: LedgerStore, record: Record, entries: dict[str, Entry]) -
     """Return the encoded snapshot of a state.
 
     Args:
-        store: holds the lines that the state commits to.
+        store: holds the lines and archives that the state commits to.
         record: the record of the last block.
         entries: the state after that block.
     """
+    archive = store.read_archive()
+
+    def fail(text: str) -> None:
+        raise StoreError(f"{store.folder}: {text}; run `gridpact audit {store.folder}`")
+
     documents = [
         document
-        for key, entry in entries.items()
+        for key, entry in (open_archive(entries, archive, fail) | entries).items()
         if line_count(entry.value)
         for document in store.documents(key)
     ]
@@ -74,6 +83,7 @@ def snapshot_at(store: LedgerStore, record: Record, entries: dict[str, Entry]) -
         entries=entries,
         documents=documents,
         namespaces=LEAVES,
+        archive=archive,
     )
     return snapshot_bytes(snapshot)
 
@@ -86,6 +96,7 @@ class VerifiedSnapshot:
     record: Record
     entries: dict[str, Entry]
     documents: list[Document]
+    archive: Sequence[ArchivedEntry] = ()
 
 
 def open_snapshot(data: bytes, where: str) -> VerifiedSnapshot:
@@ -106,9 +117,12 @@ def open_snapshot(data: bytes, where: str) -> VerifiedSnapshot:
         Document(document.owner, document.series, document.index, document.salt, document.data)
         for document in snapshot.private.documents
     ]
-    if problems := _wrong_lines(entries, documents):
+    archive = snapshot.archive if isinstance(snapshot, ArchiveSnapshot) else []
+    problems: list[str] = []
+    archived = open_archive(entries, archive, problems.append)
+    if problems := problems or _wrong_lines(archived | entries, documents):
         raise InputError([Problem(where, text) for text in problems])
-    return VerifiedSnapshot(genesis, snapshot.public.record, entries, documents)
+    return VerifiedSnapshot(genesis, snapshot.public.record, entries, documents, archive)
 
 
 def restore_ledger(
@@ -142,7 +156,13 @@ def restore_ledger(
     if problems:
         raise InputError(problems)
     store = LedgerStore.restored(
-        folder, snapshot.genesis, record, entries, snapshot.documents, first_state_of(entries)
+        folder,
+        snapshot.genesis,
+        record,
+        entries,
+        snapshot.documents,
+        first_state_of(entries),
+        snapshot.archive,
     )
     store.close()
     return record

@@ -25,12 +25,14 @@ from gridpact.core.version import __version__
 from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
 from gridpact.ledger.app.genesis_files import genesis_from_json, genesis_to_json
 from gridpact.ledger.app.transaction_types import LEAVES
-from gridpact.ledger.kernel import Document, Entry, Privacy
+from gridpact.ledger.kernel import Document, Entry, Privacy, owner_of
+from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.blocks import Proposal, Record, record_hash
 from gridpact.ledger.kernel.versions import version_problem
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES
 from gridpact.ledger.rules.upgrades import rules_problem
+from gridpact.node.storage.archive_table import erase_archived, save_archived
 from gridpact.node.storage.decision_table import first_proof, proof_at, save_proof
 from gridpact.node.storage.schema import SCHEMA, STORE_VERSION
 from gridpact.node.storage.tables import TOTALS, LedgerTables, store_errors
@@ -92,6 +94,7 @@ class LedgerStore(LedgerTables):
         entries: Mapping[str, Entry],
         documents: Sequence[Document],
         first_state: Mapping[str, Entry],
+        archive: Sequence[ArchivedEntry] = (),
     ) -> LedgerStore:
         """Create a ledger that continues from a snapshot; raises like `create`.
 
@@ -100,6 +103,7 @@ class LedgerStore(LedgerTables):
             entries: the state.
             documents: the personal records that the state commits to.
             first_state: see `first_rows`.
+            archive: the archived entries that the state commits to.
         """
 
         def fill(store: LedgerStore) -> None:
@@ -107,6 +111,7 @@ class LedgerStore(LedgerTables):
             with store._transaction():
                 store._save_entries(dict(entries))
                 store._save_documents(documents)
+                save_archived(store._db, archive)
                 block = (record.height, encode(record))
                 store._db.execute("INSERT INTO blocks VALUES (?, ?)", block)
                 store._db.executemany("INSERT INTO first_state VALUES (?, ?)", first_rows)
@@ -257,6 +262,10 @@ class LedgerStore(LedgerTables):
             )
             self._save_documents(result.documents)
             self._save_entries(result.changes)
+            save_archived(self._db, result.archived)
+            # A closure deletes the member's live entries, and its archived ones go with them.
+            closures = (key for key in result.changes if key.startswith("closure/"))
+            erase_archived(self._db, map(owner_of, closures))
             if proof:
                 save_proof(self._db, height, proof)
         # Advanced only after the commit, so a failed write leaves no gap in the sequence.

@@ -16,9 +16,12 @@ from gridpact.core.codec import CodecError, decode
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import LineKind, Verdict
 from gridpact.ledger.app.transaction_types import LEAVES
+from gridpact.ledger.archive.types import ARCHIVED_NAMESPACES
 from gridpact.ledger.kernel import Document, Entry
+from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.blocks import Receipt, Record, read_record, record_hash
 from gridpact.ledger.rules.genesis import Genesis
+from gridpact.node.storage.archive_table import has_archive
 from gridpact.node.storage.schema import damage_of
 from gridpact.node.storage.writer_versions import Writer, last_writer, writers
 
@@ -26,6 +29,11 @@ _TRANSACTIONS = (
     "SELECT t.seq, t.height, t.id, t.envelope, p.sealed, t.verdict, t.postings_hash "
     "FROM transactions t LEFT JOIN private_payloads p USING (seq)"
 )
+_LIVE = (
+    "SELECT key, x'' AS salt, value FROM state WHERE {0} UNION ALL "
+    "SELECT key, salt, value FROM private_state WHERE {0}"
+)
+_ARCHIVED = "SELECT key, salt, value FROM private_archive WHERE ({0}) AND erased = x''"
 TOTALS = (
     LineKind.PURCHASE,
     LineKind.SALE,
@@ -104,13 +112,13 @@ class LedgerTables:
             return writers(self._db)
 
     def entries(self) -> Iterator[tuple[str, Entry]]:
-        """Read all state rows, public and private; raises like `read_entries`."""
-        return self.read_entries()
+        """Read the live state, to which the last record commits; raises like `read_entries`."""
+        return self._decode_rows(self._rows(_LIVE.format("true")), {})
 
     def read_entries(
         self, known: Mapping[str, Entry] | None = None, only: str = ""
     ) -> Iterator[tuple[str, Entry]]:
-        """Read state rows, public and private.
+        """Read live and archived entries, public and private.
 
         Args:
             known: entries that were read earlier; unchanged ones are not decoded again.
@@ -119,44 +127,72 @@ class LedgerTables:
         Raises:
             StoreError: a row does not decode as the type of its key.
         """
+        # A namespace is one key or a prefix before a slash, and "0" follows "/" in ASCII.
+        condition = "key = ?1 OR (key > ?1 || '/' AND key < ?1 || '0')" if only else "?1 = ''"
+        return self._decode_rows(self._select_entries(only, condition, only), known or {})
+
+    def _select_entries(
+        self, prefix: str, condition: str, *values: str, columns: str = "*"
+    ) -> list[Any]:
+        """Select key, salt and value of the live and archived entries that meet a condition."""
+        query = f"SELECT {columns} FROM ({_LIVE.format(condition)}"  # noqa: S608
+        namespace, slash, _ = prefix.partition("/")
+        if slash and namespace not in ARCHIVED_NAMESPACES:
+            return self._rows(f"{query})", *values)
+        # The first entries must not move to the archive between the two statements.
+        with contextlib.nullcontext() if self._db.in_transaction else self.one_moment():
+            if self._has_archive():
+                query += f" UNION ALL {_ARCHIVED.format(condition)}"
+            return self._rows(f"{query})", *values)
+
+    def _has_archive(self) -> bool:
         with store_errors(self.folder):
-            # A namespace is one key or a prefix before a slash, and "0" follows "/" in ASCII.
-            where = " WHERE key = ?1 OR (key > ?1 || '/' AND key < ?1 || '0')" if only else ""
-            rows = self._db.execute(
-                f"SELECT key, x'', value FROM state{where} UNION ALL "  # noqa: S608
-                f"SELECT key, salt, value FROM private_state{where}",
-                (only,) if only else (),
-            )
-            for key, salt, value in rows:
-                if known and (old := known.get(key)) and (old.salt, old.encoded) == (salt, value):
-                    yield key, old
-                    continue
-                namespace = LEAVES.get(str(key).partition("/")[0])
-                try:
-                    if namespace is None or not isinstance(value, bytes):
-                        raise CodecError("unknown namespace or type")
-                    yield key, Entry(decode(namespace.wire_type, value), salt, -1, value)
-                except CodecError as error:
-                    raise StoreError(f"{self.folder}: state row {key!r}: {error}") from error
+            return has_archive(self._db)
+
+    def _decode_rows(
+        self, rows: list[Any], known: Mapping[str, Entry]
+    ) -> Iterator[tuple[str, Entry]]:
+        for key, salt, value in rows:
+            if (old := known.get(key)) and (old.salt, old.encoded) == (salt, value):
+                yield key, old
+                continue
+            namespace = LEAVES.get(str(key).partition("/")[0])
+            try:
+                if namespace is None or not isinstance(value, bytes):
+                    raise CodecError("unknown namespace or type")
+                yield key, Entry(decode(namespace.wire_type, value), salt, -1, value)
+            except CodecError as error:
+                raise StoreError(f"{self.folder}: state row {key!r}: {error}") from error
 
     def encoded_value(self, key: str) -> bytes | None:
-        """Return the canonical bytes of one state value, public or private, or None."""
+        """Return the canonical bytes of one live or archived value, or None."""
         encoded: bytes | None = self._value(
             "SELECT value FROM state WHERE key = ?1 UNION ALL "
             "SELECT value FROM private_state WHERE key = ?1",
             key,
         )
+        if encoded is None and (archived := self.find_archived(key)):
+            return archived.value
         return encoded
 
     def keys_with_prefix(self, prefix: str) -> list[str]:
-        """Return the state keys that start with a prefix, sorted."""
-        rows = self._rows(
-            "SELECT key FROM state WHERE key BETWEEN ?1 AND ?2 UNION ALL "
-            "SELECT key FROM private_state WHERE key BETWEEN ?1 AND ?2 ORDER BY key",
-            prefix,
-            prefix + "\x7f",  # sorts after every character of a key
-        )
-        return [key for (key,) in rows]
+        """Return the keys of live and archived entries that start with a prefix, sorted."""
+        last = prefix + "\x7f"  # sorts after every character of a key
+        rows = self._select_entries(prefix, "key BETWEEN ?1 AND ?2", prefix, last, columns="key")
+        return sorted(key for (key,) in rows)
+
+    def find_archived(self, key: str) -> ArchivedEntry | None:
+        """Return an archived entry, or None if there is none or it is erased."""
+        if key.partition("/")[0] not in ARCHIVED_NAMESPACES or not self._has_archive():
+            return None
+        rows = self._rows("SELECT * FROM private_archive WHERE key = ? AND erased = x''", key)
+        return ArchivedEntry(*rows[0]) if rows else None
+
+    def read_archive(self, period: str | None = None) -> list[ArchivedEntry]:
+        """Return the archived entries of one period or of all, in order, including erased ones."""
+        query = "SELECT * FROM private_archive WHERE ?1 IS NULL OR period = ?1 ORDER BY period, idx"
+        rows = self._rows(query, period) if self._has_archive() else []
+        return [ArchivedEntry(*row) for row in rows]
 
     def state_rows(self, state: str = "state") -> dict[str, tuple[str, bytes, bytes]]:
         """Return the undecoded state rows by key as (table, salt, value), for auditing.
@@ -258,9 +294,9 @@ class LedgerTables:
         return sealed
 
     def public_rows(self, first: str, last: str) -> list[tuple[str, bytes]]:
-        """Return the undecoded public entries in an inclusive range of keys, sorted."""
-        query = "SELECT key, value FROM state WHERE key BETWEEN ? AND ? ORDER BY key"
-        return self._rows(query, first, last)
+        """Return the undecoded public entries, live or archived, in an inclusive range, sorted."""
+        rows = self._select_entries("", "key BETWEEN ?1 AND ?2", first, last)
+        return sorted((key, value) for key, salt, value in rows if not salt)
 
     def find_transaction(self, transaction_id: bytes) -> tuple[int, Receipt] | None:
         """Return height and receipt of a transaction that is in a block."""
@@ -310,7 +346,9 @@ class LedgerTables:
 
     def event_verdict(self, subject: str) -> int | None:
         """Return a deferred transaction's verdict; None if it is pending or not stored here."""
-        result: int | None = self._value("SELECT verdict FROM events WHERE subject = ?", subject)
+        # The subject has no index, and callers ask about recent transactions.
+        query = "SELECT verdict FROM events WHERE subject = ? ORDER BY seq DESC LIMIT 1"
+        result: int | None = self._value(query, subject)
         return result
 
     def annual_totals(self, participant: str) -> dict[str, dict[LineKind, int]]:

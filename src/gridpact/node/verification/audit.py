@@ -26,7 +26,7 @@ from gridpact.ledger.certificates.balance import (
     zone_residuals,
 )
 from gridpact.ledger.days.balance import find_billing_violations
-from gridpact.ledger.kernel import Document, Entry
+from gridpact.ledger.kernel import Document, Entry, State, owner_of
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Record, record_hash
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.carbon_balance import carbon_residuals
@@ -35,6 +35,7 @@ from gridpact.node.engine.identity import engine_state, stored_engine
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.runtime.loops import starts_a_loop
+from gridpact.node.storage.archive_check import open_archive
 from gridpact.node.storage.base_state import check_base, check_lines, line_count
 from gridpact.node.storage.snapshot import VerifiedSnapshot
 from gridpact.node.storage.store import LedgerStore
@@ -147,6 +148,10 @@ class _Replay:
         """Lines written by the replay, by series."""
         self.base_bills: dict[str, Wire] = {}
         """Values of the base state that commit to lines, by series."""
+        self.replayed_keys: set[str] = set()
+        """Keys that the replay moved to an archive."""
+        self.closed_accounts: set[str] = set()
+        """Members whose accounts the replay closed; their lines remain until they are erased."""
         self.counts = dict.fromkeys(COUNTED, 0)
         """Expected number of rows, by table."""
 
@@ -180,9 +185,8 @@ class _Replay:
                     progress(number, height)
         finally:
             await verifier.close()
-        for text in zone_residuals(self.application.state):
-            self.report_violation(text)
         self._compare_state()
+        self._check_archive()
         self._compare_documents()
         if since is not None:
             return  # rows of earlier blocks were counted by the earlier audit
@@ -315,6 +319,8 @@ class _Replay:
         if self.store.events(self.application.height + 1) != events:
             self.report_violation(f"{where}: the stored events are not what execution gives")
         self.counts["events"] += len(events)
+        self.replayed_keys.update(row.key for row in result.archived)
+        self.closed_accounts.update(owner_of(k) for k in result.changes if k.startswith("closure/"))
         self.counts["private_documents"] += len(result.documents)
         for document in result.documents:
             self.documents.setdefault(document.series, []).append(document)
@@ -363,6 +369,25 @@ class _Replay:
                 self.report_violation(f"state row {key!r} is not what the replay gives")
             if len(self.report.violations) >= VIOLATIONS_MAX:
                 return
+
+    def _check_archive(self) -> None:
+        """Verify the archived entries, and the balances that span all days."""
+        state, rows = self.application.state, self.store.read_archive()
+        archived = open_archive(state.entries, rows, self.report_violation)
+        for row in rows:
+            if row.key in self.replayed_keys:
+                continue
+            # It was archived before the replay began, so its lines are not yet accounted for.
+            if (entry := archived.get(row.key)) is not None and line_count(entry.value):
+                self.base_bills[row.key] = entry.value
+                self.counts["private_documents"] += line_count(entry.value)
+            elif row.erased and owner_of(row.key) in self.closed_accounts:
+                self.counts["private_documents"] += len(self.store.documents(row.key))
+        whole = State(state.namespaces.values())
+        for key, entry in (archived | state.entries).items():
+            whole.put(key, entry)
+        for text in zone_residuals(whole):
+            self.report_violation(text)
 
     def _compare_documents(self) -> None:
         """Compare replayed lines directly, and older lines with their bills' Merkle trees."""

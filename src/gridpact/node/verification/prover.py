@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from gridpact.core.codec import encode
 from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.ledger.kernel import Entry
+from gridpact.ledger.kernel.archive import Archive, ArchivePath, archive_key
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.kernel.proofs import (
     ProofFile,
@@ -16,7 +18,7 @@ from gridpact.ledger.kernel.proofs import (
     transaction_proof,
 )
 from gridpact.ledger.kernel.statemap import StateMap
-from gridpact.ledger.kernel.trees import inclusion_proof, leaf_hash
+from gridpact.ledger.kernel.trees import inclusion_proof, leaf_hash, merkle_root
 from gridpact.node.storage.store import LedgerStore
 
 
@@ -44,20 +46,31 @@ def prove_states(store: LedgerStore, keys: Sequence[str]) -> list[ProofFile]:
     )
     if state_map.root != record.market_root:
         raise StoreError(f"{store.folder}: the stored state is damaged; run `gridpact audit`")
-    return [
-        state_proof(
-            record,
-            StateClaim(
-                key=key,
-                salt=b"" if entry is None else entry.salt,
-                value=None if entry is None else entry.encoded,
-                path=encode(state_map.prove(key.encode())),
-                documents=[ProvedDocument(d.salt, d.data) for d in store.documents(key)],
-            ),
-        )
-        for key in keys
-        for entry in (entries.get(key),)
-    ]
+    return [state_proof(record, _build_claim(store, entries, state_map, key)) for key in keys]
+
+
+def _build_claim(
+    store: LedgerStore, entries: Mapping[str, Entry], state_map: StateMap, key: str
+) -> StateClaim:
+    documents = [ProvedDocument(d.salt, d.data) for d in store.documents(key)]
+    if (entry := entries.get(key)) is not None:
+        path = encode(state_map.prove(key.encode()))
+        return StateClaim(key, entry.salt, entry.encoded, path, documents)
+    if (row := store.find_archived(key)) is None:
+        return StateClaim(key, b"", None, encode(state_map.prove(key.encode())), documents)
+    leaves = [archived.compute_leaf() for archived in store.read_archive(row.period)]
+    root = entries.get(archive_key(row.period))
+    if not (
+        root is not None
+        and isinstance(root.value, Archive)
+        and root.value.compute_root() == merkle_root(leaves)
+        and leaves[row.index : row.index + 1] == [row.compute_leaf()]
+    ):
+        text = f"the archive of {row.period} is damaged; run `gridpact audit`"
+        raise StoreError(f"{store.folder}: {text}")
+    path = encode(state_map.prove(archive_key(row.period).encode()))
+    link = ArchivePath(row.period, root.encoded, row.index, inclusion_proof(leaves, row.index))
+    return StateClaim(key, row.salt, row.value, path, documents, link)
 
 
 def prove_bill(store: LedgerStore, participant: str, day: str) -> ProofFile:
@@ -85,7 +98,7 @@ def prove_use(store: LedgerStore, participant: str, day: str) -> ProofFile:
 def _prove_daily(
     store: LedgerStore, namespace: str, name: str, participant: str, day: str
 ) -> ProofFile:
-    keys = [key.split("/") for key, _ in store.entries() if key.startswith(f"{namespace}/")]
+    keys = [key.split("/") for key in store.keys_with_prefix(f"{namespace}/")]
     days = sorted(key_day for _, owner, key_day in keys if owner == participant)
     if not days:
         owners = sorted({owner for _, owner, _ in keys})

@@ -153,6 +153,8 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.MARKED_DAY_ENERGY: {Role.METERING_OPERATOR},
     Kind.BILL_DAY: {Role.OPERATOR},
     Kind.END_DAY: {Role.OPERATOR},
+    Kind.ARCHIVE_PERIOD: {Role.OPERATOR},
+    Kind.ARCHIVE_DAY: {Role.OPERATOR},
     Kind.MEMBER_KEY: {Role.OPERATOR},
     Kind.METER_SERVICE: {Role.OPERATOR},
     Kind.REPLACE_METER: {Role.OPERATOR},

@@ -178,7 +178,7 @@ def _other_record(snapshot: Snapshot) -> Snapshot:
     [
         (
             _public(version=9),
-            "snapshot version 9 is of a newer gridpact, this one reads 1; install",
+            "snapshot version 9 is of a newer gridpact, this one reads 1 to 2; install",
         ),
         (_public(height=1), "differ in chain or height"),
         (_other_record, "state root is not that of its two roots"),

@@ -240,7 +240,7 @@ def test_a_snapshot_that_is_too_new_says_so(ledger: Path, tmp_path: Path) -> Non
     record = msgspec.structs.replace(public.record, version=2)
     rules = [("rules", encode(RulesInForce(77))), *public.values]
     for changed, said in (
-        (msgspec.structs.replace(public, version=2), "snapshot version 2"),
+        (msgspec.structs.replace(public, version=3), "snapshot version 3"),
         (msgspec.structs.replace(public, record=record), "block version 2"),
         (msgspec.structs.replace(public, values=rules), "rules version 77"),
     ):
@@ -259,7 +259,7 @@ def test_a_proof_that_is_too_new_says_so(ledger: Path) -> None:
     store.close()
     named = msgspec.json.decode(proof_bytes(proof)) | {"version": 3, "more": []}
     with pytest.raises(
-        ProofError, match=r"proof version 3 .* reads 1 to 2; install a newer gridpact"
+        ProofError, match=r"proof version 4 .* reads 1 to 3; install a newer gridpact"
     ):
         read_proof(msgspec.json.encode(named))
     fields = msgspec.msgpack.decode(proof.record)

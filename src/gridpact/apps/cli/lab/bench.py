@@ -21,6 +21,7 @@ BENCHES = {
     "simulator": "gridpact.lab.benches.simulator:bench_simulator",
     "day": "gridpact.lab.benches.day:bench_day",
     "community": "gridpact.lab.benches.community:bench_community",
+    "growth": "gridpact.lab.benches.growth:bench_growth",
     "certificates": "gridpact.lab.benches.certificates:bench_certificates",
     "network": "gridpact.lab.benches.network:bench_network",
     "latency": "gridpact.lab.benches.network:bench_latency",

@@ -308,7 +308,9 @@ def _describe_correction(store: LedgerStore, proof: ProofFile, output: Path) -> 
         return ""
     _, participant, day = proof.state.key.split("/")
     wanted = credit_key(participant, day)
-    note = next((entry.value for key, entry in store.entries() if key == wanted), None)
+    note = next(
+        (entry.value for key, entry in store.read_entries(only="credit") if key == wanted), None
+    )
     if not isinstance(note, CreditNote):
         return ""
     due = due_text(note.billed_nano + note.change.total_nano, store.genesis.currency)

@@ -6,7 +6,7 @@ import asyncio
 from datetime import datetime
 from pathlib import Path
 
-from gridpact.apps.cli.office.commands import open_key, open_office, unlock_office_key
+from gridpact.apps.cli.office.commands import open_key, unlock_office_key
 from gridpact.community.agents import office_agents
 from gridpact.community.office import LEDGER, SETTINGS, Office, node_command
 from gridpact.community.office_key import unseal_duty_key
@@ -48,8 +48,9 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
     has_office = (folder / SETTINGS).is_file()
     # A validator must start even if its ledger and the office's records disagree: it may first
     # have to fetch the ledger, and the commands that repair the records need it.
-    if has_office and not is_validator and is_stepped(genesis := Office.open(folder).genesis):
-        command = node_command(folder, genesis)
+    office = Office.open(folder, with_archive=False) if has_office and not is_validator else None
+    if office is not None and is_stepped(office.genesis):
+        command = node_command(folder, office.genesis)
         text = f"the clock of this rehearsal stands still; move it with `{command}`"
         raise InputError([Problem(str(folder), text)])
     service = build_service(folder, unlock_office_key(folder, None) if has_office else None)
@@ -67,7 +68,7 @@ def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | Non
     Raises:
         InputError: the clock is not stepped, a node runs already, or the key cannot be opened.
     """
-    office = open_office(folder)
+    office = Office.open(folder, with_archive=False)
     if not is_stepped(office.genesis):
         text = "only the clock of a community founded with `--rehearsal stepped` can be advanced"
         raise InputError([Problem(str(folder), text)])

@@ -27,7 +27,10 @@ _CATEGORIES = (
     ),
     (Message("Contracts"), "CONTRACT CONTRACT_END CONTRACT_OFFER BINDING_OFFER ACCEPT_OFFER"),
     (Message("Meter readings"), "READING READING_BATCH DAY_ENERGY MARKED_DAY_ENERGY"),
-    (Message("Settlement"), "SETTLE_DAY SETTLE_TIMED_DAY BILL_DAY END_DAY"),
+    (
+        Message("Settlement"),
+        "SETTLE_DAY SETTLE_TIMED_DAY BILL_DAY END_DAY ARCHIVE_PERIOD ARCHIVE_DAY",
+    ),
     (Message("Invoices"), "ISSUE_DOCUMENTS"),
     (Message("Payments"), "DEPOSIT WITHDRAW PAYOUT"),
     (Message("Prices"), "TARIFF DAY_TARIFF MARKET_TERMS"),

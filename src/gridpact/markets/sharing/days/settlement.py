@@ -8,12 +8,12 @@ from typing import NamedTuple
 import msgspec
 
 from gridpact.core.model import SlotTariff, Verdict
+from gridpact.ledger.archive.types import has_day_ended, is_bill_closed
 from gridpact.ledger.days.records import diff_lines, read_by_member
 from gridpact.ledger.days.types import (
     CommunityDay,
     DayEnergy,
     Energies,
-    Issued,
     MemberDay,
     Membership,
     PointDay,
@@ -22,7 +22,6 @@ from gridpact.ledger.days.types import (
     SettleTimedDay,
     TimedPrices,
     day_key,
-    issued_key,
     member_day_key,
     membership_key,
     midnight_s,
@@ -105,7 +104,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
         return Verdict.RANGE_WRONG
     draft, market = claimed.draft, claimed.rules.markets[body.market]
     previous = draft.get(day_key(body.market, body.day), CommunityDay)
-    if previous is not None and previous.ended:
+    if has_day_ended(draft, body.market, body.day):
         return Verdict.DAY_ENDED
     if previous is None and is_day_taken(claimed.rules, draft, body.market, body.day):
         return Verdict.SLOTS_OVERLAP
@@ -157,7 +156,7 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
         return Verdict.ACCEPTED  # nothing has changed since it was settled
     changes = {owner: diff_lines(before.get(owner), now) for owner, now in after.items()}
     if any(
-        lines and draft.get(issued_key(owner, body.period), Issued) is not None
+        lines and is_bill_closed(draft, body.market, owner, body.period)
         for owner, lines in changes.items()
     ):
         return Verdict.BILL_ISSUED

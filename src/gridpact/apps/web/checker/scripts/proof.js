@@ -5,7 +5,7 @@
 import { bytesOf, fromBase64, hex, joined, same, textOf } from "./bytes.js";
 import { must } from "./refusal.js";
 import { sha256 } from "./sha256.js";
-import { PATH, isInState, subtrees } from "./trees.js";
+import { PATH, archiveLeaf, isInState, isInTree, subtrees } from "./trees.js";
 import { decode, hash, listOf, natural, struct, text, whole } from "./wire.js";
 
 const RECORD = struct({
@@ -22,8 +22,9 @@ const LINE = struct({
   start: natural, kind: natural, correction: whole, reference: text, energyWh: natural,
   twicePrice: whole, amount: whole,
 });
+const ARCHIVE = struct({ entries: natural, frontier: listOf(hash) });
 const KINDS = 14n;
-const RECORDS_READ = 1n, GENESES_READ = [3n, 4n, 5n], PROOFS_READ = [1, 2];
+const RECORDS_READ = 1n, GENESES_READ = [3n, 4n, 5n], PROOFS_READ = [1, 2, 3];
 const OTHER_FORMATS = ["gridpact-anchored", "gridpact-decision"];
 const CLAIM = ["documents", "key", "path", "salt", "value"];
 const FILE = ["claim", "format", "record", "state", "transaction", "version"];
@@ -52,7 +53,7 @@ export async function readProof(data) {
   must(!isOther, "other-kind", `not a gridpact proof: ${file?.format}`);
   must(file?.format === "gridpact-proof", "unreadable", "not a gridpact proof: another format");
   const isNewer = file.version > PROOFS_READ.at(-1);
-  must(!isNewer, "newer", newer("proof version", file.version, "1 to 2"));
+  must(!isNewer, "newer", newer("proof version", file.version, "1 to 3"));
   const { genesis = "", ...others } = file;
   hasFields(others, FILE);
   const raw = fromBase64(file.record);
@@ -64,6 +65,17 @@ export async function readProof(data) {
   return { file, genesis: fromBase64(genesis), record, hash: hex(found) };
 }
 
+/** Check that an archive holds an entry; return the archive's key and content in the state. */
+async function archiveOf(key, content, link) {
+  hasFields(link, ["index", "period", "siblings", "value"]);
+  const value = fromBase64(link.value);
+  const tree = decode(ARCHIVE, value, "the archive is malformed");
+  const siblings = link.siblings.map((sibling) => fromBase64(sibling));
+  const isHeld = content && (await isInTree(await archiveLeaf(key, content), link.index, siblings, tree));
+  must(isHeld, "forged", `the archive does not hold '${key}' with the given value`);
+  return [`archive/${link.period}`, await sha256(value)];
+}
+
 /** Check that an entry of the state is as the proof says; return the entry. */
 export async function provedEntry({ file, record }) {
   const { marketRoot, engineRoot, stateRoot } = record;
@@ -72,8 +84,9 @@ export async function provedEntry({ file, record }) {
   must(file.claim !== "transaction", "other-kind", "the proof is of a transaction, not of a bill");
   const fits = file.claim === "state" && file.state && file.transaction === null;
   must(fits, "forged", `the proof says '${file.claim}' and carries something else`);
-  hasFields(file.state, CLAIM);
-  const { key, salt, value, path } = file.state;
+  const { archive = null, ...claim } = file.state;
+  hasFields(claim, CLAIM);
+  const { key, salt, value, path } = claim;
   const entry = {
     key: String(key),
     value: value === null ? null : fromBase64(value),
@@ -84,7 +97,8 @@ export async function provedEntry({ file, record }) {
   };
   const content = entry.value && (await sha256(fromBase64(salt), entry.value));
   const way = decode(PATH, fromBase64(path), "the path is malformed");
-  const isThere = await isInState(marketRoot, entry.key, content, way);
+  const live = archive === null ? [entry.key, content] : await archiveOf(entry.key, content, archive);
+  const isThere = await isInState(marketRoot, ...live, way);
   const what = content ? "has the given value" : "is absent";
   must(isThere, "forged", `the path does not show that '${key}' ${what}`);
   return entry;

@@ -44,6 +44,27 @@ export async function isInState(root, key, content, path) {
   return same(node, root);
 }
 
+/** The hash of an archived entry's leaf. */
+export const archiveLeaf = (key, content) => sha256(LEAF, bytesOf(key), [0], content);
+
+/** Whether a path leads from a leaf to the root of a tree with these full subtrees (RFC 9162). */
+export async function isInTree(leaf, index, siblings, { entries, frontier }) {
+  if (!Number.isInteger(index) || index < 0 || index >= entries || !frontier.length) return false;
+  let node = leaf, place = BigInt(index), last = entries - 1n;
+  for (const sibling of siblings) {
+    if (last === 0n || sibling.length !== EMPTY.length) return false;
+    if (place & 1n || place === last) {
+      node = await sha256(INNER, sibling, node);
+      for (; place && !(place & 1n); place >>= 1n) last >>= 1n;
+    } else node = await sha256(INNER, node, sibling);
+    place >>= 1n;
+    last >>= 1n;
+  }
+  let root = frontier.at(-1);
+  for (const subtree of frontier.slice(0, -1).reverse()) root = await sha256(INNER, subtree, root);
+  return last === 0n && same(node, root);
+}
+
 /** Roots of the full subtrees over the leaves, largest first (RFC 6962). */
 export async function subtrees(leaves) {
   const roots = [];

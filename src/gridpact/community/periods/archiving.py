@@ -1,0 +1,51 @@
+"""Archiving of the closed periods whose days have all ended."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from gridpact.community.office import MARKET, Task
+from gridpact.community.readings.staleness import simulate
+from gridpact.core.model import Verdict
+from gridpact.energy.tables.calendar import days_between
+from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.archive.handlers import check_day, check_period
+from gridpact.ledger.archive.types import ArchiveDay, ArchivePeriod
+from gridpact.ledger.rules.transactions import Kind
+
+if TYPE_CHECKING:
+    from datetime import date
+
+    from gridpact.community.office import Office
+    from gridpact.node.signer.keyfile import SigningKey
+
+PIECES_PER_BLOCK = 32
+"""A month's transactions. A longer backlog takes several blocks, so that gates close between."""
+
+
+def archive_periods(office: Office, key: SigningKey, before: date) -> None:
+    """Move the closed periods that ended before a day, with their days, out of the live state."""
+    tasks = list(_plan(office, before))
+    for first in range(0, len(tasks), PIECES_PER_BLOCK):
+        office.write(tasks[first : first + PIECES_PER_BLOCK], key)
+
+
+def _plan(office: Office, before: date) -> Iterator[Task]:
+    days_of = office.settings.days_of
+    periods = [name for name in office.issued_periods() if days_of(name)[1] < before]
+    if not periods:
+        return
+    rules, draft = rules_of(office.genesis), simulate(office, ())[0].draft(0)
+    for period in sorted(periods, key=days_of):
+        verdict = check_period(draft, period)
+        if verdict == Verdict.ACCEPTED:
+            body = ArchivePeriod(MARKET, period, 0)
+            yield Task(Kind.ARCHIVE_PERIOD, body, None, f"archive of {period}")
+        elif verdict != Verdict.ALREADY_ARCHIVED:
+            continue
+        # Days with certificates follow their period only when these have expired.
+        for day in map(str, days_between(*days_of(period))):
+            if check_day(rules, draft, MARKET, day) == Verdict.ACCEPTED:
+                what = f"archive of {day}"
+                yield Task(Kind.ARCHIVE_DAY, ArchiveDay(MARKET, day, period, 0), None, what)

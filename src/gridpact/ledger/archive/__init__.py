@@ -1,0 +1,1 @@
+"""Archiving of invoiced periods, which bounds the live state of a community."""
