@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from playwright.sync_api import Browser, Page
 from pypdf import PdfReader
 from tests.support import trading_invoices as trading
+from tests.support.archived_community import archive_november
 from tests.support.community_folder import ADA, SUNS, TODAY, join, month, new_office
 from tests.support.document_forgeries import FORGERIES, Sent, page_with
 from tests.support.tariff_settings import close_period, edit_settings, new_swiss_office, time_table
@@ -32,7 +33,11 @@ from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close
 from gridpact.community.periods.issue_log import DOCUMENTS, read_bills
 from gridpact.core.model import LineKind
+from gridpact.ledger.kernel.blocks import read_record, record_hash
+from gridpact.ledger.kernel.proofs import ProofFile, proof_bytes
 from gridpact.node.signer.keyfile import unlock
+from gridpact.node.verification.prover import prove_states
+from gridpact.operations.view import read_ledger
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
 
@@ -146,6 +151,39 @@ def test_the_items_of_a_market_are_proved_and_cannot_be_changed(page: Page, tmp_
         assert (reason, "Everything that the market billed" in text) == ("", True)
         changed = trading.raise_line(folder, document, document.lines[-1])
         assert check_file(page, changed, code)[0] == "other-charges"
+
+
+@pytest.fixture(scope="module")
+def archived(tmp_path_factory: pytest.TempPathFactory) -> list[ProofFile]:
+    """Return the proofs of all archived bills of a trading community."""
+    with ProcessPoolExecutor(1, get_context("spawn")) as pool:
+        _, folder = pool.submit(archive_november, tmp_path_factory.mktemp("archive")).result()
+    with read_ledger(folder / LEDGER) as view:
+        keys = [row.key for row in view.store.read_archive() if row.key.startswith("bill/")]
+        return prove_states(view.store, keys)
+
+
+def archived_cases(proofs: list[ProofFile]) -> Iterator[tuple[bytes, str, str]]:
+    """Yield the file, check code and expected rejection of genuine and forged proofs."""
+    code = record_hash(read_record(proofs[0].record)).hex()
+    for proof in proofs:
+        yield proof_bytes(proof), code, ""
+    claim, link = proof.state, proof.state.archive
+    for forged in (
+        replace(claim, key="bill/m1/2026-10"),
+        replace(claim, value=None),
+        replace(claim, archive=replace(link, period="2026-10")),
+        replace(claim, archive=replace(link, index=link.index - 1)),
+        replace(claim, archive=replace(link, siblings=link.siblings[:-1])),
+    ):
+        yield proof_bytes(replace(proof, state=forged)), code, "forged"
+
+
+def test_archived_bills_are_proved_and_cannot_be_changed(
+    page: Page, archived: list[ProofFile]
+) -> None:
+    for data, code, reason in archived_cases(archived):
+        assert check_file(page, data, code)[0] == reason
 
 
 MUTATIONS = {

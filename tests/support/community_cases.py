@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import msgspec
@@ -78,11 +78,17 @@ def next_barrier(bench: Bench) -> Signed:
 class Community(Bench):
     """Ann and Ben take part with all they use, Sun with all it gives."""
 
-    def __init__(self, key: SharingKey = SharingKey.DYNAMIC, rules: int = RULES_VERSION) -> None:
+    def __init__(
+        self,
+        key: SharingKey = SharingKey.DYNAMIC,
+        rules: int = RULES_VERSION,
+        *,
+        alone: bool = False,
+    ) -> None:
         keys = SimulatedKeys(7)
         genesis = with_one_seat(genesis_with(keys))
         market = Market(MARKET, LENGTH_S, "sharing", SharingRules(key, MIDDLE, [], []))
-        markets = [market, *genesis.markets[1:]]
+        markets = [market] if alone else [market, *genesis.markets[1:]]
         super().__init__(msgspec.structs.replace(genesis, markets=markets, app_version=rules), keys)
         members = ("ann", "ben", "sun")
         self.accept(*(self.register(name, AccountMode.POSTPAID) for name in members))
@@ -255,12 +261,6 @@ ROWS: dict[Kind, Callable[[Make, Wire], list[Any]]] = {
         ("another number inside", IssueDocuments(MARKET, "ann", PERIOD, 2, 0), PAPERS),
     ),
     Kind.END_DAY: _rows(Kind.END_DAY),
-    Kind.ARCHIVE_PERIOD: _rows(
-        Kind.ARCHIVE_PERIOD, ("named like a day", ArchivePeriod(MARKET, DAY, 0), None)
-    ),
-    Kind.ARCHIVE_DAY: _rows(
-        Kind.ARCHIVE_DAY, ("no such day", ArchiveDay(MARKET, "2026-02-30", PERIOD, 0), None)
-    ),
     Kind.MEMBER_KEY: _rows(Kind.MEMBER_KEY),
     Kind.SETTLE_TIMED_DAY: _rows(
         Kind.SETTLE_TIMED_DAY,
@@ -287,6 +287,13 @@ def list_bill_day_rows(make: Make) -> list[Any]:
     return [make("no role, no terms", AUDITOR, body), make("no terms", OPERATOR, body)]
 
 
+def list_archive_rows(make: Callable[[Kind], Make]) -> Iterator[tuple[str, list[Any]]]:
+    """Yield the rows for a ledger with several markets; test_handlers.py covers one market."""
+    for kind in (Kind.ARCHIVE_PERIOD, Kind.ARCHIVE_DAY):
+        faults = ("no role, several markets", AUDITOR), ("several markets", OPERATOR)
+        yield kind.name.lower(), [make(kind)(*row, COMMUNITY_BODIES[kind][0]) for row in faults]
+
+
 def barriers(make: Make) -> list[Any]:
     """Rows of a barrier without slots."""
     return [
@@ -308,7 +315,6 @@ def barrier_rows(make: Callable[[Kind], Make]) -> list[Any]:
         ),
         make(Kind.SETTLE_DAY)("documents are out", OPERATOR, settled),
         make(Kind.ISSUE_DOCUMENTS)("another amount", OPERATOR, documents, wrong),
-        make(Kind.ARCHIVE_PERIOD)("an open bill", OPERATOR, ArchivePeriod(MARKET, PERIOD, 0)),
         *(
             make(Kind.MEMBER_KEY)(fault, OPERATOR, SetMemberKey(MARKET, name, KEY, 1, 0))
             for fault, name in (("the key of no member", "prices"), ("has a meter", "sun"))

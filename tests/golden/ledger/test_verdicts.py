@@ -743,6 +743,8 @@ TABLE: list[tuple[str, list[Row]]] = [
         (kind.name.lower(), rows(row(kind), Odd(1)))
         for kind, rows in (lifecycle_cases.ROWS | governance_cases.ROWS).items()
     ),
+    *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in lifecycle_cases.ROWS.items()),
+    *community_cases.list_archive_rows(row),
 ]
 BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)
 BY_KIND += (governance_cases,)
@@ -796,6 +798,8 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     elsewhere |= {Verdict.REFERENCE_BOOKED, Verdict.ACCOUNT_MODE_WRONG}  # test_money, test_meters
     elsewhere |= {Verdict.SEATS_FIXED, Verdict.PROPOSAL_REQUIRED}  # tests/unit/ledger/governance
     elsewhere |= {Verdict.TOO_MANY_PROPOSALS, Verdict.NOT_CAUGHT_UP}
+    # archive/test_handlers.py
+    elsewhere |= {Verdict.PERIOD_NOT_INVOICED, Verdict.DAY_IN_USE, Verdict.ALREADY_ARCHIVED}
     unseen = set(Verdict) - shown - set(verdicts) - set(told_later) - set(told_of_days) - elsewhere
     assert not unseen, f"no row of TABLE shows {', '.join(verdict.name for verdict in unseen)}"
 

@@ -257,7 +257,7 @@ def test_a_proof_that_is_too_new_says_so(ledger: Path) -> None:
     store = LedgerStore.open(ledger, writable=False)
     proof = prove_bill(store, "ann", DAY)
     store.close()
-    named = msgspec.json.decode(proof_bytes(proof)) | {"version": 3, "more": []}
+    named = msgspec.json.decode(proof_bytes(proof)) | {"version": 4, "more": []}
     with pytest.raises(
         ProofError, match=r"proof version 4 .* reads 1 to 3; install a newer gridpact"
     ):
