@@ -229,11 +229,14 @@ def without_a_check(script: str) -> Iterator[tuple[str, str]]:
 
 
 def test_removing_any_check_changes_the_result_for_a_forgery(
-    issued: Invoices, browser: Browser
+    issued: Invoices, archived: list[ProofFile], browser: Browser
 ) -> None:
     """Each mutant accepts a forgery, or rejects it for a different reason."""
     page = browser.new_page()
     cases = [[b64encode(data).decode(), code] for _, data, code in forgeries(issued)]
+    cases += [
+        [b64encode(data).decode(), code] for data, code, why in archived_cases(archived) if why
+    ]
     page.evaluate(KEEP, cases)
     script = _script("check.js")
     expected = page.evaluate(RUN, [script, None])

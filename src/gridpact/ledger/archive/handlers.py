@@ -6,7 +6,7 @@ deferred and rank late, so other deferred transactions still find what they were
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from datetime import date
 
 from gridpact.core.model import Role, SlotCarbon, SlotState, Verdict
@@ -29,7 +29,8 @@ from gridpact.ledger.certificates.order_book import CERTIFICATE_GOODS, list_good
 from gridpact.ledger.days.types import issued_key, midnight_s
 from gridpact.ledger.goods.trading import trades_key
 from gridpact.ledger.kernel import Draft, Privacy, owner_of
-from gridpact.ledger.kernel.archive import ARCHIVE, Archive, archive_key, move_to_archive
+from gridpact.ledger.kernel.archive import ARCHIVE, Archive, ArchivedEntry, archive_key
+from gridpact.ledger.kernel.trees import Frontier
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, KindRule, Rules
 from gridpact.ledger.rules.keys import Leaf, of_kind, slot_carbon_key, slot_key
@@ -72,8 +73,21 @@ def apply_archive_period(claimed: Claimed, body: ArchivePeriod, _: None) -> Verd
     verdict = check_period(draft, body.period)
     if verdict == Verdict.ACCEPTED:
         keys = [*draft.group(f"bill/{body.period}"), *_list_issued(draft, body.period)]
-        move_to_archive(draft, body.period, keys)
+        _move_to_archive(draft, body.period, keys)
     return verdict
+
+
+def _move_to_archive(draft: Draft, period: str, keys: Iterable[str]) -> None:
+    """Move those of the keys that exist from the live state to the end of a period's archive."""
+    archive = draft.get(archive_key(period), Archive) or Archive(0, [])
+    tree = Frontier(archive.entries, tuple(archive.frontier))
+    for key in keys:
+        if (entry := draft.entry(key)) is not None:
+            row = ArchivedEntry(key, period, tree.count, entry.salt, entry.encoded, b"")
+            tree = tree.append(row.compute_leaf())
+            draft.archived.append(row)
+            draft.delete(key)
+    draft.put(archive_key(period), Archive(tree.count, list(tree.hashes)))
 
 
 def _list_issued(draft: Draft, period: str) -> list[str]:
@@ -113,7 +127,7 @@ def apply_archive_day(claimed: Claimed, body: ArchiveDay, _: None) -> Verdict:
     # This is written first, because it alone could overflow and a rejection must change nothing.
     after = ArchivedDays(_add_day(before.spans, day), before.stored_ug + stored_ug)
     draft.put(archived_days_key(market), after)
-    move_to_archive(draft, body.period, keys)
+    _move_to_archive(draft, body.period, keys)
     return Verdict.ACCEPTED
 
 

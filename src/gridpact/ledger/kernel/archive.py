@@ -7,12 +7,9 @@ one member's values leaves the proofs of all others intact.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 import msgspec
 
 from gridpact.core.codec import Hash, Natural, Wire, sha256
-from gridpact.ledger.kernel.state import Draft
 from gridpact.ledger.kernel.trees import Frontier, leaf_hash
 
 ARCHIVE = "archive"
@@ -74,16 +71,3 @@ def archive_key(period: str) -> str:
 def archive_leaf(key: str, commitment: bytes) -> bytes:
     """Return the leaf hash of an entry."""
     return leaf_hash(key.encode() + b"\x00" + commitment)
-
-
-def move_to_archive(draft: Draft, period: str, keys: Iterable[str]) -> None:
-    """Move those of the keys that exist from the live state to the end of a period's archive."""
-    archive = draft.get(archive_key(period), Archive) or Archive(0, [])
-    tree = Frontier(archive.entries, tuple(archive.frontier))
-    for key in keys:
-        if (entry := draft.entry(key)) is not None:
-            row = ArchivedEntry(key, period, tree.count, entry.salt, entry.encoded, b"")
-            tree = tree.append(row.compute_leaf())
-            draft.archived.append(row)
-            draft.delete(key)
-    draft.put(archive_key(period), Archive(tree.count, list(tree.hashes)))

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from functools import lru_cache
-from typing import TYPE_CHECKING, ClassVar
+from typing import ClassVar
 
 import msgspec
 
@@ -29,10 +29,8 @@ from gridpact.core.codec import (
 )
 from gridpact.core.errors import InvariantError
 from gridpact.core.units import INT64_MAX, INT64_MIN
+from gridpact.ledger.kernel.archive import ArchivedEntry
 from gridpact.ledger.kernel.trees import Frontier, leaf_hash, merkle_root
-
-if TYPE_CHECKING:
-    from gridpact.ledger.kernel.archive import ArchivedEntry
 
 
 class Account(Wire, frozen=True):

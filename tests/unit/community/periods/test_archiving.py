@@ -4,6 +4,7 @@ import json
 import shutil
 import sqlite3
 from contextlib import closing
+from functools import partial
 
 import msgspec
 import pytest
@@ -105,7 +106,8 @@ def test_the_office_gives_the_same_answers(folders, command):
 
 def test_the_history_of_the_web_app_is_the_same(folders):
     def read(folder):
-        with closing(History(folder / LEDGER)) as history:
+        ledger = folder / LEDGER
+        with closing(History(ledger, partial(read_ledger, ledger), None, is_demo=False)) as history:
             totals = history.list_days("m1", day(29), day(30))
             return totals, history.read_slots("m2", day(30)), history.read_community_slots(day(29))
 
