@@ -743,7 +743,6 @@ TABLE: list[tuple[str, list[Row]]] = [
         (kind.name.lower(), rows(row(kind), Odd(1)))
         for kind, rows in (lifecycle_cases.ROWS | governance_cases.ROWS).items()
     ),
-    *((kind.name.lower(), rows(row(kind), Odd(1))) for kind, rows in lifecycle_cases.ROWS.items()),
     *community_cases.list_archive_rows(row),
 ]
 BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)

@@ -12,7 +12,7 @@ from pypdf import PdfReader
 from tests.support.archived_community import PERIOD, archive_november
 from tests.support.node_runs import at
 from tests.support.trading_community import day, day_file, run
-from tests.support.trading_invoices import trade
+from tests.support.trading_invoices import list_documents, trade
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.apps.web.data.history.service import History
@@ -129,7 +129,9 @@ def test_an_invoice_is_reprinted_and_verified_as_before(folders, folder):
     before, after = (PdfReader(each / name) for each in (folders[0], folder))
     assert before.pages[0].extract_text() == after.pages[0].extract_text()
     assert dict(before.attachments) == dict(after.attachments)
-    run("verify", folder / name, "--ledger", folder)
+    (invoice,) = list_documents(folder, "m1")
+    run("verify", folder / name, "--root", invoice.check_code)
+    run("audit", folder / LEDGER, "--root", invoice.check_code)
 
 
 def test_archived_entries_are_proved_with_their_lines(folders, tmp_path):
