@@ -44,6 +44,7 @@ PANELS = {
         "restore": "gridpact.apps.cli.proofs.personal_data:restore",
         "anchor": "gridpact.apps.cli.validators.anchor:anchor",
         "report-fork": "gridpact.apps.cli.validators.anchor:report_fork",
+        "doctor": "gridpact.apps.cli.validators.doctor:doctor",
         "alerts": "gridpact.apps.cli.validators.node:alerts",
         "join": "gridpact.apps.cli.validators.membership:join",
         "admit": "gridpact.apps.cli.validators.membership:admit",

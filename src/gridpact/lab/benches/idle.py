@@ -42,7 +42,7 @@ class _Usage(NamedTuple):
 
 
 def bench_idle(minutes: int = 1) -> dict[str, Figures]:
-    """Measure `gridpact node` on four validators whose members' orders wait for their gates.
+    """Measure `gridpact node` on the four validators of an auction with one open day.
 
     Returns:
         For each engine: the processor seconds of the busiest validator and the mean of all, scaled

@@ -1,0 +1,63 @@
+"""`doctor`: diagnose the folder of a community or a validator."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import textwrap
+from collections import Counter
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json
+
+WIDTH_MAX = 100
+_COLOURS = {"ok": "green", "warning": "yellow", "error": "red"}
+_INDENT = " " * len("  warning ")
+
+
+def doctor(
+    folder: Annotated[Path, typer.Argument(help="Folder of a community or a validator.")],
+    as_json: Json = False,
+) -> None:
+    """Diagnose clocks, ports, keys, disk and versions, whether or not the node runs.
+
+    It changes nothing, and contacts only the folder's peers. The exit code is 1 if it finds an
+    error; warnings leave it at 0.
+
+    Example: `gridpact doctor sonnfeld`
+    """
+    from gridpact.operations.doctor.diagnosis import diagnose
+
+    areas = diagnose(folder)
+    levels = Counter(finding.level for findings in areas.values() for finding in findings)
+    if as_json:
+        rows = [{"area": area, **item._asdict()} for area, items in areas.items() for item in items]
+        print_json({"ok": not levels["error"], "findings": rows})
+    else:
+        for area, findings in areas.items():
+            typer.secho(area.capitalize(), bold=True)
+            for finding in findings:
+                label = typer.style(f"  {finding.level:<8}", fg=_COLOURS[finding.level])
+                typer.echo(label + _wrap(finding.message).removeprefix(_INDENT))
+                if finding.remedy:
+                    typer.echo(_wrap(f"Fix: {finding.remedy}"))
+        typer.echo(f"\nErrors: {levels['error']}. Warnings: {levels['warning']}.")
+    if levels["error"]:
+        raise typer.Exit(EXIT_FAILED_CHECK)
+
+
+def _wrap(text: str) -> str:
+    """Wrap and indent a text. Commands and paths stay on one line, so that they can be copied."""
+    lines = textwrap.fill(
+        re.sub("`[^`]*`", lambda command: command[0].replace(" ", "\0"), text),
+        min(shutil.get_terminal_size().columns, WIDTH_MAX),
+        initial_indent=_INDENT,
+        subsequent_indent=_INDENT,
+        break_long_words=False,
+        break_on_hyphens=False,
+    )
+    return lines.replace("\0", " ")

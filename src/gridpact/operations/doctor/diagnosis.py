@@ -1,0 +1,75 @@
+"""Runs all checks on a folder. A part that cannot be read is a finding, and stops no other."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+from gridpact.core.errors import GridpactError, InputError, Problem
+from gridpact.node.duty_key import has_duties
+from gridpact.node.engine.clock import is_stepped
+from gridpact.node.p2p.probe import Probe
+from gridpact.node.replica.folders import LEDGER
+from gridpact.node.replica.settings import NODE
+from gridpact.node.rpc.server import door_path, is_listening
+from gridpact.operations.doctor import ports
+from gridpact.operations.doctor.clocks import check_clocks
+from gridpact.operations.doctor.disk import check_disk
+from gridpact.operations.doctor.facts import read_ledger_facts, read_validator_facts
+from gridpact.operations.doctor.findings import Finding
+from gridpact.operations.doctor.keys import check_keys
+from gridpact.operations.doctor.versions import check_versions
+
+
+def diagnose(folder: Path) -> dict[str, list[Finding]]:
+    """Return the findings by area.
+
+    Raises:
+        InputError: the folder holds neither a ledger nor a validator.
+    """
+    is_validator = (folder / NODE).is_file()
+    if not is_validator and not (folder / LEDGER).is_dir():
+        text = f"has neither {NODE} nor {LEDGER}/; give the folder of a community or a validator"
+        raise InputError([Problem(str(folder), text)])
+    is_running = is_listening(door_path(folder))
+    node: list[Finding] = []
+    network: list[Finding] = []
+    validator = ledger = probes = None
+    try:
+        validator = read_validator_facts(folder) if is_validator else None
+    except GridpactError as error:
+        node.append(Finding("settings", "error", str(error), "Correct the file, and check again."))
+    if validator is not None:
+        network += ports.check_listeners(validator, is_running=is_running)
+        try:
+            probes = ports.probe_peers(validator)
+        except InputError as error:
+            remedy = "Repair the keys, and check again."
+            network.append(Finding("peer", "error", f"No peer was asked: {error}", remedy))
+    try:
+        # This follows the probes, so that a validator that keeps up does not seem to be behind.
+        ledger = read_ledger_facts(folder) if (folder / LEDGER).exists() else None
+    except GridpactError as error:
+        source = "Move it away; the peers have a copy" if is_validator else "Restore a backup"
+        remedy = f"Upgrade gridpact if the ledger is too new. Otherwise it is damaged. {source}."
+        node.append(Finding("ledger", "error", str(error), remedy))
+    if is_running:
+        node.append(Finding("process", "ok", "The node is running."))
+    elif is_validator or (has_duties(folder) and not (ledger and is_stepped(ledger.genesis))):
+        remedy = f"Start it with `gridpact node {shlex.quote(str(folder))}`."
+        node.append(Finding("process", "warning", "The node is stopped.", remedy))
+    if validator is not None and probes is not None:
+        network += ports.check_peers(validator, ledger, probes, is_running=is_running)
+        if is_running and ledger is not None:
+            node += ports.check_height(ledger.height, probes)
+    asked: dict[str, Probe] = probes or {}
+    statuses = {name: probe.received for name, probe in asked.items() if probe.received}
+    areas = {
+        "node": node,
+        "clocks": list(check_clocks(ledger, statuses)),
+        "ports": network,
+        "keys": list(check_keys(folder, validator, ledger)),
+        "disk": list(check_disk(folder, ledger)),
+        "versions": list(check_versions(ledger, asked)),
+    }
+    return {area: findings for area, findings in areas.items() if findings}

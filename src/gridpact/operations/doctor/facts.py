@@ -1,0 +1,147 @@
+"""What a folder says about its ledger and its validator, in one form for all engines."""
+
+from __future__ import annotations
+
+import tomllib
+from bisect import bisect_left
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
+
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Party
+from gridpact.ledger.governance.types import ChangeProposal, list_proposals
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.keys import RULES, VOTING, RulesInForce, VotingWeights
+from gridpact.ledger.rules.seats import Seats, get_seats
+from gridpact.node import replica
+from gridpact.node.cometbft import folders as cometbft
+from gridpact.node.cometbft import payload_exchange
+from gridpact.node.p2p import Member
+from gridpact.node.replica.folders import GENESIS, LEDGER, LINK_KEY, read_genesis
+from gridpact.node.replica.network import LINK_VERSION
+from gridpact.operations.overdue import read_market_time_s
+from gridpact.operations.view import read_ledger
+
+
+@dataclass(frozen=True, slots=True)
+class LedgerFacts:
+    """The state of a folder's ledger at one moment."""
+
+    genesis: Genesis
+    height: int
+    first_block_s: int | None
+    last_block_s: int | None
+    """Header times of the oldest stored block and of the newest one."""
+    rules: int
+    writer: str
+    """The version of gridpact that wrote last; empty if it is unknown."""
+    proposals: list[ChangeProposal]
+    """The open proposals."""
+    seats: Seats
+    weights: dict[str, int]
+    party_keys: dict[str, bytes]
+
+
+class Endpoint(NamedTuple):
+    """A TCP address with its purpose, or with the name of its validator."""
+
+    name: str
+    host: str
+    port: int
+
+
+@dataclass(frozen=True, slots=True)
+class ValidatorFacts:
+    """A validator's identity, and the addresses that its folder names."""
+
+    engine: str
+    genesis: Genesis
+    own: Member
+    consensus_key: bytes
+    """The key that the folder's settings expect of the signer."""
+    link_key: Path
+    link_version: int
+    listeners: list[Endpoint]
+    peers: list[Member]
+    cometbft_peers: list[Endpoint]
+
+
+def read_ledger_facts(folder: Path) -> LedgerFacts:
+    """Read a folder's ledger; raise GridpactError if it is damaged or too new."""
+    with read_ledger(folder / LEDGER) as view:
+        genesis, store, now_s = view.genesis, view.store, read_market_time_s(view)
+        height, rules = store.height(), view.get(RULES, RulesInForce)
+        # A ledger that was restored from a snapshot lacks its first blocks.
+        first = bisect_left(range(height), True, lo=1, key=lambda h: bool(store.record_bytes(h)))
+        voting = view.get(VOTING, VotingWeights)
+        parties = view.scan("party/", Party)
+        return LedgerFacts(
+            genesis,
+            height,
+            store.record(first).time_s if height else None,
+            store.record(height).time_s if height else None,
+            genesis.app_version if rules is None else rules.version,
+            store.last_writer,
+            [proposal for proposal in list_proposals(view) if proposal.is_open(now_s)],
+            get_seats(genesis, view),
+            dict(voting.weights) if voting else {v.party: v.weight for v in genesis.validators},
+            {key.partition("/")[2]: party.public_key for key, party in parties.items()},
+        )
+
+
+def read_validator_facts(folder: Path) -> ValidatorFacts:
+    """Read a validator's settings; raise InputError if they are invalid."""
+    genesis = read_genesis(folder / GENESIS)
+    if (folder / cometbft.COMETBFT).is_dir():
+        return _read_cometbft(folder, genesis)
+    settings = replica.read_settings(folder)
+    listeners = [
+        Endpoint("peers", settings.listening.host, settings.listening.port),
+        Endpoint("metrics", settings.metrics_host, settings.metrics_port),
+    ]
+    return ValidatorFacts(
+        settings.engine,
+        genesis,
+        settings.own,
+        bytes.fromhex(settings.own.public_key),
+        folder / LINK_KEY,
+        LINK_VERSION,
+        [listener for listener in listeners if listener.port],
+        list(replica.read_peers(folder)),
+        [],
+    )
+
+
+def _read_cometbft(folder: Path, genesis: Genesis) -> ValidatorFacts:
+    settings = cometbft.read_settings(folder)
+    path = folder / cometbft.COMETBFT / "config" / "config.toml"
+    try:
+        p2p = tomllib.loads(path.read_text("utf-8"))["p2p"]
+        own = _parse_endpoint("CometBFT's peers", p2p["laddr"].removeprefix("tcp://"))
+        addresses = [peer.partition("@")[2] for peer in p2p["persistent_peers"].split(",") if peer]
+        peers = [_parse_endpoint("a CometBFT peer", address) for address in addresses]
+    except (OSError, ValueError, KeyError) as error:
+        raise InputError([Problem(str(path), f"has no usable p2p addresses: {error}")]) from error
+    listeners = [
+        Endpoint("payloads", settings.host, settings.link_port),
+        own,
+        Endpoint("CometBFT's RPC", settings.host, settings.rpc_port),
+        Endpoint("metrics", settings.metrics_host, settings.metrics_port),
+    ]
+    return ValidatorFacts(
+        cometbft.COMETBFT,
+        genesis,
+        settings.member(),
+        cometbft.validator_keys(folder).get(settings.name, b""),
+        folder / cometbft.LINK_KEY,
+        payload_exchange.LINK_VERSION,
+        [listener for listener in listeners if listener.port],
+        settings.peers,
+        peers,
+    )
+
+
+def _parse_endpoint(name: str, address: str) -> Endpoint:
+    host, _, port = address.rpartition(":")
+    return Endpoint(name, host.strip("[]"), int(port))

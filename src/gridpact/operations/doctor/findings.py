@@ -1,0 +1,16 @@
+"""The result of one check of `gridpact doctor`."""
+
+from __future__ import annotations
+
+from typing import Literal, NamedTuple
+
+
+class Finding(NamedTuple):
+    """A measured value, with the remedy if it is a problem."""
+
+    check: str
+    """A stable name for scripts."""
+    level: Literal["ok", "warning", "error"]
+    """An error impairs the node or its network now or within days."""
+    message: str
+    remedy: str = ""
