@@ -197,6 +197,8 @@ class PbftReplica:
             self._state_transfer.request_from(peer)
         elif isinstance(message, ViewChange):
             self._state_transfer.send_committed(peer, message.height + 1)
+        elif message.height > self.state.height:
+            return  # only a Byzantine replica votes for a new height in an earlier membership
         elif message.view > self.state.view_of(message.height):
             self._state_transfer.send_committed(peer, message.height)
 
