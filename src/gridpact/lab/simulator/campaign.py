@@ -10,7 +10,8 @@ from time import perf_counter
 from gridpact.consensus.raft import Profile
 from gridpact.lab.simulator.byzantine import with_twins
 from gridpact.lab.simulator.levels import LevelsTrial
-from gridpact.lab.simulator.schedule import CHAINS_NAME, Plan, plan_of, traits_of
+from gridpact.lab.simulator.schedule import CHAINS_NAME, SEATS_NAME, Plan, plan_of, traits_of
+from gridpact.lab.simulator.seats import SeatsTrial
 from gridpact.lab.simulator.subjects import MakeReplica
 from gridpact.lab.simulator.trial import LIVENESS, Outcome, Trial, run_plan
 from gridpact.node.runtime.workers import worker_pool
@@ -45,7 +46,7 @@ class Request:
     def run(self, seed: int, replica: MakeReplica | None = None) -> Outcome:
         """Run a seed."""
         plan = with_twins(self.plan(seed)) if self.twins else self.plan(seed)
-        kind = LevelsTrial if self.protocol == CHAINS_NAME else Trial
+        kind = {CHAINS_NAME: LevelsTrial, SEATS_NAME: SeatsTrial}.get(self.protocol, Trial)
         return run_plan(plan, self.keep, self.stop_ms, replica, kind)
 
     def replay(
@@ -100,6 +101,10 @@ class Report:
     """Violations outside the protocol's fault model, due to Byzantine replicas or late messages."""
     healed_units_max: float = 0.0
     """Longest recovery time after healing, in minimum election timeouts."""
+    joins: int = 0
+    removals: int = 0
+    seeds_with_both: int = 0
+    """Number of seeds in which a validator joined and one was removed."""
 
 
 def shrink(request: Request, seed: int, rule: str, replica: MakeReplica | None = None) -> Request:
@@ -167,6 +172,9 @@ def simulate(
         report.decided += outcome.decided
         report.acknowledged += outcome.acknowledged
         report.healed_units_max = max(report.healed_units_max, outcome.healed_units)
+        report.joins += outcome.joins
+        report.removals += outcome.removals
+        report.seeds_with_both += bool(outcome.joins and outcome.removals)
         if outcome.rule:
             _record_finding(report, outcome)
     report.seconds = perf_counter() - started

@@ -24,11 +24,13 @@ from gridpact.lab.simulator.network import LATENCIES, NetworkPlan, delays, slowe
 PBFT_NAME, IMPROVED_NAME, SDBFT_NAME = "pbft", "improved-pbft", "sdbft"
 SCORE_NAME, AGENTS_NAME, DPOS_NAME = "score-dpos", "ea-dpos", "dpos"
 BEARS_LIARS = (PBFT_NAME, IMPROVED_NAME, SDBFT_NAME, SCORE_NAME, AGENTS_NAME)
-ONE_PROFILE = (PBFT_NAME, IMPROVED_NAME, AGENTS_NAME, DPOS_NAME, "chains")
+ONE_PROFILE = (PBFT_NAME, IMPROVED_NAME, AGENTS_NAME, DPOS_NAME, "chains", "seats")
 """Protocols without a `paper` profile, because no paper specifies them in detail."""
 PROTOCOLS = ("raft", "weighted-raft", "flexible-raft", *BEARS_LIARS, DPOS_NAME)
 CHAINS_NAME = "chains"
 """Name of the two-level simulation, a PBFT master chain with child chains; see `levels`."""
+SEATS_NAME = "seats"
+"""Name of the simulation of PBFT with validators that join and leave; see `seats`."""
 CHAIN = b"gridpact simulator".ljust(32, b"\x00")
 GROUPS = (1, 2, 3, 3, 3, 4, 5, 5, 5, 6, 7)
 BYZANTINE_GROUPS = (4, 4, 4, 5, 6, 7)
@@ -64,6 +66,8 @@ class Traits:
     """
     compact_every: tuple[int, ...] = (0, 0, 3, 10, 40)
     """Possible values of `Plan.compact_every`."""
+    newcomers: tuple[int, ...] = ()
+    """Possible numbers of spare hosts, if they do not depend on the faults."""
 
 
 TRAITS = {
@@ -83,6 +87,14 @@ TRAITS = {
     ),
 }
 TRAITS[SCORE_NAME] = TRAITS[CHAINS_NAME] = TRAITS[PBFT_NAME]
+TRAITS[SEATS_NAME] = Traits(
+    ("weights", "members", "transfer"),
+    (4, 4, 4, 5),
+    liar_needs=4,
+    live_units=80,
+    compact_every=(0, 3, 3, 10),
+    newcomers=(1, 2, 3, 4, 4),
+)
 TRAITS[AGENTS_NAME] = replace(TRAITS[IMPROVED_NAME], compact_every=Traits().compact_every)
 TRAITS[DPOS_NAME] = Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS, forks_late=True)
 PAPER_SDBFT = Traits(("weights", "members", "transfer"), BYZANTINE_GROUPS)
@@ -191,6 +203,8 @@ def plan_of(protocol: str, profile: Profile, seed: int, kinds: Sequence[str] | N
     enabled = _draw_fault_kinds(random, traits.meaningless)
     voters = random.choice(traits.groups)
     spare = random.randint(0, 2) if "members" in enabled and random.random() < 0.6 else 0
+    if traits.newcomers:
+        spare = random.choice(traits.newcomers)
     weights = {f"n{index}": random.randint(1, traits.weight_max) for index in range(voters)}
     model = random.choice(LATENCIES)
     middle_us = int(300 * 100 ** random.random())

@@ -20,7 +20,7 @@ from gridpact.consensus.pbft.messages import Answer, Proof
 from gridpact.consensus.pbft.protocol import PBFT
 from gridpact.consensus.raft import Profile, RaftMessage, RaftReplica, Rules, recover
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
-from gridpact.consensus.state_machine import Replica
+from gridpact.consensus.state_machine import Replica, Verifier
 from gridpact.lab.simulator.commit_invariants import DecisionWatch, ProofWatch
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.keys import Keyring
@@ -119,6 +119,7 @@ class PbftSubject(Subject):
     ) -> None:
         self._protocol = self.protocols.get(plan.protocol, PBFT)
         super().__init__(plan, keys, by_name, make or self._protocol.replica_kind)
+        self._verifier: Verifier = keys
         self._changes: dict[int, Answer] = {}
         """Membership changes by height; a proof omits those that earlier proofs contained."""
 
@@ -132,8 +133,7 @@ class PbftSubject(Subject):
         changes = [self._changes[at] for at in sorted(self._changes) if at < height]
         complete = proof_bytes(Proof(decoded.certificate, changes))
         chain, subject = self._plan.chain, self.named(payload)
-        is_valid: bool = self._protocol.proves(complete, subject, chain, self._first, self._keys)
-        return is_valid
+        return bool(self._protocol.proves(complete, subject, chain, self._first, self._verifier))
 
     def replica(self, host: Host, random: Random) -> Replica:
         """Recover a PBFT replica from the host's disk."""

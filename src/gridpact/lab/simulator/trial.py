@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
 from random import Random
 
@@ -12,7 +12,7 @@ from gridpact.lab.simulator.faults import CHANGE_TOKENS, Action, arrange, heal
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.schedule import Plan, traits_of
-from gridpact.lab.simulator.subjects import MakeReplica, subject_of
+from gridpact.lab.simulator.subjects import MakeReplica, Subject, subject_of
 from gridpact.lab.simulator.world import World
 
 PROBE_TOKENS = 1 << 60
@@ -41,6 +41,9 @@ class Outcome:
     """Time from healing to recovery, in minimum election timeouts."""
     state_hash: str
     """Hash of all committed payloads."""
+    joins: int = 0
+    """Number of validators that became voters; counted only by `SeatsTrial`, like `removals`."""
+    removals: int = 0
 
 
 class Trial:
@@ -50,6 +53,8 @@ class Trial:
         actions: replaces the plan's actions, to try a subset of them.
         replica: replica factory, which can supply mutants or Byzantine replicas.
     """
+
+    make_subject: Callable[..., Subject] = staticmethod(subject_of)
 
     def __init__(
         self,
@@ -65,7 +70,7 @@ class Trial:
         self.world = World(
             plan.names, self._make, plan.network, random, disk_us=plan.disk_us, ppm=plan.ppm
         )
-        self.subject = subject_of(plan, self.keys, self.world.by_name, replica)
+        self.subject = self.make_subject(plan, self.keys, self.world.by_name, replica)
         self.watch = self.subject.watch
         self.world.watch = self.watch
         self.world.compact_every = plan.compact_every

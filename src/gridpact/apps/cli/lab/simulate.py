@@ -28,8 +28,8 @@ def simulate(
         str,
         typer.Argument(
             help="Protocol to test: raft, weighted-raft, flexible-raft, pbft, improved-pbft, "
-            "sdbft, score-dpos, ea-dpos, dpos, or chains (a master chain with 8 child "
-            "chains)."
+            "sdbft, score-dpos, ea-dpos, dpos, chains (a master chain with 8 child chains), "
+            "or seats (pbft with validators that join and leave)."
         ),
     ],
     profile: Annotated[
@@ -151,9 +151,9 @@ def _parse_request(
     """
     from gridpact.consensus.raft import Profile
     from gridpact.lab.simulator import KINDS, ONE_PROFILE, PROTOCOLS, Request
-    from gridpact.lab.simulator.schedule import CHAINS_NAME
+    from gridpact.lab.simulator.schedule import CHAINS_NAME, SEATS_NAME
 
-    problems = _check_names(protocol, (*PROTOCOLS, CHAINS_NAME), profile)
+    problems = _check_names(protocol, (*PROTOCOLS, CHAINS_NAME, SEATS_NAME), profile)
     if protocol in ONE_PROFILE and profile != Profile.HARDENED.value:
         text = f"{protocol} has one profile, {Profile.HARDENED.value}; leave --profile out"
         problems.append(Problem("--profile", text))
@@ -208,6 +208,9 @@ def _encode_report(report: Report) -> dict[str, object]:
         "violations": list(map(asdict, report.violations)),
         "liveness_failures": list(map(asdict, report.liveness_failures)),
         "outside_model": list(map(asdict, report.outside_model)),
+        "joins": report.joins,
+        "removals": report.removals,
+        "seeds_with_join_and_removal": report.seeds_with_both,
     }
 
 
@@ -219,6 +222,11 @@ def _print_report(report: Report) -> None:
         f"{report.elections:,} elections, {report.decided:,} decided, "
         f"{report.acknowledged:,} acknowledged"
     )
+    if report.joins or report.removals:
+        typer.echo(
+            f"{report.joins:,} validators joined and {report.removals:,} were removed; "
+            f"both happened in {report.seeds_with_both:,} seeds"
+        )
     for heading, findings in (
         ("violations", report.violations),
         ("not live after healing", report.liveness_failures),

@@ -1,0 +1,63 @@
+"""The admissions and removals of one run, which take effect as their commands are committed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from random import Random
+
+from gridpact.lab.simulator.schedule import Plan
+
+SEATS_MIN = 4
+"""Every membership tolerates at least one Byzantine replica."""
+
+
+@dataclass(frozen=True, slots=True)
+class Seats:
+    """The ledger's validators after a number of commands."""
+
+    active: tuple[str, ...]
+    """The voters, sorted."""
+    joining: tuple[str, ...] = ()
+    former: tuple[str, ...] = ()
+
+    @property
+    def live(self) -> set[str]:
+        """The validators that the others connect to."""
+        return {*self.active, *self.joining}
+
+    @property
+    def weights(self) -> tuple[tuple[str, int], ...]:
+        """The voting weights, which are all 1."""
+        return tuple((name, 1) for name in self.active)
+
+
+def draw_script(plan: Plan, random: Random) -> list[Seats]:
+    """Return the seats at the genesis and after each command. Every spare host joins in turn."""
+    waiting = list(dict.fromkeys(plan.names))
+    random.shuffle(waiting)  # the twin may be a founder or a newcomer
+    active = [waiting.pop() for _ in plan.weights]
+    former: list[str] = []
+    script = [Seats(tuple(sorted(active)))]
+    while waiting or len(active) > SEATS_MIN:
+        if waiting and (len(active) == SEATS_MIN or random.random() < 0.3):
+            newcomer = waiting.pop()
+            script.append(Seats(script[-1].active, (newcomer,), tuple(former)))
+            active.append(newcomer)
+        else:
+            # The longest-serving validator mostly goes first, so that the founders disappear.
+            former.append(active.pop(0 if random.random() < 0.7 else random.randrange(len(active))))
+        script.append(Seats(tuple(sorted(active)), (), tuple(former)))
+    return script
+
+
+def command(position: int, attempt: int) -> bytes:
+    """Return the payload that leads from a position in the script to the next one."""
+    return b"seats %d %d" % (position, attempt)
+
+
+def advance(position: int, payloads: Iterable[bytes]) -> int:
+    """Return the position after these committed payloads. A repeated command has no effect."""
+    for payload in payloads:
+        position += payload.startswith(b"seats %d " % position)
+    return position

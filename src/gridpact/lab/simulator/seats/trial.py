@@ -1,0 +1,161 @@
+"""A run in which validators join and leave under faults, with the invariants of the membership."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from itertools import pairwise
+from random import Random
+from typing import Any, cast
+
+from gridpact.consensus.frames import Framing
+from gridpact.consensus.pbft import PbftMessage, recover
+from gridpact.consensus.pbft.members import Members
+from gridpact.consensus.pbft.views import epoch_of
+from gridpact.consensus.state_machine import Decide, Keys, Propose, Received, Replica
+from gridpact.lab.simulator.faults import CHANGE_TOKENS, Action
+from gridpact.lab.simulator.host import Host, Violation
+from gridpact.lab.simulator.keys import Keyring
+from gridpact.lab.simulator.schedule import Plan
+from gridpact.lab.simulator.seats.forgery import FORGED, forge, tolerated
+from gridpact.lab.simulator.seats.script import Seats, advance, command, draw_script
+from gridpact.lab.simulator.seats.validator import KnownKeys, Validator
+from gridpact.lab.simulator.subjects import MakeReplica, PbftSubject
+from gridpact.lab.simulator.trial import Outcome, Trial
+
+MEMBERSHIP = "members are the ledger's"
+
+
+class SeatsSubject(PbftSubject):
+    """PBFT replicas inside validators. Proofs are verified with the founders' keys alone."""
+
+    def __init__(
+        self,
+        plan: Plan,
+        keys: Keyring,
+        by_name: Mapping[str, Sequence[Host]],
+        make: MakeReplica | None,
+    ) -> None:
+        random = Random(f"script/{plan.seed}")
+        self.script = draw_script(plan, random)
+        founders = self.script[0]
+        super().__init__(replace(plan, weights=dict(founders.weights)), keys, by_name, make)
+        self._verifier = KnownKeys(keys, founders.active)
+        # Without disconnection, only the protocol protects against removed validators.
+        self._disconnects = random.random() < 0.5
+        self.twins = {name for name, hosts in by_name.items() if len(hosts) > 1}
+        self._liars = [hosts[1] for hosts in by_name.values() if len(hosts) > 1]
+
+    @property
+    def position(self) -> int:
+        """Number of commands that are committed."""
+        return advance(0, self.watch.payloads)
+
+    def certified(self, seats: Seats) -> Keys:
+        """Return the keys of the voters that are not founders."""
+        founders = self.script[0].active
+        return tuple((n, self._keys.public_key(n)) for n in seats.active if n not in founders)
+
+    def replica(self, host: Host, random: Random) -> Replica:
+        """Recover a validator, which is told the addresses of the current seats only."""
+        known = KnownKeys(self._keys, self.script[0].active)
+        signer = self._keys.signer(host.name)
+        framing: Framing[Any] = Framing(self._plan.chain, host.name, PbftMessage, signer, known)
+        stored = recover(self._first, host.disk.records)
+
+        def own_key(seats: Seats) -> Keys:
+            """Return a Byzantine twin's claim that the newcomers have its key."""
+            return tuple((n, self._keys.public_key(host.name)) for n, _ in self.certified(seats))
+
+        validator = Validator(
+            self._make(host.name, stored, (), self._plan.unit_ms, framing),
+            self.script,
+            known,
+            self.watch.payloads,
+            own_key if host in self._liars else self.certified,
+            disconnects=self._disconnects,
+        )
+        validator.connect(self.script[self.position].live)
+        return cast(Replica, validator)
+
+    def members(self, leader: Any) -> Iterable[str]:
+        """Return the voters and the validators that are joining."""
+        return sorted(cast(Validator, leader).seats.live)
+
+
+class SeatsTrial(Trial):
+    """Submits the script's commands as soon as possible, while removed validators forge commits."""
+
+    subject: SeatsSubject
+    make_subject = SeatsSubject
+
+    def __init__(
+        self,
+        plan: Plan,
+        actions: Collection[Action] | None = None,
+        replica: MakeReplica | None = None,
+    ) -> None:
+        super().__init__(plan, actions, replica)
+        voters = dict.fromkeys(seats.active for seats in self.subject.script)
+        self._memberships = [Members(dict.fromkeys(names, 1)) for names in voters]
+        """The voters of each epoch."""
+        self._epoch = 0
+        """The latest epoch in which a block has been committed."""
+        self._attempts = 0
+        self.world.executed = self._check_membership
+        self.world.at(0, self._submit_command)
+        self.world.at(0, self._forge)
+        self.world.at(plan.active_us, self._tell_addresses)
+
+    def run(self) -> Outcome:
+        """Run to the end, and count the changes after which a block was committed."""
+        outcome = super().run()
+        sizes = [len(members.names) for members in self._memberships[: self._epoch + 1]]
+        joins = sum(after > before for before, after in pairwise(sizes))
+        return replace(outcome, joins=joins, removals=self._epoch - joins)
+
+    def _running(self) -> list[Host]:
+        return [host for host in self.world.up() if host.paused_until_us <= self.world.now_us]
+
+    def _submit_command(self, _: object) -> None:
+        world, position = self.world, self.subject.position
+        if self.clients.stopped or position + 1 == len(self.subject.script):
+            return
+        leader = world.leader()
+        if leader in self._running() and leader is not None:
+            self._attempts += 1
+            world.step(leader, Propose(CHANGE_TOKENS, command(position, self._attempts)))
+        world.at(world.now_us + world.random.randrange(self.plan.unit_us), self._submit_command)
+
+    def _forge(self, _: object) -> None:
+        world = self.world
+        world.at(world.now_us + world.random.randrange(4 * self.plan.unit_us), self._forge)
+        running = self._running()
+        if self.clients.stopped or not running:
+            return
+        target = world.random.choice(running)
+        state = target.replica.state
+        memberships = self._memberships[epoch_of(state.view) :]
+        removed = self.subject.script[self.subject.position].former
+        traitors = tolerated(removed, self.subject.twins, memberships)
+        for sender, frame in list(forge(state, traitors, self.keys, self.plan.chain)):
+            if target.alive:
+                world.step(target, Received(sender, frame))
+
+    def _tell_addresses(self, _: object) -> None:
+        """Tell every validator the current seats, as its operator must if its peers are gone."""
+        for host in self.world.up():
+            host.replica.connect(self.subject.script[self.subject.position].live)
+
+    def _check_membership(self, host: Host, effect: Decide) -> None:
+        """Check that the ledger's voters committed a block, with their true keys."""
+        if effect.payload == FORGED:
+            raise Violation(MEMBERSHIP, f"{host.name} accepts a block of removed validators")
+        history = host.replica.state.history
+        period = history.after(effect.height - 1)
+        seats = self.subject.script[advance(0, self.watch.payloads[: host.count - 1])]
+        keys = tuple((name, history.keys[name]) for name in seats.active if name in history.keys)
+        if (period.members.voters, keys) != (seats.weights, self.subject.certified(seats)):
+            words = f"{period.members.names} with the keys {keys} commit {effect.height}"
+            raise Violation(MEMBERSHIP, f"{words}, but the seats are {seats.active}")
+        self._epoch = max(self._epoch, epoch_of(period.first_view))

@@ -1,0 +1,135 @@
+"""A simulated validator: the application and the connections around a PBFT replica."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from typing import Any
+
+from gridpact.consensus.pbft import PbftReplica
+from gridpact.consensus.state_machine import (
+    Decide,
+    Effect,
+    Event,
+    Judge,
+    Judged,
+    Keys,
+    Met,
+    Overdue,
+    Parted,
+    Propose,
+    Received,
+    Reconfigure,
+    Refused,
+    Restore,
+    Send,
+)
+from gridpact.lab.simulator.faults import CHANGE_TOKENS
+from gridpact.lab.simulator.keys import Keyring
+from gridpact.lab.simulator.seats.script import Seats, advance
+
+
+class KnownKeys:
+    """A `Verifier` that knows only some names. Other keys must come from a membership change."""
+
+    def __init__(self, keys: Keyring, names: Collection[str]) -> None:
+        self._keys, self.names = keys, set(names)
+
+    def verify(self, sender: str, data: bytes, signature: bytes) -> bool:
+        """Return whether `sender` is known and signed the data."""
+        return sender in self.names and self._keys.verify(sender, data, signature)
+
+    def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
+        """Return whether the holder of a public key signed the data."""
+        return self._keys.verify_key(key, data, signature)
+
+
+class Validator:
+    """Does for a replica what a node does. Other attributes are delegated to the replica.
+
+    It requests and validates membership changes according to its own ledger, connects to the seats
+    in that ledger, and disconnects a removed validator once that has lost its vote.
+
+    Args:
+        known: The replica's verifier, which learns the key of each peer that is connected.
+        payloads: All committed payloads, from which a snapshot's position is derived.
+        certified: Returns the keys that a change to these seats must certify.
+        disconnects: Whether removed validators are disconnected at all.
+    """
+
+    def __init__(
+        self,
+        replica: PbftReplica,
+        script: Sequence[Seats],
+        known: KnownKeys,
+        payloads: Sequence[bytes],
+        certified: Callable[[Seats], Keys],
+        *,
+        disconnects: bool,
+    ) -> None:
+        self._replica, self._script, self._known = replica, script, known
+        self._payloads, self._certified, self._disconnects = payloads, certified, disconnects
+        self.position = 0
+        """Number of commands that this validator has executed."""
+        self.peers: set[str] = set()
+        self._invalid = 0
+        """Token of the last proposal that the application found invalid."""
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._replica, name)
+
+    @property
+    def seats(self) -> Seats:
+        """The seats in this validator's ledger."""
+        return self._script[self.position]
+
+    def connect(self, names: Collection[str]) -> None:
+        """Connect to validators that the ledger or the operator names."""
+        self._known.names.update(names)
+        for name in sorted(set(names) - self.peers):
+            self.peers.add(name)
+            self._replica.step(Met(name), self._replica.state.now_ms)
+
+    def start(self, now_ms: int) -> list[Effect]:
+        """Start the replica."""
+        return self._handle(self._replica.start(now_ms))
+
+    def step(self, event: Event, now_ms: int) -> list[Effect]:
+        """Pass an event to the replica. A pending membership change precedes every block."""
+        if isinstance(event, Received) and event.peer not in self.peers:
+            return []
+        if isinstance(event, Judged) and event.token == self._invalid:
+            event = Judged(event.token, b"")
+        effects: list[Effect] = []
+        replica, seats = self._replica, self.seats
+        is_due = isinstance(event, Propose | Overdue) and replica.may_propose
+        if is_due and seats.weights != replica.state.members.voters:
+            change = Reconfigure(CHANGE_TOKENS, seats.weights, self._certified(seats))
+            effects = [e for e in replica.step(change, now_ms) if not isinstance(e, Refused)]
+        return self._handle([*effects, *replica.step(event, now_ms)])
+
+    def _handle(self, effects: list[Effect]) -> list[Effect]:
+        """Execute commits and validate proposals; drop messages to unconnected replicas."""
+        kept = [e for e in effects if type(e) is not Send or e.peer in self.peers]
+        for effect in kept:
+            if type(effect) is Decide:
+                self._move_to(advance(self.position, [effect.payload]))
+            elif type(effect) is Restore:
+                count = int.from_bytes(effect.data[:8], "big")
+                self._move_to(advance(0, self._payloads[:count]))
+            elif type(effect) is Judge and not self._is_valid(effect):
+                self._invalid = effect.token
+        if self._disconnects:
+            for name in self.seats.former:
+                if name in self.peers and name not in self._replica.state.members.weights:
+                    self.peers.remove(name)
+                    self._replica.step(Parted(name), self._replica.state.now_ms)
+        return kept
+
+    def _move_to(self, position: int) -> None:
+        if position != self.position:
+            self.position = position
+            self.connect(self.seats.live)
+
+    def _is_valid(self, question: Judge) -> bool:
+        keys = () if question.payload else self._certified(self.seats)
+        return (question.weights, question.keys) == (self.seats.weights, keys)
