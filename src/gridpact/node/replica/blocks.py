@@ -8,7 +8,7 @@ from msgspec import Meta
 
 from gridpact.consensus.frames import PAYLOAD_MAX
 from gridpact.core.codec import CodecError, Hash, Natural, Wire, decode, encode
-from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal
+from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Record
 
 BLOCK_BYTES_MAX = PAYLOAD_MAX - 1024
 """Maximum size of a block's envelopes and payloads, so that the block fits one log entry."""
@@ -88,6 +88,19 @@ class PartAsked(Wire, frozen=True):
     part: Natural
 
 
+class RecordsAsked(Wire, frozen=True):
+    """Request for the records of consecutive blocks, with which these are authenticated."""
+
+    first: Natural
+    count: Natural
+
+
+class RecordsSent(Wire, frozen=True):
+    """Records in order of height; empty if one of those requested is not available."""
+
+    records: list[Record]
+
+
 _KINDS: tuple[type[Wire], ...] = (
     Offered,
     ReadAsked,
@@ -97,6 +110,8 @@ _KINDS: tuple[type[Wire], ...] = (
     SnapshotBegun,
     SnapshotSent,
     PartAsked,
+    RecordsAsked,
+    RecordsSent,
 )
 
 

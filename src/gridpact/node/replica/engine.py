@@ -233,6 +233,8 @@ class ReplicaEngine(LocalEngine):
         self._work_arrived.set()
         if self._catching_up is None:
             self._drain_outputs()
+        elif self.catch_up is not None and isinstance(output, Decide | Restore):
+            self.catch_up.observe(output)
 
     def on_message(self, peer: str, data: bytes) -> None:
         """Handle a peer's message that is not part of the consensus protocol."""

@@ -17,6 +17,7 @@ from gridpact.node.p2p import make_identity, write_key
 from gridpact.node.replica.blocks import BLOCK_BYTES_MAX, ITEM_BYTES
 from gridpact.node.replica.roster import Roster
 from gridpact.node.replica.settings import (
+    NODE,
     ReplicaMember,
     ReplicaSettings,
     read_settings,
@@ -117,16 +118,32 @@ def read_peers(home: Path) -> list[ReplicaMember]:
 
 
 def trusted_by(home: Path) -> TrustAnchor:
-    """Return the trust anchor for commit proofs from a validator's settings and genesis.
+    """Return the trust anchor for commit proofs.
+
+    Args:
+        home: a validator's folder. For a `pbft` chain whose genesis has seats, the genesis file or
+            a folder with only that file is enough.
 
     Raises:
-        InputError: `node.json` or `genesis.json` is missing or invalid.
+        InputError: `genesis.json`, or a `node.json` that is needed, is missing or invalid.
     """
-    settings, genesis = read_settings(home), read_genesis(home / GENESIS)
-    weights = {validator.party: validator.weight for validator in genesis.validators}
-    keys = Roster(home, settings, genesis).list_keys()
-    members = configuration_of(0, weights)
-    return TrustAnchor(genesis_hash(genesis), settings.engine, members, Ed25519Verifier(keys))
+    genesis = read_genesis(home if home.is_file() else home / GENESIS)
+    # A proof must not name its own engine, because others have smaller quorums than PBFT.
+    is_alone = genesis.seats and not (home / NODE).exists()
+    engine = "pbft" if is_alone else read_settings(home).engine
+    members = configuration_of(0, {v.party: v.weight for v in genesis.validators})
+    keys = Ed25519Verifier(read_trusted_keys(home, genesis))
+    return TrustAnchor(genesis_hash(genesis), engine, members, keys)
+
+
+def read_trusted_keys(home: Path, genesis: Genesis) -> dict[str, bytes]:
+    """Return the consensus keys in the genesis, or else those in a folder's `node.json`.
+
+    A proof itself certifies the keys of the validators that were admitted by proposal.
+    """
+    if genesis.seats:
+        return {seat.name: seat.consensus_key for seat in genesis.seats}
+    return Roster(home, read_settings(home), genesis).list_keys()
 
 
 def _check_weights(genesis: Genesis, engine: str) -> None:

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 
-from gridpact.consensus.state_machine import Judge, Judged
+from gridpact.consensus.state_machine import Judge, Judged, Keys
+from gridpact.ledger.app.application import Application
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.thread import NetworkThread
 
@@ -13,6 +15,16 @@ ACCEPTED = b"\x00"
 """Subject reported for a valid proposal without a block."""
 QUESTIONS_MAX = 64
 """Maximum proposals awaiting validation; a replica with more has discarded the oldest."""
+
+
+def list_newcomer_keys(application: Application, weights: tuple[tuple[str, int], ...]) -> Keys:
+    """Return the ledger's consensus keys of those voters that the genesis does not name."""
+    genesis = application.genesis
+    newcomers = dict(weights).keys() - {validator.party for validator in genesis.validators}
+    seats = get_seats(genesis, application.state.draft(application.phase))
+    return tuple(
+        sorted((seat.name, seat.consensus_key) for seat in seats.active if seat.name in newcomers)
+    )
 
 
 class ProposalChecks:
@@ -39,6 +51,10 @@ class ProposalChecks:
             return
         wanted = self._weights()
         if wanted and question.weights and question.weights != wanted:
+            subject = b""
+        # Proofs and catching-up replicas trust these keys, so the leader must not choose them.
+        application = self._ledger.application
+        if not question.payload and question.keys != list_newcomer_keys(application, wanted):
             subject = b""
         self._network.feed(Judged(question.token, subject))
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator
 import structlog
 
 from gridpact.consensus.protocol import Leadership
-from gridpact.consensus.state_machine import Propose, Reconfigure, TransferLeadership
+from gridpact.consensus.state_machine import Overdue, Propose, Reconfigure, TransferLeadership
 from gridpact.core.codec import encode
 from gridpact.ledger.app.application import Candidate
 from gridpact.node.engine.clock import read_header_time_s
@@ -19,6 +19,7 @@ from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.replica.blocks import Item, Offered, encode_message
 from gridpact.node.replica.mempool import Pool
 from gridpact.node.replica.peer_clocks import PeerClocks
+from gridpact.node.replica.proposal_checks import list_newcomer_keys
 from gridpact.node.replica.reads import APPLICATION_CHANNEL
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.thread import NetworkThread
@@ -26,6 +27,8 @@ from gridpact.node.runtime.frames import in_parts, item_bytes
 
 OFFER_BYTES = 256 * 2**10
 """Maximum size of the envelopes and payloads in one forwarding message."""
+STALLED_TICKS = 6
+"""Ticks without a block after which a pending reconfiguration or closing block is overdue."""
 Weights = tuple[tuple[str, int], ...]
 """Voting weights by name."""
 
@@ -65,6 +68,8 @@ class Proposals:
         """Transactions to forward to the leader in the next message."""
         self._is_scheduled = False
         """Whether `_send_and_propose` is scheduled."""
+        self._idle_ticks = 0
+        """Number of ticks since the last commit or change of leader."""
 
     @property
     def _leads(self) -> bool:
@@ -73,9 +78,14 @@ class Proposals:
     @property
     def has_work(self) -> bool:
         """Whether a block or a reconfiguration is still to be proposed, by any validator."""
+        return bool(self.pool) or self._has_own_work
+
+    @property
+    def _has_own_work(self) -> bool:
+        """Whether a reconfiguration or a closing block is due, for which no client waits."""
         wanted = self._weights()
         needs_change = bool(wanted) and wanted != self.leadership.weights
-        return bool(self.pool) or needs_change or self._ledger.closing_block(0) is not None
+        return needs_change or self._ledger.closing_block(0) is not None
 
     def follow(self, leadership: Leadership) -> bool:
         """Record the leader and voters; return whether the leader or the term changed."""
@@ -87,7 +97,7 @@ class Proposals:
             self._proposed = 0  # any proposal in flight has been resolved
         if (leadership.term, leadership.leader) == (before.term, before.leader):
             return False
-        self._proposed = 0
+        self._proposed = self._idle_ticks = 0
         if not self.leaders_lie:
             self.pool.clear()
         return True
@@ -120,7 +130,7 @@ class Proposals:
 
     def on_commit(self) -> None:
         """Allow the next proposal, because a block from any proposer was committed."""
-        self._proposed = 0
+        self._proposed = self._idle_ticks = 0
 
     def on_rejection(self, token: int) -> bool:
         """Allow the next proposal if the rejected token is the one in flight; return whether so."""
@@ -135,12 +145,15 @@ class Proposals:
         Args:
             idle: whether the chain is idle, so that an empty block may prove the last one.
         """
+        if idle and self.leaders_lie and not self._is_behind():
+            self._report_stall()
         if not self.leadership.ready or self._proposed or self._is_behind():
             return
         wanted = self._weights()
         if wanted and wanted != self.leadership.weights:
             self._proposed = next(self._tokens)
-            self._network.feed(Reconfigure(self._proposed, wanted))
+            keys = list_newcomer_keys(self._ledger.application, wanted)
+            self._network.feed(Reconfigure(self._proposed, wanted, keys))
             return
         if not self._may_set_time():
             return  # retried at the next tick
@@ -152,6 +165,12 @@ class Proposals:
             return  # retried at the next tick
         self._proposed = next(self._tokens)
         self._network.feed(Propose(self._proposed, encode(block)))
+
+    def _report_stall(self) -> None:
+        """Have a leader replaced that stalls an idle chain, as it might to avoid its removal."""
+        self._idle_ticks += 1
+        if self._idle_ticks >= STALLED_TICKS and self._has_own_work:
+            self._network.feed(Overdue())
 
     def _may_set_time(self) -> bool:
         """Return whether this leader's clock may date a block; if not, hand over the leadership."""

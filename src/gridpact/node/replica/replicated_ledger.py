@@ -10,6 +10,7 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
+from gridpact.consensus.engines import protocol_of
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.files import sync_folder
 from gridpact.core.model import Verdict
@@ -39,6 +40,8 @@ class ReplicatedLedger(LiveLedger):
         self.checked = CandidateCache(lambda: self.application)
         self.passed_over = 0
         """Number of skipped blocks, not counting those that the log replays after a restart."""
+        self._skipped_proofs: dict[int, bytes] = {}
+        """Commit proofs by height of the blocks that were skipped since the last executed one."""
 
     def _load(self) -> None:
         store = self.store
@@ -84,6 +87,8 @@ class ReplicatedLedger(LiveLedger):
         if block.height != application.height + 1 or block.parent != application.last_hash:
             if block.height > self._opened:
                 self.passed_over += 1
+            if proof:
+                self._skipped_proofs[block.height] = proof
             return None
         candidates = [self.checked.candidate(raw, sealed) for raw, sealed in block.items]
         if not all(self._has_payload(candidate) for candidate in candidates):
@@ -92,11 +97,25 @@ class ReplicatedLedger(LiveLedger):
         proposal = proposal_of(block)
         result = application.finalize_block(proposal, candidates)
         # Invariant: the block is saved before its state becomes visible to readers.
-        self.store.save_block(proposal, candidates, result, proof)
+        self.store.save_block(proposal, candidates, result, self._complete(block.height, proof))
         application.commit(result)
         self.checked.forget(receipt.transaction for receipt in result.receipts)
         self._is_unproved = bool(proof and candidates)
         return result
+
+    def _complete(self, height: int, proof: bytes) -> bytes:
+        """Add to a commit proof the membership changes that only skipped proofs contain.
+
+        The replica delivers each change once, possibly with a block that a snapshot has replaced.
+        """
+        if not proof or not self._skipped_proofs:
+            return proof
+        proofs, self._skipped_proofs = self._skipped_proofs | {height: proof}, {}
+
+        def find_next(lowest: int) -> bytes:
+            return proofs[min(at for at in proofs if at >= lowest)]
+
+        return protocol_of(self.engine).completed(height, find_next) or proof
 
     def closing_block(self, time_s: int) -> Block | None:
         """Return an empty block whose commit proves the last record, or None if none is needed.
@@ -121,7 +140,7 @@ class ReplicatedLedger(LiveLedger):
         application = self.application
         if block.height > application.height + 1:
             return None
-        if not block.items and not self._is_unproved:
+        if not block.items and not self._is_tip_filled():
             return b""  # otherwise a leader could flood the chain with empty blocks
         # The clock is compared here and not in `process_proposal`, which an audit replays later.
         if not is_plausible(application, block.time_s):
@@ -133,6 +152,11 @@ class ReplicatedLedger(LiveLedger):
         if not application.process_proposal(proposal, candidates):
             return b""
         return header_hash(header_of(proposal))
+
+    def _is_tip_filled(self) -> bool:
+        """Return whether the last block has transactions, even if it came from a peer's ledger."""
+        height = self.application.height
+        return height > 0 and self.store.record(height).transactions > 0
 
     def _has_payload(self, candidate: Candidate | Unreadable) -> bool:
         """Return whether a transaction comes with the payload that its envelope commits to."""

@@ -1,9 +1,10 @@
 """Block sync and state sync: fetches from peers the blocks that were compacted out of the log.
 
 Fetched blocks are re-executed, each on its parent. A ledger that is far behind, or that needs
-blocks whose payloads were erased, is replaced by a snapshot. Peers are trusted as in a crash fault
-model: they may be down, slow or partitioned, but not Byzantine. If the block hash at the target
-height differs from the one in the log, the validator stops.
+blocks whose payloads were erased, is replaced by a snapshot. On a Byzantine engine, nothing is
+stored before it matches a hash that a quorum has signed. On the others, peers may be down, slow or
+partitioned, but are believed. If the ledger's block hash differs from the log's, the validator
+stops.
 """
 
 from __future__ import annotations
@@ -14,36 +15,43 @@ from collections.abc import Callable
 
 import structlog
 
-from gridpact.core.codec import Wire
+from gridpact.consensus.state_machine import Decide, Restore
+from gridpact.core.codec import Wire, decode
 from gridpact.core.errors import StoreError
 from gridpact.ledger.app.application import BlockResult
+from gridpact.node.replica import sync_server
 from gridpact.node.replica.blocks import (
+    Block,
     BlocksAsked,
     BlocksSent,
     PartAsked,
     Point,
+    RecordsAsked,
+    RecordsSent,
     SnapshotBegun,
     SnapshotSent,
 )
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
-from gridpact.node.storage.snapshot import restore_ledger, snapshot_ledger
+from gridpact.node.replica.signed_hashes import SignedHashes
+from gridpact.node.storage.snapshot import restore_ledger
 
-BLOCKS_MOST = 64
-BLOCKS_BYTES = 512 * 2**10
-"""Maximum number and size of the blocks in one message."""
-GAP_MAX = 2_000
-"""A ledger that lacks more blocks than this is restored from a snapshot."""
-PART_BYTES = 512 * 2**10
 PARTS_MAX = 8_192
+PARTS_BELIEVED = 512
+"""A snapshot of more chunks is fetched only if a correct peer must have offered half as many."""
 ANSWER_WAITS_S = 3.0
 """Timeout for a peer's response, after which the next peer is tried. A request to a peer that is
 down or not yet connected costs this long."""
 SNAPSHOT_WAITS_S = 30.0
-"""Timeout for the first chunk of a snapshot, once the peer has announced it."""
+"""Timeout for the first chunk of an announced snapshot, and for the commit that signs its hash."""
 RETRY_S = 0.1
 """Delay before all peers are tried again, after none of them helped."""
 
+_Response = BlocksSent | RecordsSent | SnapshotSent
 _log = structlog.get_logger(__name__)
+
+
+class _BadResponseError(Exception):
+    """A peer sent data that cannot be authenticated."""
 
 
 class LedgerSync:
@@ -55,24 +63,42 @@ class LedgerSync:
         peers: list[str],
         send: Callable[[str, Wire], None],
         executed: Callable[[BlockResult], None],
+        *,
+        peers_lie: bool = False,
     ) -> None:
         """Start with no request in progress.
 
         Args:
-            peers: the other validators; names appended later are used too.
+            peers: the other validators; the caller may change the list at any time.
             send: sends a message to a peer, without a delivery guarantee.
             executed: called with the result of every executed block.
+            peers_lie: whether the engine tolerates Byzantine validators.
         """
         self._ledger, self._peers = ledger, peers
         self._send, self._executed = send, executed
+        self._signed = SignedHashes() if peers_lie else None
+        self.server = sync_server.SyncServer(ledger, send)
         self._asked = ""
         """The peer whose response is awaited."""
-        self._answer: asyncio.Future[BlocksSent | SnapshotSent] | None = None
-        self._deadline = asyncio.timeout(None)
-        """Deadline of the awaited response."""
-        self._snapshot: tuple[int, bytes] | None = None
-        """(height, file contents) of the snapshot being served."""
-        self._taking: asyncio.Task[None] | None = None
+        self._answer: asyncio.Future[_Response] | None = None
+        self._deadline: asyncio.Timeout | None = None
+        """Deadline of the awaited response, as long as the peer may still extend it."""
+        self._offered_parts: dict[str, int] = {}
+        """Number of chunks in the snapshot that each peer offered last."""
+
+    def drop_snapshot(self) -> bool:
+        """Discard the snapshots being served; return False while another one is being taken."""
+        return self.server.drop_snapshots()
+
+    def observe(self, output: Decide | Restore) -> None:
+        """Note the block hash in a commit or checkpoint that arrives during a catch-up."""
+        if self._signed is None:
+            return
+        if isinstance(output, Restore):
+            self._signed.add(decode(Point, output.data))
+        else:
+            block = decode(Block, output.payload)
+            self._signed.add(Point(block.height - 1, block.parent))
 
     async def to(self, point: Point) -> None:
         """Catch up until the ledger has reached this point.
@@ -82,67 +108,160 @@ class LedgerSync:
                 write failed.
         """
         _log.info("catching up", here=self._ledger.application.height, to=point.height)
-        turn = 0
+        if self._signed is not None:
+            self._signed.add(point)
+        turn, reported = 0, set()
         while self._ledger.application.height < point.height:
             if not self._peers:
                 raise StoreError(
                     f"{self._ledger.store.folder}: ends before block {point.height}, and there is "
                     "nobody else to get it from; restore a copy"
                 )
-            peer = self._peers[turn % len(self._peers)]
-            if not await self._fetch_from(peer):
-                turn += 1
-                if turn % len(self._peers) == 0:
-                    await asyncio.sleep(RETRY_S)
-        here = self._ledger.point
-        if here.height == point.height and here.record != point.record:
-            raise StoreError(
-                f"{self._ledger.store.folder}: block {point.height} is {here.record.hex()}, the "
-                f"others have {point.record.hex()}; move the ledger away and begin from the others"
-            )
-        _log.info("caught up", here=here.height)
+            peer, count = self._peers[turn % len(self._peers)], len(self._peers)
+            try:
+                if await self._fetch_from(peer, point):
+                    continue
+            except _BadResponseError as error:
+                if peer not in reported:
+                    reported.add(peer)
+                    _log.warning("peer's data rejected", peer=peer, reason=str(error))
+            turn += 1
+            if turn % count == 0:
+                await asyncio.sleep(RETRY_S)
+        if self._ledger.application.height == point.height:
+            self._require_tip(point.record)
+        if self._signed is not None:
+            self._signed.forget_below(self._ledger.application.height)
+        _log.info("caught up", here=self._ledger.application.height)
 
-    async def _fetch_from(self, peer: str) -> bool:
-        """Fetch blocks or a snapshot from a peer; return whether the ledger advanced."""
+    def _require_tip(self, expected: bytes) -> None:
+        here = self._ledger.point
+        if here.record != expected:
+            raise StoreError(
+                f"{self._ledger.store.folder}: block {here.height} is {here.record.hex()}, the "
+                f"others have {expected.hex()}; move the ledger away and begin from the others"
+            )
+
+    async def _fetch_from(self, peer: str, point: Point) -> bool:
+        """Fetch blocks or a snapshot from a peer; return whether to ask the same peer again."""
         before = self._ledger.application.height
         answer = await self._ask(peer, BlocksAsked(before + 1))
-        if isinstance(answer, BlocksSent):
+        if isinstance(answer, SnapshotSent):
+            await self._restore_snapshot(peer, answer, point)
+        elif isinstance(answer, BlocksSent) and self._signed is not None:
+            return await self._execute_authentic(peer, answer.blocks, point, self._signed)
+        elif isinstance(answer, BlocksSent):
             for block in answer.blocks:
-                result = self._ledger.execute(block)
-                if result is None:
+                if not await self._execute(block):
                     break
-                self._executed(result)
-                await asyncio.sleep(0)
-        elif answer is not None:
-            await self._restore_snapshot(peer, answer)
         return self._ledger.application.height > before
 
-    async def _restore_snapshot(self, peer: str, first: SnapshotSent) -> None:
-        parts = [first.data]
-        while len(parts) < min(first.parts, PARTS_MAX):
-            wanted = PartAsked(first.height, len(parts))
-            answer = await self._ask(peer, wanted)
-            if not isinstance(answer, SnapshotSent):
-                return
-            if (answer.height, answer.part) != (first.height, len(parts)):
-                return
-            parts.append(answer.data)
+    async def _execute(self, block: Block) -> bool:
+        result = self._ledger.execute(block)
+        if result is not None:
+            self._executed(result)
+            await asyncio.sleep(0)
+        return result is not None
+
+    async def _execute_authentic(
+        self, peer: str, blocks: list[Block], point: Point, signed: SignedHashes
+    ) -> bool:
+        """Execute the blocks up to the point; return whether the peer sent a full batch."""
+        first = self._ledger.application.height + 1
+        if not blocks or blocks[0].height != first:
+            return False  # the peer is behind, or this is a late response to an earlier request
+        if not await self._fetch_records(peer, first, point, signed):
+            return False
+        # Later blocks come from the log, with their commit proofs.
+        for height, block in zip(range(first, point.height + 1), blocks, strict=False):
+            if block.height != height or not signed.is_authentic(block):
+                raise _BadResponseError(f"block {height} is not the one that was committed")
+            self._require_tip(block.parent)
+            if not await self._execute(block):
+                raise _BadResponseError(f"block {height} has a wrong or missing payload")
+        # A peer that sends one block at a time must not hold up the others.
+        size = sum(len(raw) + len(sealed) for block in blocks for raw, sealed in block.items)
+        return len(blocks) >= sync_server.BLOCKS_MOST or 2 * size >= sync_server.BLOCKS_BYTES
+
+    async def _fetch_records(
+        self, peer: str, first: int, point: Point, signed: SignedHashes
+    ) -> bool:
+        """Authenticate the records from the point back to a height; return whether all came."""
+        while gap := signed.find_gap(first, point.height)[-sync_server.RECORDS_MAX :]:
+            answer = await self._ask(peer, RecordsAsked(gap.start, len(gap)))
+            if not isinstance(answer, RecordsSent):
+                return False
+            if [record.height for record in answer.records] != list(gap):
+                return False
+            if not signed.add_records(answer.records):
+                raise _BadResponseError(f"its records do not lead to block {point.height}")
+        return True
+
+    async def _restore_snapshot(self, peer: str, first: SnapshotSent, point: Point) -> None:
         if first.height <= self._ledger.application.height:
+            return
+        root = b""
+        if self._signed is not None:
+            root = await self._find_signed_hash(peer, first, point, self._signed)
+            if not root:
+                return
+        data = await self._fetch_chunks(peer, first)
+        if data is None:
             return
         store = self._ledger.store
         folder = store.folder.with_name(f"{store.folder.name}.restored")
         shutil.rmtree(folder, ignore_errors=True)
         where = f"snapshot {first.height} of {peer}"
-        restore_ledger(b"".join(parts), folder, where=where, genesis=store.genesis)
+        try:
+            restore_ledger(data, folder, where=where, genesis=store.genesis, root=root.hex())
+        except Exception as error:
+            # Only a failure of the own disk may stop the validator, whatever the bytes were.
+            if self._signed is None or isinstance(error, StoreError):
+                raise
+            raise _BadResponseError(str(error)) from error
         self._ledger.begin_with(folder)
         _log.info("restored from a snapshot", height=first.height, peer=peer)
 
-    async def _ask(self, peer: str, message: Wire) -> BlocksSent | SnapshotSent | None:
+    async def _find_signed_hash(
+        self, peer: str, offer: SnapshotSent, point: Point, signed: SignedHashes
+    ) -> bytes:
+        """Return the block hash that an offered snapshot must have, or b"" to decline it."""
+        self._offered_parts[peer] = offer.parts
+        sizes = sorted(self._offered_parts.values(), reverse=True)
+        faulty = len(self._peers) // 3
+        if offer.parts > max(PARTS_BELIEVED, 2 * sum(sizes[faulty : faulty + 1])):
+            _log.info("large snapshot deferred until more peers offer one", peer=peer)
+            return b""
+        # If the point is an empty block, peers serve the state under the record before it.
+        if offer.height < point.height - 1 or not await self._fetch_records(
+            peer, offer.height + 1, point, signed
+        ):
+            return b""
+        if root := await signed.wait_for(offer.height, SNAPSHOT_WAITS_S):
+            return root
+        raise _BadResponseError(f"no commit confirms its snapshot of block {offer.height}")
+
+    async def _fetch_chunks(self, peer: str, first: SnapshotSent) -> bytes | None:
+        """Return a snapshot's file, or None if the transfer breaks off."""
+        parts = [first.data]
+        while len(parts) < min(first.parts, PARTS_MAX):
+            if len(parts[-1]) != sync_server.PART_BYTES:
+                raise _BadResponseError(f"a chunk of its snapshot has {len(parts[-1])} bytes")
+            answer = await self._ask(peer, PartAsked(first.height, len(parts)))
+            if not isinstance(answer, SnapshotSent):
+                return None
+            if (answer.height, answer.part) != (first.height, len(parts)):
+                return None
+            parts.append(answer.data)
+        return b"".join(parts)
+
+    async def _ask(self, peer: str, message: Wire) -> _Response | None:
         self._asked = peer
         self._answer = asyncio.get_running_loop().create_future()
         self._send(peer, message)
         try:
-            async with asyncio.timeout(ANSWER_WAITS_S) as self._deadline:
+            async with asyncio.timeout(ANSWER_WAITS_S) as deadline:
+                self._deadline = deadline if isinstance(message, BlocksAsked) else None
                 return await self._answer
         except TimeoutError:
             return None
@@ -152,43 +271,15 @@ class LedgerSync:
     def on_message(self, peer: str, message: Wire) -> None:
         """Handle a peer's sync request or response."""
         if isinstance(message, BlocksAsked):
-            self._serve_blocks(peer, message.first)
+            self.server.serve_blocks(peer, message.first)
+        elif isinstance(message, RecordsAsked):
+            self.server.serve_records(peer, message.first, message.count)
         elif isinstance(message, PartAsked):
-            self._serve_chunk(peer, message.height, message.part)
+            self.server.serve_chunk(peer, message.height, message.part)
         elif self._answer is None or self._answer.done() or peer != self._asked:
             return  # a stale or unsolicited response
-        elif isinstance(message, SnapshotBegun):
+        elif isinstance(message, SnapshotBegun) and self._deadline is not None:
             self._deadline.reschedule(asyncio.get_running_loop().time() + SNAPSHOT_WAITS_S)
-        elif isinstance(message, BlocksSent | SnapshotSent):
+            self._deadline = None  # only once, or a peer could keep this validator waiting
+        elif isinstance(message, _Response):
             self._answer.set_result(message)
-
-    def _serve_blocks(self, peer: str, first: int) -> None:
-        height = self._ledger.application.height
-        lacking = height - first + 1
-        blocks = self._ledger.blocks(first, BLOCKS_MOST, BLOCKS_BYTES) if lacking <= GAP_MAX else []
-        if blocks or lacking <= 0:
-            self._send(peer, BlocksSent(blocks))
-        elif self._taking is None:
-            self._send(peer, SnapshotBegun(first))
-            self._taking = asyncio.create_task(self._serve_snapshot(peer))
-
-    async def _serve_snapshot(self, peer: str) -> None:
-        try:
-            data, record = await asyncio.to_thread(snapshot_ledger, self._ledger.store.folder)
-            self._snapshot = (record.height, data)
-            self._serve_chunk(peer, record.height, 0)
-        except StoreError as error:
-            _log.warning("no snapshot", reason=str(error))
-        finally:
-            self._taking = None
-
-    def _serve_chunk(self, peer: str, height: int, part: int) -> None:
-        snapshot_height, data = self._snapshot or (-1, b"")
-        parts = -(-len(data) // PART_BYTES)
-        if snapshot_height != height or part >= parts:
-            self._send(peer, BlocksSent([]))
-            return
-        offset = part * PART_BYTES
-        self._send(peer, SnapshotSent(height, part, parts, data[offset : offset + PART_BYTES]))
-        if part + 1 == parts:
-            self._snapshot = None

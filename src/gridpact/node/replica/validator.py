@@ -91,8 +91,9 @@ class ReplicaValidator(Validator):
         self.engine.advanced = lambda: self.roster.follow(
             self.ledger.application, dict(self.engine.leadership.weights)
         )
+        peers_lie = protocol_of(self.settings.engine).finality is not Finality.CRASH
         self.engine.catch_up = LedgerSync(
-            self.ledger, others, self._send_message, self.engine.after_block
+            self.ledger, others, self._send_message, self.engine.after_block, peers_lie=peers_lie
         )
         super().__init__(self.settings.name, self.engine, self.engine.led_rounds.waited_for)
         self._genesis = genesis

@@ -39,8 +39,12 @@ from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.history import first_state_of
 
 
-def snapshot_ledger(folder: Path) -> tuple[bytes, Record]:
+def snapshot_ledger(folder: Path, *, signed: bool = False) -> tuple[bytes, Record]:
     """Snapshot a ledger including its private state; return the bytes and the last record.
+
+    Args:
+        signed: if the last block is empty, use the record before it, which has the same state. A
+            record is signed only by the next block, so an idle chain's last one is not.
 
     Raises:
         InputError: the ledger is missing or has no block.
@@ -51,6 +55,8 @@ def snapshot_ledger(folder: Path) -> tuple[bytes, Record]:
         if tip is None:
             raise InputError([Problem(str(folder), "has no block yet; nothing to take")])
         record = store.record(tip[0])
+        if signed and not record.transactions and store.record_bytes(record.height - 1):
+            record = store.record(record.height - 1)
         entries = dict(store.entries())
         data = snapshot_at(store, record, entries)
     if root_of(entries) != record.market_root:

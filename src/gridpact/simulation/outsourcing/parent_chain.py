@@ -25,7 +25,8 @@ from gridpact.node.client.submission import (
 )
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.engine.identity import EMBEDDED
-from gridpact.node.replica import read_settings, trusted_by
+from gridpact.node.replica import trusted_by
+from gridpact.node.replica.folders import read_trusted_keys
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.verification.anchoring import anchored_chain, fork_shown, next_anchors
 from gridpact.simulation.outsourcing.driver import ChainDriver, genesis_of_trace
@@ -194,10 +195,7 @@ def registration_of(ledger: Path, deposit_nano: int, home: Path | None = None) -
             raise InputError([Problem(str(home), text)])
         engine = trusted.engine
         if protocol_of(engine).finality is not Finality.CRASH:
-            keys = {
-                validator.name: bytes.fromhex(validator.public_key)
-                for validator in read_settings(home).members
-            }
+            keys = read_trusted_keys(home, genesis)
             validators = [
                 ChainValidator(validator.name, validator.weight, keys[validator.name])
                 for validator in trusted.members.voters

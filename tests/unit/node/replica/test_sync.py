@@ -24,6 +24,7 @@ from gridpact.core.errors import StoreError
 from gridpact.ledger.app.application import BlockResult
 from gridpact.node import LedgerStore
 from gridpact.node.replica import sync as sync_module
+from gridpact.node.replica import sync_server
 from gridpact.node.replica.blocks import (
     Block,
     BlocksAsked,
@@ -158,7 +159,7 @@ def test_missing_blocks_are_executed_here(run: Run, blocks: list[Block]) -> None
 def test_blocks_come_in_several_messages(
     run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(sync_module, "BLOCKS_MOST", 4)
+    monkeypatch.setattr(sync_server, "BLOCKS_MOST", 4)
 
     async def work(world: World) -> None:
         point = world.decide(blocks, NEAR)
@@ -219,13 +220,13 @@ def test_a_snapshot_that_takes_long_is_waited_for(
     """The peer announces the snapshot immediately."""
     large_gap(monkeypatch)
     monkeypatch.setattr(sync_module, "SNAPSHOT_WAITS_S", 10 * HANG_S)
-    real, slow = sync_module.snapshot_ledger, threading.Event()
+    real, slow = sync_server.snapshot_ledger, threading.Event()
 
-    def slowly(folder: Path) -> object:
+    def slowly(folder: Path, signed: bool) -> object:
         slow.wait(HANG_S)
-        return real(folder)
+        return real(folder, signed=signed)
 
-    monkeypatch.setattr(sync_module, "snapshot_ledger", slowly)
+    monkeypatch.setattr(sync_server, "snapshot_ledger", slowly)
 
     async def work(world: World) -> None:
         point = world.decide(blocks, NEAR)
@@ -330,8 +331,8 @@ def test_hash_mismatch_at_the_target_stops_the_validator(run: Run, blocks: list[
 
 
 def large_gap(monkeypatch: pytest.MonkeyPatch, part_bytes: int = 1_000) -> None:
-    monkeypatch.setattr(sync_module, "GAP_MAX", 3)
-    monkeypatch.setattr(sync_module, "PART_BYTES", part_bytes)
+    monkeypatch.setattr(sync_server, "GAP_MAX", 3)
+    monkeypatch.setattr(sync_server, "PART_BYTES", part_bytes)
 
 
 def test_large_gap_is_closed_with_a_snapshot(
@@ -350,7 +351,7 @@ def test_large_gap_is_closed_with_a_snapshot(
         assert len(parts) > 2
         assert world.got(BlocksSent) == []
         assert not (world.folder / f"{HERE}.restored").exists()
-        assert world.syncs[NEAR]._snapshot is None, "it is not kept in memory"
+        assert not world.syncs[NEAR].server.snapshots, "it is not kept in memory"
         block = block_of(world.here, bench.register("cyd"))
         assert world.here.execute(block) is not None
         assert world.ledgers[NEAR].execute(block) is not None
@@ -430,7 +431,7 @@ def test_discarded_snapshot_restarts_the_transfer(
             nonlocal forgotten
             if isinstance(message, PartAsked) and not forgotten:
                 forgotten = 1
-                world.syncs[NEAR]._snapshot = None
+                world.syncs[NEAR].drop_snapshot()
             return False
 
         world.lost = forget
@@ -458,11 +459,12 @@ def test_nonexistent_chunk_is_not_served(run: Run, blocks: list[Block]) -> None:
     async def work(world: World) -> None:
         world.decide(blocks, NEAR)
         sync = world.syncs[NEAR]
-        sync._snapshot = (6, bytes(10))
+        sync.server.snapshots[HERE] = (6, bytes(10))
         sync.on_message(HERE, PartAsked(6, 7))
         sync.on_message(HERE, PartAsked(5, 0))
         assert world.got(SnapshotSent) == []
-        assert sync._snapshot == (6, bytes(10)), "somebody else still wants it"
+        sync.on_message(FAR, PartAsked(6, 0))
+        assert sync.server.snapshots == {HERE: (6, bytes(10))}, "only its peer can finish it"
 
     run(work)
 
@@ -476,13 +478,13 @@ def test_a_damaged_snapshot_is_refused_and_the_ledger_stays(
         point = world.decide(blocks, NEAR)
         world.decide(blocks[:1], HERE)
         before = on_disk(world.here)
-        real = sync_module.snapshot_ledger
+        real = sync_server.snapshot_ledger
 
-        def damaged_snapshot(folder: Path) -> object:
-            data, record = real(folder)
+        def damaged_snapshot(folder: Path, signed: bool) -> object:
+            data, record = real(folder, signed=signed)
             return data[:-50] + bytes(50), record
 
-        monkeypatch.setattr(sync_module, "snapshot_ledger", damaged_snapshot)
+        monkeypatch.setattr(sync_server, "snapshot_ledger", damaged_snapshot)
         with pytest.raises(Exception, match="snapshot 6 of val-2"):
             await world.catch_up(point)
         assert on_disk(world.here) == before

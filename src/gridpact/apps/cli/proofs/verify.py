@@ -53,7 +53,8 @@ def verify(
             is_eager=True,
             callback=_make_root_optional,
             help="For a proof from `prove --decision`: a folder with any validator's `node.json` "
-            "and `genesis.json`, from a source that you trust.",
+            "and `genesis.json`, from a source that you trust. On pbft, a `genesis.json` with "
+            "seats is enough.",
         ),
     ] = None,
     as_json: Json = False,

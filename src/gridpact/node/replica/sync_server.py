@@ -1,0 +1,88 @@
+"""Responses to validators that catch up: blocks, records and snapshots."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+
+import structlog
+
+from gridpact.core.codec import Wire
+from gridpact.core.errors import StoreError
+from gridpact.node.replica.blocks import BlocksSent, RecordsSent, SnapshotBegun, SnapshotSent
+from gridpact.node.replica.replicated_ledger import ReplicatedLedger
+from gridpact.node.storage.snapshot import snapshot_ledger
+
+BLOCKS_MOST = 64
+BLOCKS_BYTES = 512 * 2**10
+"""Maximum number and size of the blocks in one message."""
+RECORDS_MAX = 1_000
+"""Maximum number of records in one message."""
+GAP_MAX = 2_000
+"""A ledger that lacks more blocks than this is restored from a snapshot."""
+PART_BYTES = 512 * 2**10
+
+_log = structlog.get_logger(__name__)
+
+
+class SyncServer:
+    """Serves one ledger to its peers, none of which can disturb the transfer to another."""
+
+    def __init__(self, ledger: ReplicatedLedger, send: Callable[[str, Wire], None]) -> None:
+        self._ledger, self._send = ledger, send
+        self.snapshots: dict[str, tuple[int, bytes]] = {}
+        """(height, file contents) of the snapshot that each peer is fetching."""
+        self._waiting: set[str] = set()
+        """The peers for which a snapshot is being taken."""
+        self._taking: asyncio.Task[None] | None = None
+
+    def drop_snapshots(self) -> bool:
+        """Discard the snapshots being served; return False while another one is being taken."""
+        self.snapshots.clear()
+        return self._taking is None
+
+    def serve_blocks(self, peer: str, first: int) -> None:
+        """Send the blocks from a height on, or a snapshot if they are too many or incomplete."""
+        first = max(first, 1)
+        lacking = self._ledger.application.height - first + 1
+        blocks = self._ledger.blocks(first, BLOCKS_MOST, BLOCKS_BYTES) if lacking <= GAP_MAX else []
+        if blocks or lacking <= 0:
+            self._send(peer, BlocksSent(blocks))
+            return
+        self._send(peer, SnapshotBegun(first))
+        self._waiting.add(peer)
+        if self._taking is None:
+            self._taking = asyncio.create_task(self._take_snapshot())
+
+    def serve_records(self, peer: str, first: int, count: int) -> None:
+        """Send the records of consecutive blocks, or none if one of them is not stored."""
+        store, heights = self._ledger.store, range(first, first + min(count, RECORDS_MAX))
+        is_stored = heights.stop <= self._ledger.application.height + 1 and all(
+            store.record_bytes(height) for height in heights
+        )
+        self._send(peer, RecordsSent([store.record(at) for at in heights] if is_stored else []))
+
+    def serve_chunk(self, peer: str, height: int, part: int) -> None:
+        """Send one chunk of a peer's snapshot, and release the snapshot after the last one."""
+        snapshot_height, data = self.snapshots.get(peer, (-1, b""))
+        parts = -(-len(data) // PART_BYTES)
+        if snapshot_height != height or part >= parts:
+            self._send(peer, BlocksSent([]))
+            return
+        offset = part * PART_BYTES
+        self._send(peer, SnapshotSent(height, part, parts, data[offset : offset + PART_BYTES]))
+        if part + 1 == parts:
+            del self.snapshots[peer]
+
+    async def _take_snapshot(self) -> None:
+        try:
+            folder = self._ledger.store.folder
+            data, record = await asyncio.to_thread(snapshot_ledger, folder, signed=True)
+            for peer in sorted(self._waiting):
+                self.snapshots[peer] = (record.height, data)
+                self.serve_chunk(peer, record.height, 0)
+        except StoreError as error:
+            _log.warning("no snapshot", reason=str(error))
+        finally:
+            self._waiting.clear()
+            self._taking = None
