@@ -40,7 +40,16 @@ LAST = "last-backup.json"
 TRIES, PAUSE_S = 60, 10.0
 DATABASE = ".sqlite"
 """Suffix of the databases in the folder, such as the accounts of `gridpact serve`."""
-_NODE_FILES = ("signer/*", "*.wal", "cometbft/data/*", "trace", "trace-*", "*.log", FAILURES)
+_NODE_FILES = (
+    "signer/*",
+    "*.wal",
+    "cometbft/data/*",
+    "trace",
+    "trace-*",
+    "*.log",
+    FAILURES,
+    "retired-*",
+)
 """A running node's own files, which are not copied. An old signer could sign twice."""
 
 

@@ -33,7 +33,7 @@ from gridpact.operations.overdue import read_market_time_s, read_overdue_work, s
 from gridpact.operations.planner import Reader, Roster
 from gridpact.operations.roles import assign_duties
 from gridpact.operations.standby import Standby
-from gridpact.operations.view import StateView, read_ledger
+from gridpact.operations.view import LedgerView, StateView, read_ledger
 
 REOPEN_S = 5.0
 """Pause before a ledger is opened again after a failure, such as a full disk."""
@@ -160,8 +160,13 @@ class NodeService:
         duties: Sequence[Assignment],
         standby: Standby | None = None,
     ) -> Loop:
+        def list_duties(view: LedgerView) -> Sequence[Assignment]:
+            if standby is not None:
+                standby.follow_roles(view)
+            return duties
+
         # Agents come first, so that their orders precede a gate that closes in the same round.
-        rosters = (*self._agents, lambda _: duties)
+        rosters = (*self._agents, list_duties)
         on_failures = partial(save_failures, self.folder)
         return Loop(engine, read, clock, *rosters, standby=standby, on_failures=on_failures)
 

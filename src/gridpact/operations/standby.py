@@ -5,8 +5,11 @@ from __future__ import annotations
 import zlib
 from collections.abc import Collection
 
+from gridpact.core.model import Party, Role
+from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import MovePhase
 from gridpact.operations.duty import Request
+from gridpact.operations.view import LedgerView
 
 STANDBY_S = 2.0
 """Minimum real time for which work must stay undone before a standby operator takes over."""
@@ -21,12 +24,18 @@ class Standby:
 
     def __init__(self, party: str, *, is_operator: bool) -> None:
         """Prepare the standby. A node that is no operator always waits, and longer than those."""
+        self._party = party
         # The delay differs by party, so that two standbys do not take over together.
-        spread = zlib.crc32(party.encode()) % 100 / 100
-        self._delay_s = STANDBY_S * ((1 if is_operator else 3) + spread)
+        self._spread = zlib.crc32(party.encode()) % 100 / 100
         self._is_operator = self._is_active = is_operator
         self._seen: dict[tuple[str, int], float] = {}
         """The monotonic time since which each piece of work has been outstanding."""
+
+    def follow_roles(self, view: LedgerView) -> None:
+        """Note whether the party is an operator, which a proposal can change at any time."""
+        party = view.get(party_key(self._party), Party)
+        self._is_operator = party is not None and bool(party.roles & Role.OPERATOR)
+        self._is_active &= self._is_operator
 
     def stand_by(self) -> None:
         """Note that another node was faster."""
@@ -37,7 +46,8 @@ class Standby:
         self._seen = {key: self._seen.get(key, now) for key in map(_identify, work)}
         if self._is_active or not work:
             return 0
-        wait_s = max(0, min(self._seen.values()) + self._delay_s - now)
+        delay_s = STANDBY_S * ((1 if self._is_operator else 3) + self._spread)
+        wait_s = max(0, min(self._seen.values()) + delay_s - now)
         self._is_active = self._is_operator and wait_s == 0
         return wait_s
 

@@ -13,10 +13,11 @@ import msgspec
 from nacl.utils import random
 
 from gridpact.community.membership.keys import plan_key_change
-from gridpact.community.office import MARKET, Task
+from gridpact.community.office import MARKET, OFFICE, Task
 from gridpact.community.trading.terms_update import find_first_unopened_day
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.files import OWNER_ONLY, write_atomically
+from gridpact.core.model import Role
 from gridpact.core.model.certificate_schemes import SCHEMES
 from gridpact.core.model.certificates import Device, DeviceTerms, Support, Zone
 from gridpact.core.registry import MARKETS, load
@@ -28,6 +29,7 @@ from gridpact.ledger.certificates.transactions import DevicePayload, OpenZone, R
 from gridpact.ledger.days.types import member_key_key
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.meters import DaySpan, ServiceDays, SetMeterService, service_days
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey
 from gridpact.operations.carbon import BUSES, read_buses
@@ -70,12 +72,12 @@ def plan_connections(
     _require_capacity(office, people)
     results: list[Task | str | Message] = []
     active = [pair for pair in zip(people, entries, strict=False) if pair[0].member.holdings]
-    operator = office.genesis.validators[0].party
+    issuer, reporter = _find_node(office, Role.ISSUER), _find_node(office, Role.METERING_OPERATOR)
     zone = office.value(zone_key(MARKET, MARKET), Zone)
     wanted = office.settings.certificates
     if zone is None and wanted:
-        zone = Zone(operator, SCHEMES[wanted], 0)
-        opening = OpenZone(MARKET, MARKET, operator, zone.scheme, 0)
+        zone = Zone(issuer, SCHEMES[wanted], 0)
+        opening = OpenZone(MARKET, MARKET, issuer, zone.scheme, 0)
         results.append(Task(Kind.OPEN_ZONE, opening, None, "certificates"))
     elif zone is not None and zone.scheme.scheme != wanted:
         results.append(f"certificates stay under the scheme {zone.scheme.scheme}")
@@ -93,7 +95,7 @@ def plan_connections(
                 results.append(plan_key_change(person))
             # Nobody holds this key, so only metering operators report until a device gets one.
             key = SigningKey(random(SEED_BYTES)).public
-            body = RegisterMeter(meter, key, person.id, operator, 0)
+            body = RegisterMeter(meter, key, person.id, reporter, 0)
             results.append(Task(Kind.REGISTER_METER, body, None, f"meter of {person.member.name}"))
         if zone is not None:
             results += _plan_plant(office, zone, person, entry.site)
@@ -104,6 +106,14 @@ def plan_connections(
     tasks = [result for result in results if isinstance(result, Task)]
     warnings = [result for result in results if not isinstance(result, Task)]
     return Connections(tasks, _find_buses(office, active), warnings)
+
+
+def _find_node(office: Office, role: Role) -> str:
+    """Return the longest-serving validator that has a role, or the office if none has it."""
+    view = EntriesView(office.genesis, office.entries)
+    holders = view.holders(role)
+    names = get_seats(office.genesis, view).list_active()
+    return next((name for name in names if name in holders), OFFICE)
 
 
 def _require_capacity(office: Office, people: Sequence[Person]) -> None:

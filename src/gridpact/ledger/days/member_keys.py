@@ -103,23 +103,29 @@ def may_replace_key(genesis: Genesis, state: StateReader, sender: str, body: Set
     # A key counts as the member's own unless its custody was recorded and it has not been rotated.
     if state.get(member_key_key(member, body.market), MemberKey) == MemberKey(party.public_key, 0):
         return True
+    requests = [
+        request
+        for request in key_requests(state, member, body.market)
+        if request.public_key == body.public_key
+    ]
     validators = set(get_seats(genesis, state).list_active())
-    # The first founder is the office's own node, whose key lies in the office's folder.
-    own = {sender} if sender in validators else {genesis.validators[0].party}
-    approvers = {member, *(validators - own)} - {sender}
+    approvers = validators & {sender, *(request.sender for request in requests)}
+    # The first founder is the office's own node, whose key lies in the office's folder. Once it
+    # has left, any one validator may be its replacement.
+    if sender not in validators and genesis.validators[0].party in validators:
+        approvers.add(genesis.validators[0].party)
     closed_s = _closed_s(genesis, state, body.market)
     # Without a timetable the operator could close gates early and so shorten the delay.
     terms = get_terms(state, body.market, closed_s)
     has_clock = terms is not None and terms.timetable is not None
-    return any(
-        request.sender in approvers
+    return len(approvers) > 1 or any(
+        request.sender == member != sender
         or (
             has_clock
             and request.old_key == party.public_key
             and 0 < request.closed_s <= closed_s - KEY_DELAY_S
         )
-        for request in key_requests(state, member, body.market)
-        if request.public_key == body.public_key
+        for request in requests
     )
 
 

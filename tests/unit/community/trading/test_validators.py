@@ -99,6 +99,10 @@ def test_the_commands_for_networks_without_seats_explain_what_replaces_them(netw
     assert_refused(network, "--admit", "admit", network / "c", network / "gemeinde.candidate")
 
 
+def test_the_key_of_a_seat_is_not_rotated(network):
+    assert_refused(network, "--admit", "signer", "rotate", network / "c", "-o", network / "r.json")
+
+
 def test_a_newcomer_is_told_that_it_needs_a_proposal(network):
     apply(network / "coop", "coop", "--port", 7104)
     output = run("join", network / "coop", "--genesis", network / "c/genesis.json")

@@ -2,6 +2,7 @@
 
 import pytest
 from msgspec.structs import replace
+from tests.support.governance import adopt, changes
 from tests.support.ledger_harness import MARKET, OPERATOR, SLOT, TARIFF, Bench, genesis_with
 from tests.support.lifecycle_cases import apply, pass_barrier
 from tests.support.timetables import TERMS, TIMETABLE, TimedBench
@@ -73,6 +74,15 @@ def test_first_validator_cannot_approve_because_the_office_runs_it():
     bench = join(Bench())
     request(bench, "val-1")
     assert not is_replaced(bench)
+
+
+def test_two_validators_must_approve_once_the_node_of_the_office_has_left():
+    bench = join(Bench(genesis_with(SimulatedKeys(7))))
+    adopt(bench, changes(remove=["val-1"]))
+    request(bench, "val-2")
+    assert not is_replaced(bench)
+    request(bench, "val-3")
+    assert is_replaced(bench)
 
 
 def test_validator_that_the_operator_appointed_cannot_approve():

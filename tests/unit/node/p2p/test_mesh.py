@@ -328,6 +328,30 @@ def test_mesh_listens_on_its_members_address(tmp_path: Path) -> None:
     run_on_idle_clock(run())
 
 
+def test_removed_member_is_cut_off_and_told_why_also_after_a_restart(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a, b, c = [await here.station(name) for name in "abc"]
+            await exchange(a, b, c)
+            dismissed_by: set[str] = set()
+            c.mesh.dismissed = dismissed_by.add
+            a.mesh.drop("c")
+            assert not a.mesh.send("c", 1, b"secret")
+            c.mesh.send("a", 1, b"late")
+            await b.mesh.close()
+            b = await here.station("b", knows="ab")
+            b.mesh.dismiss(here.member("c"))
+            for station in (a, b):
+                await station.refused("c", Reason.REMOVED)
+                await c.refused(station.name, Reason.REMOVED)
+            await exchange(a, b)
+            assert dismissed_by == {"a", "b"}
+            assert b"late" not in from_peer(a, "c")
+            assert (a.mesh.counts.reached, a.mesh.counts.missing) == ({"b"}, {})
+
+    run_on_idle_clock(run())
+
+
 def test_member_is_added_during_traffic(tmp_path: Path) -> None:
     async def run() -> None:
         async with place(tmp_path) as here:

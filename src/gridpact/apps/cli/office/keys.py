@@ -59,6 +59,9 @@ def key(
     member_key = None if public_key is None else _read_key(public_key, "--public-key")
     office = open_office(folder, command)
     if member is not None:
+        from gridpact.community.office import LEDGER
+        from gridpact.node.client.submission import runs_by_itself
+
         person = replace_member_key(office, member, member_key, open_key(office, passphrase_file))
         if is_key_pending(office, person):
             typer.echo(
@@ -67,7 +70,7 @@ def key(
                 f"After {KEY_DELAY_DAYS} trading days, put it in force with: "
                 f"{command_line('members', folder, 'FILE')}"
             )
-            if len(office.genesis.validators) > 1:
+            if runs_by_itself(folder / LEDGER):
                 typer.echo(
                     "A fellow validator can end the wait with: "
                     f"gridpact community approve FOLDER {person.id} KEY"

@@ -219,7 +219,7 @@ def passphrase(
 
 @signer.command()
 def rotate(
-    home: Annotated[Path, typer.Argument(help="Folder of a Raft validator.")],
+    home: Annotated[Path, typer.Argument(help="Folder of a validator.")],
     out: Annotated[Path, typer.Option("-o", "--out", help="Statement file to write.")] = Path(
         "rotation.json"
     ),
@@ -227,6 +227,7 @@ def rotate(
     """Generate a validator's next key, and a rotation statement signed by its current key.
 
     The key takes effect once every validator, this one last, has run `gridpact signer accept`.
+    The key of a seat on the ledger cannot be rotated; replace the validator by proposal instead.
 
     Example: `gridpact signer rotate out/devnet/validator-2 -o rotation.json`
     """
@@ -236,6 +237,7 @@ def rotate(
     from gridpact.node.signer import add_key, show
 
     folder = _signer_folder(home)
+    _require_key_outside_ledger(folder)
     if show(folder).settings.kind not in REPLICA_ENGINES:
         text = "this command cannot rotate CometBFT keys; change the validator on its chain"
         raise InputError([Problem(str(home), text)])
@@ -247,7 +249,7 @@ def rotate(
 
 @signer.command()
 def accept(
-    home: Annotated[Path, typer.Argument(help="Folder of a stopped Raft validator.")],
+    home: Annotated[Path, typer.Argument(help="Folder of a stopped validator.")],
     statement: Annotated[
         Path, typer.Argument(help="Statement written by `gridpact signer rotate`.")
     ],
@@ -268,6 +270,19 @@ def accept(
             [Problem(str(statement), f"is not a key rotation statement: {error}")]
         ) from error
     typer.echo(f"{accept_rotation(home, rotation)} has a new key for {home}")
+
+
+def _require_key_outside_ledger(signer_folder: Path) -> None:
+    """Reject a new key for a seat: the others take its key from the ledger, and would ignore it."""
+    from gridpact.node.candidacy import CANDIDATE
+
+    if (signer_folder.resolve().parent / CANDIDATE).is_file():
+        text = (
+            "the ledger names this key for good; create new keys under a new name with `gridpact "
+            "community candidate`, and propose them with `gridpact proposal new --admit FILE "
+            "--remove NAME`"
+        )
+        raise InputError([Problem(str(signer_folder), text)])
 
 
 def _signer_folder(home: Path) -> Path:
