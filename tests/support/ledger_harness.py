@@ -225,12 +225,13 @@ class Bench:
         genesis: Genesis | None = None,
         keys: SimulatedKeys | None = None,
         rules: int | None = None,
+        engine: str = "embedded",
     ) -> None:
         self.keys = keys or SimulatedKeys(7)
         self.genesis = genesis or with_one_seat(genesis_with(self.keys))
         if rules is not None:
             self.genesis = msgspec.structs.replace(self.genesis, app_version=rules)
-        self.application = Application(self.genesis, engine_of(self.genesis), verify_once)
+        self.application = Application(self.genesis, engine_of(self.genesis, engine), verify_once)
         self.application.init_chain()
         self.wallet = Wallet(self.keys, self.application.genesis_hash)
         self.result: BlockResult | None = None

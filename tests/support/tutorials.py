@@ -7,9 +7,10 @@ import shlex
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from tests.support.node_runs import wait_until
 from tests.unit.apps.cli.small_run import call
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
@@ -20,22 +21,37 @@ OVER = "that is all, with code "
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
 
 
-def follow(page: str, folder: Path, run: Callable[[str], str]) -> None:
+def follow(
+    page: str, folder: Path, run: Callable[[str], str], repeated: tuple[str, ...] = ()
+) -> None:
     """Run a tutorial page in a folder.
 
     A `console` block holds commands after `$ ` and their expected output, in which `...` is a
     wildcard. A block with a file name creates that file, or replaces the lines with the same keys
-    in it.
+    in it. Commands that start with one of `repeated` are run until their output matches.
     """
     for kind, name, text in BLOCK.findall((DOCS / page).read_text(encoding="utf-8")):
         if kind == "console":
             for command, expected in _commands(text):
-                output = _normalize_spaces(run(command))
-                assert re.fullmatch(_pattern(expected), output), (
-                    f"$ {command}\n{output}\n{expected}"
-                )
+                _check(run, command, expected, is_repeated=command.startswith(repeated))
         elif name:
             _save(folder / name, text)
+
+
+def _check(run: Callable[[str], str], command: str, expected: str, *, is_repeated: bool) -> None:
+    output = ""
+
+    def matches() -> bool:
+        nonlocal output
+        output = _normalize_spaces(run(command))
+        return bool(re.fullmatch(_pattern(expected), output))
+
+    if is_repeated:
+        with suppress(TimeoutError):
+            wait_until(matches, pause_s=0.5)
+    else:
+        matches()
+    assert re.fullmatch(_pattern(expected), output), f"$ {command}\n{output}\n{expected}"
 
 
 def runner(folder: Path) -> Callable[[str], str]:

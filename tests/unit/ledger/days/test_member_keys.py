@@ -77,7 +77,7 @@ def test_first_validator_cannot_approve_because_the_office_runs_it():
 
 
 def test_two_validators_must_approve_once_the_node_of_the_office_has_left():
-    bench = join(Bench(genesis_with(SimulatedKeys(7))))
+    bench = join(Bench(genesis_with(SimulatedKeys(7)), engine="pbft"))
     adopt(bench, changes(remove=["val-1"]))
     request(bench, "val-2")
     assert not is_replaced(bench)

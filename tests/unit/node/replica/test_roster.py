@@ -30,7 +30,7 @@ class Chain:
     """A ledger in memory, and the folder of its validator `val-1`."""
 
     def __init__(self, folder, rules=6):
-        self.bench = Bench(genesis_with(SimulatedKeys(7)), rules=rules)
+        self.bench = Bench(genesis_with(SimulatedKeys(7)), rules=rules, engine="pbft")
         self.home = write_homes(folder / "net", self.bench.genesis, engine="pbft")[0]
 
     def start(self, home=None):
@@ -76,7 +76,7 @@ def test_a_ledger_that_is_behind_does_not_bring_old_seats_back(chain):
     chain.admit_coop()
     adopt(chain.bench, changes(remove=["val-3"]))
     chain.follow(chain.start(), "val-1", "val-2")
-    chain.bench, roster = Bench(chain.bench.genesis), chain.start()
+    chain.bench, roster = Bench(chain.bench.genesis, engine="pbft"), chain.start()
     assert chain.follow(roster, *VALIDATORS) == ["val-2", "coop"]
     chain.admit_coop()
     assert chain.follow(roster, *VALIDATORS) == ["val-2", "coop"]
