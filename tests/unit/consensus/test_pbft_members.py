@@ -4,15 +4,25 @@ from __future__ import annotations
 
 import pytest
 from tests.support.raft_harness import CHAIN, KeyedHash
-from tests.unit.consensus.pbft_world import SECOND_US, propose, world_of
+from tests.unit.consensus.pbft_world import SECOND_US, framing, propose, world_of
 
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.pbft.certificates import proof_bytes, read_proof
-from gridpact.consensus.pbft.messages import Proof
+from gridpact.consensus.pbft.messages import Proof, Question
 from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
 from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, read_change
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
-from gridpact.consensus.state_machine import Decide, Overdue, Reconfigure, Refused
+from gridpact.consensus.state_machine import (
+    Decide,
+    Keys,
+    Overdue,
+    Parted,
+    Reason,
+    Received,
+    Reconfigure,
+    Refused,
+)
+from gridpact.lab.simulator.faults import links_between
 from gridpact.lab.simulator.host import Host
 from gridpact.lab.simulator.world import World
 
@@ -133,3 +143,55 @@ def test_a_change_that_the_application_rejects_is_not_committed() -> None:
 )
 def test_invalid_change_blocks_are_not_decoded(payload: bytes) -> None:
     assert read_change(payload) is None
+
+
+def test_a_replica_that_left_its_view_alone_still_names_the_leader() -> None:
+    world, watch = world_of("abcd")
+    alone = world.hosts[3]
+    links = [*links_between(world, 0b1000, 0b0111), *links_between(world, 0b0111, 0b1000)]
+    for link in links:
+        link.cut = 1
+    world.step(alone, Overdue())
+    world.run(world.now_us + 5 * SECOND_US)
+    assert PBFT.view(alone.replica).leadership().leader == ""
+    for link in links:
+        link.cut = 0
+    world.run(world.now_us + 5 * SECOND_US)
+    assert alone.replica.state.entered is None
+    assert PBFT.view(alone.replica).leadership().leader == "a"
+
+    world.crash(world.hosts[0])  # now the others need its vote
+    for host in world.up():
+        world.step(host, Overdue())
+    world.run(world.now_us + 10 * SECOND_US)
+    assert PBFT.view(alone.replica).leadership().leader == "b"
+    propose(world, b"block")
+    assert watch.payloads == [b"block"]
+
+
+def test_a_removed_peer_is_forgotten_only_once_it_has_lost_its_vote() -> None:
+    world, _ = world_of("abcde")
+    state = world.hosts[1].replica.state
+    world.step(world.hosts[1], Parted("a"))
+    assert "a" in state.peers
+    change(world, b=1, c=1, d=1, e=1)  # the primary proposes its own removal
+    assert state.peers == ["c", "d", "e"]
+    propose(world, b"block")
+    assert world.hosts[1].count == 1
+
+
+def test_the_first_certified_key_of_a_newcomer_replaces_the_hosts() -> None:
+    world, _ = world_of("abcde", weights=FIRST)
+    for weight, key in ((1, b"other"), (2, b"e")):
+        weights = (*FIRST.items(), ("e", weight))
+        world.step(world.hosts[0], Reconfigure(1, weights, (("e", key),)))
+        world.run(world.now_us + SECOND_US)
+    replica = world.hosts[1].replica
+    assert (replica.state.members.weights["e"], replica.state.history.keys) == (2, {"e": b"other"})
+    frame = framing("e").seal(Question(0, 1, waits=False), "b")
+    assert [effect.reason for effect in replica.step(Received("e", frame), 0)] == [Reason.FORGED]
+
+
+@pytest.mark.parametrize("keys", [(("x", b"k"),), (("a", b"k"), ("a", b"l"))])
+def test_a_change_certifies_one_key_for_each_member_at_most(keys: Keys) -> None:
+    assert read_change(change_bytes(Change([("a", 1)], keys=keys))) is None

@@ -172,7 +172,7 @@ class PbftView(View):
         """Return the current leader, term and voting weights."""
         replica = self._replica
         voters = replica.state.members.voters
-        return Leadership(replica.term, replica.leader, replica.may_propose, voters)
+        return Leadership(replica.term, replica.presumed_leader, replica.may_propose, voters)
 
 
 PBFT = PbftProtocol("pbft", PbftReplica)

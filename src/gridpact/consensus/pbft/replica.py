@@ -110,6 +110,19 @@ class PbftReplica:
         return self.state.leader
 
     @property
+    def presumed_leader(self) -> str:
+        """The replica to which the host sends transactions and reads; empty if there is none.
+
+        Ours: a replica that left its view alone cannot vote until the others follow, which may be
+        never. Meanwhile it serves clients like a learner of the view that it left.
+        """
+        state = self.state
+        if not self._changing.is_alone:
+            return self.leader
+        previous = state.members.leader(state.view - 1, state.height + 1)
+        return "" if previous == self.name else previous
+
+    @property
     def term(self) -> int:
         """A number that increases with every leader change."""
         return self.state.members.term(self.state.view, self.state.height)

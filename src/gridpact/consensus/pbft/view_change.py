@@ -26,6 +26,19 @@ class ViewChanger:
         """The last view for which the timer was restarted on seeing a view-change quorum."""
         self._excused = self._polled = (-1, 0)
         """The (view, height) at which the timeout was extended for validation, or for catch-up."""
+        self._repeated = -1
+        """The last view for which the view change timed out without a quorum."""
+
+    @property
+    def is_alone(self) -> bool:
+        """Whether this replica's view change has timed out with too few to make others join."""
+        state = self._state
+        is_stuck = state.entered is None and self._repeated == state.view
+        return is_stuck and not state.members.has_honest(self._list_supporters())
+
+    def _list_supporters(self) -> list[str]:
+        view = self._state.view
+        return [name for name, (change, _) in self._view_changes.items() if change.view >= view]
 
     def extend_timeout(self) -> bool:
         """Return whether to extend an expired timeout instead of starting a view change.
@@ -48,13 +61,11 @@ class ViewChanger:
     def on_timeout(self) -> None:
         """Move to the next view, or retransmit if the current view change lacks a quorum."""
         state = self._state
-        supporters = [
-            name for name, (change, _) in self._view_changes.items() if change.view >= state.view
-        ]
         # Liveness: advance only behind a quorum, so that no replica runs ahead through views alone.
-        if state.entered is not None or state.members.is_quorum(supporters):
+        if state.entered is not None or state.members.is_quorum(self._list_supporters()):
             self.leave(state.view + 1)
         else:
+            self._repeated = state.view
             self._send_view_change()
             state.start_timer()
 
