@@ -43,7 +43,8 @@ from gridpact.node.cometbft import (
     begin_from_peers,
     write_homes,
 )
-from gridpact.node.cometbft.folders import read_settings, validator_keys
+from gridpact.node.cometbft.config import read_founder_keys
+from gridpact.node.cometbft.folders import read_settings
 from gridpact.node.cometbft.rpc import RpcClient
 from gridpact.node.engine.intake import Outcome
 from gridpact.simulation.runner.genesis import genesis_of
@@ -385,7 +386,7 @@ def test_records_name_the_weights_with_which_cometbft_decided_them(tmp_path: Pat
                     await send(bench.phase(phase, first_s=start_s))
             await send(bench.register("ann"))
             rpc = RpcClient(settings.host, settings.rpc_port)
-            by_key = {key: name for name, key in validator_keys(network.homes[0]).items()}
+            by_key = {key: name for name, key in read_founder_keys(network.homes[0]).items()}
             counted = []
             for height in map(str, range(1, network.first.adapter.height + 1)):
                 if (await rpc.call("block", height=height))["block"]["data"]["txs"]:

@@ -44,6 +44,7 @@ _NODE_FILES = (
     "signer/*",
     "*.wal",
     "cometbft/data/*",
+    "snapshots/*",
     "trace",
     "trace-*",
     "*.log",

@@ -14,11 +14,13 @@ from typing import Annotated
 import msgspec
 from nacl.utils import random
 
-from gridpact.consensus.engines import REPLICA_ENGINES
+from gridpact.consensus.engines import NETWORK_ENGINES
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import read_text, write_atomically
 from gridpact.ledger.rules.genesis import Genesis, Seat
+from gridpact.node.cometbft.config import COMETBFT, derive_node_id, write_node_key
+from gridpact.node.cometbft.folders import write_cometbft_home
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.p2p import make_identity, write_key
 from gridpact.node.replica.folders import GENESIS, LINK_KEY, SIGNER, read_genesis
@@ -28,8 +30,6 @@ from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey, key_path, new_k
 
 CANDIDATE = "candidate.json"
 """A folder's copy of its own candidate file."""
-SEAT_ENGINES = REPLICA_ENGINES
-"""Engines whose validators start from the seats in a genesis file."""
 
 _HexKey = Annotated[str, msgspec.Meta(pattern=r"^[0-9a-f]{64}\Z")]
 
@@ -46,7 +46,7 @@ class Candidate(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """TLS certificate, in PEM form."""
     host: str
     port: Annotated[int, msgspec.Meta(ge=1, le=PORT_MAX)]
-    node_id: str = ""
+    node_id: Annotated[str, msgspec.Meta(pattern=r"^([0-9a-f]{40})?\Z")] = ""
     node_port: Annotated[int, msgspec.Meta(ge=0, le=PORT_MAX)] = 0
     """CometBFT's peer id and port; empty and 0 on other engines."""
 
@@ -65,16 +65,31 @@ class ValidatorKeys:
     duty_seed: bytes = field(repr=False)
     consensus_seed: bytes = field(repr=False)
     tls_key: bytes = field(repr=False)
+    node_seed: bytes = field(repr=False)
+    """Key of CometBFT's node; unused on other engines."""
 
     @classmethod
-    def generate(cls, name: str, engine: str, host: str, port: int) -> ValidatorKeys:
-        """Create random keys; raise InputError if the engine or the address is not allowed."""
+    def generate(
+        cls, name: str, engine: str, host: str, port: int, node_port: int = 0
+    ) -> ValidatorKeys:
+        """Create random keys; raise InputError if the engine or the address is not allowed.
+
+        Args:
+            node_port: CometBFT's own port; by default the one after `port`.
+        """
         check_options(engine, host)
         seeds = random(SEED_BYTES), random(SEED_BYTES)
         duty_key, consensus_key = (SigningKey(seed).public.hex() for seed in seeds)
         tls_key, certificate = make_identity(name)
         candidate = Candidate(name, engine, duty_key, consensus_key, certificate, host, port)
-        return cls(candidate, *seeds, tls_key)
+        node_seed = random(SEED_BYTES)
+        if engine == COMETBFT:
+            if (node_port := node_port or port + 1) > PORT_MAX:
+                text = f"{port} is too high, because CometBFT takes the next port; choose another"
+                raise InputError([Problem("--port", text)])
+            node_id = derive_node_id(node_seed)
+            candidate = msgspec.structs.replace(candidate, node_id=node_id, node_port=node_port)
+        return cls(candidate, *seeds, tls_key, node_seed)
 
     def write(self, home: Path) -> None:
         """Write the keys and the candidate file into a folder that has none."""
@@ -82,13 +97,15 @@ class ValidatorKeys:
         new_key(home / DUTY_KEY, None, seed=self.duty_seed)
         new_key(key_path(home / SIGNER, 1), None, seed=self.consensus_seed)
         write_key(home / LINK_KEY, self.tls_key)
+        if self.candidate.node_id:
+            write_node_key(home, self.node_seed)
         write_candidate(home / CANDIDATE, self.candidate)
 
 
 def check_options(engine: str, host: str) -> None:
     """Raise InputError unless a candidate may have this engine and host."""
-    if engine not in SEAT_ENGINES:
-        text = f"{engine!r} is not one of: {', '.join(SEAT_ENGINES)}"
+    if engine not in NETWORK_ENGINES:
+        text = f"{engine!r} is not one of: {', '.join(NETWORK_ENGINES)}"
         raise InputError([Problem("--engine", text)])
     if not _is_reachable_host(host):
         text = f"{host!r} is no address at which others reach a machine; give its name or address"
@@ -144,7 +161,16 @@ def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bo
         text = f"has joined another network than that of {genesis_path}; use a new folder"
         raise InputError([Problem(str(home), text)])
     is_founder = _check_founder(candidate, genesis, genesis_path)
-    write_seated_home(home, genesis, candidate.engine, candidate.to_seat(), like)
+    if (candidate.engine == COMETBFT) != any(seat.node_id for seat in genesis.seats):
+        text = (
+            f"is a candidate for {candidate.engine}, but {genesis_path} has no seats for that "
+            "engine; repeat `gridpact community candidate` with the network's --engine"
+        )
+        raise InputError([Problem(str(home), text)])
+    if candidate.engine == COMETBFT:
+        write_cometbft_home(home, genesis, candidate.to_seat(), like)
+    else:
+        write_seated_home(home, genesis, candidate.engine, candidate.to_seat(), like)
     return is_founder
 
 

@@ -5,6 +5,7 @@ A fellow organisation creates its own keys and sends only their public halves, i
 
 from __future__ import annotations
 
+import shutil
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -21,14 +22,13 @@ from gridpact.ledger.app.genesis_files import genesis_to_json
 from gridpact.ledger.rules.genesis import GenesisParty, list_seat_problems
 from gridpact.node.candidacy import (
     CANDIDATE,
-    SEAT_ENGINES,
     Candidate,
     ValidatorKeys,
     join_network,
     read_candidate,
     write_candidate,
 )
-from gridpact.node.devnet import Devnet
+from gridpact.node.cometbft.config import COMETBFT, NODE_KEY, read_node_id, write_node_key
 from gridpact.node.duty_key import DUTY_KEY, DUTY_ROLES, SEALED_DUTY_KEY
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.replica.folders import GENESIS, LINK_KEY, SIGNER
@@ -75,7 +75,7 @@ def create_candidate(
         _retire_validator(home, name)
         keys.write(home)
     elif (home / CANDIDATE).is_file():
-        return _update_candidate(home, keys.candidate)
+        return _update_candidate(home, keys)
     else:
         require_empty(home)
         with written_aside(home) as aside:
@@ -83,9 +83,9 @@ def create_candidate(
     return keys.candidate
 
 
-def _update_candidate(home: Path, wanted: Candidate) -> Candidate:
-    """Give a candidate the engine and address of `wanted`, as long as it has not joined."""
-    old = read_candidate(home / CANDIDATE)
+def _update_candidate(home: Path, keys: ValidatorKeys) -> Candidate:
+    """Give a candidate the engine and address of `keys`, as long as it has not joined."""
+    old, wanted = read_candidate(home / CANDIDATE), keys.candidate
     new = msgspec.structs.replace(old, engine=wanted.engine, host=wanted.host, port=wanted.port)
     if old.name != wanted.name or ((home / NODE).exists() and new != old):
         text = (
@@ -93,6 +93,13 @@ def _update_candidate(home: Path, wanted: Candidate) -> Candidate:
             "options, or choose a new folder"
         )
         raise InputError([Problem(str(home), text)])
+    if not (home / NODE).exists():
+        if wanted.engine != COMETBFT:  # a folder with this subfolder would start CometBFT
+            shutil.rmtree(home / COMETBFT, ignore_errors=True)
+        elif not (home / NODE_KEY).exists():
+            write_node_key(home, keys.node_seed)
+        node_id = read_node_id(home) if wanted.engine == COMETBFT else ""
+        new = msgspec.structs.replace(new, node_id=node_id, node_port=wanted.node_port)
     write_candidate(home / CANDIDATE, new)
     return new
 
@@ -110,7 +117,16 @@ def _retire_validator(home: Path, name: str) -> None:
     retired = home / RETIRED.format(name=old.name)
     retired.mkdir(mode=0o700, exist_ok=True)
     # The candidate file goes last, so that an interrupted run can be repeated.
-    for pattern in (NODE, DUTY_KEY, SEALED_DUTY_KEY, LINK_KEY, SIGNER, "*.wal", CANDIDATE):
+    for pattern in (
+        NODE,
+        DUTY_KEY,
+        SEALED_DUTY_KEY,
+        LINK_KEY,
+        SIGNER,
+        NODE_KEY,
+        "*.wal",
+        CANDIDATE,
+    ):
         for path in home.glob(pattern):
             path.replace(retired / path.name)
 
@@ -142,24 +158,24 @@ class Consortium:
         if problems := list(self._check()):
             raise InputError(problems)
         names = (OPERATOR, *(f"validator-{n + 2}" for n in range(self.local_fellows)))
-        if self.engine not in SEAT_ENGINES:
-            self._seeds.update({name: random(SEED_BYTES) for name in names})
+        if self.engine == EMBEDDED:
+            self._seeds[OPERATOR] = random(SEED_BYTES)
             return
-        ports = free_ports(self.host, len(names)) if self.local_fellows else [self.port]
-        for name, port in zip(names, ports, strict=True):
-            self._keys.append(ValidatorKeys.generate(name, self.engine, self.host, port))
+        ports = free_ports(self.host, 2 * len(names)) if self.local_fellows else [self.port, 0]
+        for name, port, node_port in zip(names, ports[::2], ports[1::2], strict=True):
+            self._keys.append(ValidatorKeys.generate(name, self.engine, self.host, port, node_port))
         if problems := list(_check_founders(self._list_founders(), self.engine)):
             raise InputError(problems)
 
     def _check(self) -> Iterator[Problem]:
         if self.candidates and self.local_fellows:
             yield Problem("--validator", "cannot be combined with --local-validators")
-        engines = SEAT_ENGINES if self.candidates else NETWORK_ENGINES
         if not (self.candidates or self.local_fellows):
             if self.engine != EMBEDDED:
                 yield Problem("--engine", "needs --validator or --local-validators")
-        elif self.engine not in engines:
-            yield Problem("--engine", f"{self.engine!r} is not one of: {', '.join(engines)}")
+        elif self.engine not in NETWORK_ENGINES:
+            known = ", ".join(NETWORK_ENGINES)
+            yield Problem("--engine", f"{self.engine!r} is not one of: {known}")
         yield from _check_names([candidate.name for candidate in self.candidates])
 
     def _list_founders(self) -> list[Candidate]:
@@ -185,11 +201,8 @@ class Consortium:
             keys.write(folder)
             write_atomically(folder / GENESIS, genesis_to_json(genesis))
             join_network(folder, folder / GENESIS)
-        if self._seeds and self.local_fellows:
-            Devnet.create(fellows, genesis, self.engine)
-            _move_files(fellows / OPERATOR, home)
-        for name, seed in self._seeds.items():
-            new_key((home if name == OPERATOR else fellows / name) / DUTY_KEY, None, seed=seed)
+        if self._seeds:
+            new_key(home / DUTY_KEY, None, seed=self._seeds[OPERATOR])
 
 
 def _check_founders(founders: Sequence[Candidate], engine: str) -> Iterator[Problem]:
@@ -220,9 +233,3 @@ def _check_names(names: Sequence[str]) -> Iterator[Problem]:
         is_member_id = name.partition("-")[0].removeprefix("m").isdigit() and name[0] == "m"
         if name in {OFFICE, OPERATOR, *names[:index]} or is_member_id:
             yield Problem(name, "is the name of another party; choose another validator name")
-
-
-def _move_files(source: Path, target: Path) -> None:
-    for path in list(source.iterdir()):
-        path.replace(target / path.name)
-    source.rmdir()

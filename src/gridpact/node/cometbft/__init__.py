@@ -1,7 +1,8 @@
 """The CometBFT engine: CometBFT orders envelopes, which the application executes over ABCI."""
 
+from gridpact.node.cometbft.config import Timing
 from gridpact.node.cometbft.engine import CometbftEngine
-from gridpact.node.cometbft.folders import Timing, begin_from_peers, write_homes
+from gridpact.node.cometbft.folders import begin_from_peers, write_homes
 from gridpact.node.cometbft.process import VERSION, find_program
 from gridpact.node.cometbft.validator import CometbftValidator, serve
 

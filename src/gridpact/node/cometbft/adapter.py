@@ -12,11 +12,9 @@ is kept empty, so that the next ledger block is committed under the new weights,
 from __future__ import annotations
 
 import asyncio
-import shutil
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any, cast
 
 import msgspec
@@ -24,38 +22,25 @@ import structlog
 
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem, invariant
-from gridpact.core.files import sync_folder
 from gridpact.core.model import Verdict
 from gridpact.core.version import __version__
-from gridpact.ledger.app.application import (
-    BlockResult,
-    Candidate,
-    Unreadable,
-)
+from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
-from gridpact.ledger.kernel.blocks import (
-    FORMAT_VERSION,
-    Proposal,
-    Receipt,
-    record_hash,
-    validators_id,
-)
+from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS
+from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt, record_hash
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.cometbft import messages as abci
-from gridpact.node.cometbft.payloads import Payloads
+from gridpact.node.cometbft.config import GENESIS_TIME_S, check_init_chain
+from gridpact.node.cometbft.ledger import CometbftLedger
+from gridpact.node.cometbft.peer_filter import FILTER, PeerFilter
 from gridpact.node.cometbft.protobuf import Message
 from gridpact.node.cometbft.queries import answer_query
-from gridpact.node.cometbft.snapshots import Snapshots
+from gridpact.node.cometbft.snapshots import PROOF_BLOCKS, make_tick
 from gridpact.node.cometbft.weights import weight_changes
 from gridpact.node.engine import clock
 from gridpact.node.engine.candidates import CandidateCache
-from gridpact.node.engine.identity import COMETBFT, require_engine
-from gridpact.node.engine.local import LiveLedger
 from gridpact.node.storage.store import LedgerStore
 
-PAYLOADS = "payloads.sqlite"
-SNAPSHOTS = "snapshots"
-"""Names of the payload store and the snapshot folder, beside the ledger folder."""
 PROPOSAL_WAITS_S = 2.0
 """Time allowed for fetching a proposal's payloads; it is then rejected and proposed again."""
 DECIDED_WAITS_S = 5.0
@@ -80,50 +65,41 @@ class _Pending:
     """Validator updates that the block causes."""
 
 
-def chain_id(genesis_hash: bytes) -> str:
-    """Return the chain's unique CometBFT chain ID, within the limit of 50 characters."""
-    return f"gridpact-{genesis_hash.hex()[:32]}"
-
-
-def app_state(genesis_hash: bytes) -> bytes:
-    """Return the `app_state` of CometBFT's genesis file: our genesis hash as a JSON string."""
-    return b'"' + genesis_hash.hex().encode() + b'"'
-
-
 async def fetch_without_peers(ids: Collection[bytes], timeout_s: float) -> None:
     """Wait out the timeout, because a validator without peers cannot fetch payloads."""
     await asyncio.sleep(timeout_s)
 
 
-class Adapter(LiveLedger):
+class Adapter(CometbftLedger):
     """Serves CometBFT's ABCI requests."""
 
     def __init__(
-        self, store: LedgerStore, keys: Mapping[str, bytes], *, snapshots_every: int = 0
+        self,
+        store: LedgerStore,
+        keys: Mapping[str, bytes],
+        *,
+        snapshots_every: int = 0,
+        blocks_kept: int = 0,
     ) -> None:
-        """Open the application on a ledger, with payloads and snapshots beside its folder.
+        """Open the application on a ledger; see `CometbftLedger` for the other arguments.
 
         Args:
-            store: a ledger that is empty or was created by this engine.
-            keys: the validators' CometBFT public keys, by party.
-            snapshots_every: the number of ledger blocks between snapshots; 0 disables them.
+            keys: the founders' CometBFT public keys, by party. Seats supply those of newcomers.
         """
-        beside = store.folder.parent
-        self.payloads = Payloads(beside / PAYLOADS)
-        self.snapshots = Snapshots(beside / SNAPSHOTS, snapshots_every, self._begin_with)
         self.fetch = fetch_without_peers
         """Requests payloads from peers by transaction id, until `take` has all or time is up."""
         self.settled: Callable[[Sequence[Receipt]], None] = lambda _: None
         """Called with the receipts of a block once it is durable."""
         self.refused: Callable[[bytes, Verdict], None] = lambda _id, _verdict: None
         """Called for each transaction that the mempool rejects or evicts."""
+        self.advanced: Callable[[], None] = lambda: None
+        """Called after each block of CometBFT, even an empty one."""
+        self.peer_filter = PeerFilter()
         self.clock_offset_s = 0.0
         """The local clock minus the validators' median time, when that was last fresh."""
         self._last_proposal = (-1, 0.0)
         """Height of the latest proposal, and the monotonic time at which it arrived."""
         self._keys = keys
-        self._changed_at = 0
-        """CometBFT height of the last block if it changed the voting weights, otherwise 0."""
         self._checked = CandidateCache(lambda: self.application)
         self._nonces: dict[str, int] = {}
         """Highest nonce of each sender in CometBFT's mempool."""
@@ -140,9 +116,9 @@ class Adapter(LiveLedger):
             abci.QUERY: self._query,
             abci.CHECK_TX: self._check_tx,
             abci.COMMIT: self._commit,
-            abci.LIST_SNAPSHOTS: lambda _: self.snapshots.on_offer(),
+            abci.LIST_SNAPSHOTS: self._list_snapshots,
             abci.OFFER_SNAPSHOT: lambda request: self.snapshots.offer(request, self.store),
-            abci.LOAD_SNAPSHOT_CHUNK: self.snapshots.chunk,
+            abci.LOAD_SNAPSHOT_CHUNK: self._load_snapshot_chunk,
             abci.APPLY_SNAPSHOT_CHUNK: lambda request: self.snapshots.apply(request, self.store),
             abci.PREPARE_PROPOSAL: self._prepare_proposal,
             abci.PROCESS_PROPOSAL: self._process_proposal,
@@ -153,58 +129,17 @@ class Adapter(LiveLedger):
             ),
             abci.FINALIZE_BLOCK: self._finalize_block,
         }
-        super().__init__(store, COMETBFT)
+        super().__init__(store, snapshots_every, blocks_kept)
 
     def _load(self) -> None:
-        require_engine(self.store, COMETBFT)
         super()._load()
-        cometbft_height = self.payloads.cometbft_height(self.application.height)
-        if cometbft_height is None and self.application.height:
-            text = "its file of payloads and heights is missing; begin with an empty folder"
-            raise InputError([Problem(str(self.store.folder), text)])
-        self.height = cometbft_height or 0
-        self._changed_at = self._last_change()
         self._pending = None
         self.at_rest.set()
-
-    def _last_change(self) -> int:
-        """Return the CometBFT height of the last ledger block if it changed the weights, else 0.
-
-        The block's record names the validator set that committed it. Its CometBFT height follows
-        the last one at which the ledger was one block shorter.
-        """
-        tip = self.application.height
-        if not tip or self.store.record(tip).validators == validators_id(
-            self.application.engine_state
-        ):
-            return 0
-        return (self.payloads.cometbft_height(tip - 1) or 0) + 1
 
     async def answer(self, number: int, request: Message) -> Message:
         """Serve an ABCI request; any error stops the validator."""
         response = self._answers[number](request)
         return cast(Message, await response if asyncio.iscoroutine(response) else response)
-
-    def _begin_with(self, folder: Path, height: int) -> None:
-        """Record CometBFT's height, then replace the empty ledger with a restored one."""
-        target = self.store.folder
-        restored = LedgerStore.open(folder, writable=False)
-        ledger = restored.height()
-        restored.close()
-        self.payloads.keep((), ledger - 1, height - 1)
-        self.payloads.keep((), ledger, height)
-        self.store.close()
-        shutil.rmtree(target)
-        folder.rename(target)
-        sync_folder(target.parent)
-        self.store = LedgerStore.open(target)
-        self._load()
-        _log.info("restored from a snapshot", height=height, ledger=ledger)
-
-    def close(self) -> None:
-        """Close all files."""
-        self.payloads.close()
-        self.store.close()
 
     # Payloads
 
@@ -223,24 +158,6 @@ class Adapter(LiveLedger):
         self.payloads.take(transaction.id, envelope, sealed)
         return True
 
-    def find_payloads(self, ids: Collection[bytes]) -> list[tuple[bytes, bytes]]:
-        """Return (envelope, payload) of those transactions that are pending or in the ledger."""
-        items: list[tuple[bytes, bytes]] = []
-        heights: dict[int, list[bytes]] = {}
-        for transaction_id in ids:
-            item = self.payloads.get(transaction_id)
-            if item is not None:
-                items.append(item)
-            elif (location := self.store.find_transaction(transaction_id)) is not None:
-                heights.setdefault(location[0], []).append(transaction_id)
-        for height, wanted in heights.items():
-            items += [
-                (row.envelope, row.sealed)
-                for row in self.store.transactions(height)
-                if row.id in wanted and row.sealed
-            ]
-        return items
-
     def _is_being_committed(self, transaction_id: bytes) -> bool:
         """Return whether the transaction is in the executed but uncommitted block."""
         return self._pending is not None and any(
@@ -256,27 +173,8 @@ class Adapter(LiveLedger):
         )
 
     def _init_chain(self, request: abci.RequestInitChain) -> abci.ResponseInitChain:
-        """Check that CometBFT's genesis matches the ledger's.
-
-        Raises:
-            InputError: the chain, the initial height or the voting weights differ.
-        """
-        genesis_hash = self.application.genesis_hash
-        problems = []
-        if request.chain_id != chain_id(genesis_hash):
-            text = f"{request.chain_id!r} is not this chain, {chain_id(genesis_hash)!r}"
-            problems.append(Problem("chain_id", text))
-        if request.app_state_bytes != app_state(genesis_hash):
-            problems.append(Problem("app_state", f"is not {app_state(genesis_hash).decode()}"))
-        if request.initial_height != 1:
-            problems.append(Problem("initial_height", f"{request.initial_height} is not 1"))
-        powers = sorted(validator.power for validator in request.validators)
-        weights = sorted(validator.weight for validator in self.store.genesis.validators)
-        if powers != weights:
-            problems.append(Problem("validators", f"weights {powers} are not those of {weights}"))
-        if problems:
-            raise InputError(problems)
-        return abci.ResponseInitChain((), genesis_hash)
+        check_init_chain(request, self.store.genesis)
+        return abci.ResponseInitChain((), self.application.genesis_hash)
 
     # Mempool
 
@@ -300,6 +198,8 @@ class Adapter(LiveLedger):
         return self.application.check_tx(candidate, before) == Verdict.ACCEPTED
 
     def _check_tx(self, request: abci.RequestCheckTx) -> abci.ResponseCheckTx:
+        if request.tx in {make_tick(self.height + ahead) for ahead in range(1, PROOF_BLOCKS + 1)}:
+            return abci.ResponseCheckTx()
         candidate = self._candidate(request.tx)
         if isinstance(candidate, Unreadable):
             self.refused(candidate.transaction_id, candidate.verdict)
@@ -331,13 +231,18 @@ class Adapter(LiveLedger):
         self, request: abci.RequestPrepareProposal
     ) -> abci.ResponsePrepareProposal:
         """Select valid transactions; those without their payload stay in the mempool."""
-        # A CometBFT block is dated by the votes for its predecessor. After a pause that time is
-        # old and would let late orders pass a gate, so an empty block refreshes it first.
-        is_stale = clock.read_wall_s() - request.time.seconds > clock.CLOCK_TOLERANCE_S
-        if self._is_transition(request.height) or (is_stale and self.application.is_timed):
-            return abci.ResponsePrepareProposal(())
         candidates = [self._candidate(raw) for raw in request.txs]
         readable = [candidate for candidate in candidates if isinstance(candidate, Candidate)]
+        # A CometBFT block is dated by the votes for its predecessor. After a pause that time is
+        # old and would let a late order or an expired proposal pass, so an empty block comes first.
+        is_stale = clock.read_wall_s() - request.time.seconds > clock.CLOCK_TOLERANCE_S
+        needs_time = (
+            self.application.is_timed
+            or request.time.seconds == GENESIS_TIME_S
+            or any(item.transaction.envelope.kind in GOVERNANCE_KINDS for item in readable)
+        )
+        if self.is_in_transition or (is_stale and needs_time):
+            return abci.ResponsePrepareProposal(())
         time_s = clock.read_header_time_s(self.application, max(0, request.time.seconds))
         _, chosen = self.application.prepare_proposal(readable, time_s)
         return abci.ResponsePrepareProposal(tuple(c.transaction.raw for c in chosen))
@@ -351,7 +256,7 @@ class Adapter(LiveLedger):
         self._compare_clock(request)
         if not request.txs:
             return accepted
-        if self._is_transition(request.height):
+        if self.is_in_transition:
             _log.warning("proposal rejected", height=request.height, reason="weights are changing")
             return rejected
         await self._fetch(self._missing(request.txs), PROPOSAL_WAITS_S)
@@ -436,8 +341,10 @@ class Adapter(LiveLedger):
         if pending.result is not None:
             self._forget([receipt.transaction for receipt in pending.result.receipts])
             self.settled(pending.result.receipts)
-            self.snapshots.after_block(application, self.store, self.height)
-        return abci.ResponseCommit()
+            if self.snapshots.is_due(application.height):
+                self.take_snapshot()
+        self.advanced()
+        return abci.ResponseCommit(self.compute_retain_height())
 
     def _proposal(self, request: abci.RequestBlock) -> Proposal:
         application = self.application
@@ -472,15 +379,27 @@ class Adapter(LiveLedger):
 
     def _weights(self) -> dict[bytes, int]:
         """Return the voting weights for the next block of the ledger, by key."""
-        return {self._keys[name]: w for name, w in self.application.engine_state.validators}
-
-    def _is_transition(self, height: int) -> bool:
-        """Return whether CometBFT still uses, at this height, weights that the ledger replaced."""
-        return self._changed_at > 0 and height == self._changed_at + 1
+        keys = {seat.name: seat.consensus_key for seat in self.seats.active} | dict(self._keys)
+        return {keys[name]: weight for name, weight in self.application.engine_state.validators}
 
     # Reads
 
+    def _list_snapshots(self, _: Message) -> abci.ResponseListSnapshots:
+        if self.peer_filter.has_outsider:
+            return abci.ResponseListSnapshots()
+        return self.snapshots.on_offer()
+
+    def _load_snapshot_chunk(
+        self, request: abci.RequestLoadSnapshotChunk
+    ) -> abci.ResponseLoadSnapshotChunk:
+        # CometBFT does not say which peer asks, so all of them must be entitled to personal data.
+        if self.peer_filter.has_outsider:
+            return abci.ResponseLoadSnapshotChunk()
+        return self.snapshots.chunk(request)
+
     async def _query(self, request: abci.RequestQuery) -> abci.ResponseQuery:
         """Serve a query between blocks, so that value and proof are of the same height."""
+        if request.path.startswith(FILTER):
+            return self.peer_filter.answer(request.path)
         await self.at_rest.wait()
         return answer_query(self.application, self.store, self.height, request)

@@ -125,7 +125,9 @@ class CometbftEngine(LocalEngine):
             ):
                 self._offer_all()  # it is due, or another transaction has used its nonce
             try:
-                async with asyncio.timeout(EARLY_S if self._early else QUIET_S):
+                # With nothing pending there is nothing to repeat, so an idle validator sleeps.
+                quiet_s = QUIET_S if self.waiting else None
+                async with asyncio.timeout(EARLY_S if self._early else quiet_s):
                     await self._has_outbox.wait()
             except TimeoutError:
                 if height == self._adapter.height:

@@ -1,87 +1,48 @@
-"""Home folders of validators: keys, genesis file and configuration for CometBFT 0.38.
+"""Home folders of CometBFT validators, and their `node.json`.
 
-Only settings that differ from CometBFT's defaults are written. The consensus key signs only
-CometBFT's messages, and only the signer holds it. Payload connections use a separate TLS key, whose
-certificate is pinned in the peers' settings.
+The consensus key signs only CometBFT's messages, and only the signer holds it. Payload connections
+use a separate TLS key, whose certificate is in the validator's seat or in the peers' settings.
 """
 
 from __future__ import annotations
 
-import base64
-import hashlib
-import json
+import ssl
 from collections.abc import Sequence
-from dataclasses import dataclass
-from datetime import UTC, datetime
 from pathlib import Path
+from typing import Annotated
 
 import msgspec
-from nacl.bindings import crypto_sign_keypair
+from nacl.utils import random
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically, write_durably
 from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_json
-from gridpact.ledger.rules.genesis import Genesis
-from gridpact.node.cometbft.adapter import app_state, chain_id
-from gridpact.node.cometbft.rpc import BATCH_MAX
+from gridpact.ledger.rules.genesis import Genesis, Seat
+from gridpact.node.cometbft import config
+from gridpact.node.cometbft.config import COMETBFT, Timing
+from gridpact.node.cometbft.rpc import RpcClient
 from gridpact.node.p2p import Member, make_identity, write_key
+from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER
+from gridpact.node.replica.known_seats import read_known_seats, write_known_seats
+from gridpact.node.replica.newcomers import check_seat
+from gridpact.node.replica.settings import NODE, PORT_MAX, split_address
 from gridpact.node.runtime.ports import free_ports
-from gridpact.node.signer.folder import make_key
+from gridpact.node.signer.folder import bind_key, make_key
 from gridpact.node.signer.keyfile import SEED_BYTES
 
-BLOCK_BYTES_MAX = 4 * 2**20
-NODE = "node.json"
-GENESIS = "genesis.json"
-COMETBFT = "cometbft"
 LINK_KEY = "link_key.pem"
-"""Files and folders of a validator."""
-SIGNER = "signer"
-"""Folder of the validator's signer, which is excluded from backups."""
-_CONFIG = """\
-priv_validator_key_file = "data/unused_key.json"
-priv_validator_state_file = "data/unused_state.json"
-moniker = "{name}"
-abci = "socket"
-log_level = "{log_level}"
+"""TLS key in a folder from `write_homes`; a candidate's is named as on the other engines."""
+SNAPSHOTS_EVERY = 1000
 
-[rpc]
-laddr = "tcp://{host}:{rpc_port}"
-max_request_batch_size = {batch_max}
-max_body_bytes = 8388608
+_Count = Annotated[int, msgspec.Meta(ge=0)]
+_Port = Annotated[int, msgspec.Meta(ge=0, le=PORT_MAX)]
 
-[p2p]
-laddr = "tcp://{host}:{p2p_port}"
-persistent_peers = "{peers}"
-addr_book_strict = false
-allow_duplicate_ip = true
-pex = false
-flush_throttle_timeout = "10ms"
 
-[mempool]
-size = 100000
-max_txs_bytes = 268435456
-cache_size = 200000
+class Peer(Member, frozen=True):
+    """A validator's identity and address, with those of its CometBFT node."""
 
-[consensus]
-timeout_propose = "{propose_ms}ms"
-timeout_propose_delta = "500ms"
-timeout_commit = "{commit_ms}ms"
-create_empty_blocks = false
-peer_gossip_sleep_duration = "10ms"
-
-[tx_index]
-indexer = "null"
-"""
-
-_STATE_SYNC = """
-[statesync]
-enable = true
-rpc_servers = "{servers}"
-trust_height = {height}
-trust_hash = "{block}"
-trust_period = "168h0m0s"
-discovery_time = "5s"
-"""
+    node_id: str = ""
+    node_port: _Port = 0
 
 
 class NodeSettings(msgspec.Struct, frozen=True):
@@ -90,47 +51,30 @@ class NodeSettings(msgspec.Struct, frozen=True):
     name: str
     """Party id of the validator."""
     host: str
-    rpc_port: int
-    """Port of CometBFT's JSON-RPC server."""
-    link_port: int
+    """Host on which it listens."""
+    rpc_port: _Port
+    """Port of CometBFT's JSON-RPC server; 0 if that listens on a Unix socket."""
+    link_port: _Port
     """Port on which this validator receives payloads."""
     certificate: str
-    """TLS certificate for that port, in PEM form; the private key is in `link_key.pem`."""
-    peers: list[Member]
-    """Addresses and certificates of the other validators."""
-    snapshots_every: int
-    """Number of ledger blocks between state sync snapshots; 0 disables them."""
-    metrics_port: int = 0
+    """TLS certificate for that port, in PEM form."""
+    peers: list[Peer]
+    """The other founders, if the genesis has no seats."""
+    snapshots_every: _Count
+    """Number of ledger blocks between state sync snapshots; 0 disables them and pruning."""
+    metrics_port: _Port = 0
     """Port on `metrics_host` at which metrics are served; 0 disables them."""
     metrics_host: str = "127.0.0.1"
+    node_port: _Port = 0
+    """CometBFT's peer-to-peer port; 0 in older folders, whose `config.toml` fixes the peers."""
+    blocks_kept: _Count = config.EVIDENCE_BLOCKS
+    """Number of its latest blocks that CometBFT retains; 0 retains all."""
+    addresses: dict[str, str] = {}
+    """`HOST:PORT` of validators that have moved since they got their seat, by name."""
 
     def member(self) -> Member:
         """Return this validator's public identity and address."""
         return Member(self.name, self.host, self.link_port, self.certificate)
-
-
-@dataclass(frozen=True, slots=True)
-class Timing:
-    """CometBFT's consensus timeouts."""
-
-    commit_ms: int = 150
-    """`timeout_commit`: the pause after each block in which late precommits are collected."""
-    propose_ms: int = 3000
-    """`timeout_propose`: how long to wait for a proposal before the next proposer's turn."""
-
-
-@dataclass(frozen=True, slots=True)
-class _NodeInfo:
-    """The public details of a validator whose keys have been generated."""
-
-    member: Member
-    weight: int
-    public: bytes
-    """Public consensus key."""
-    address: str
-    """CometBFT node ID."""
-    p2p_port: int
-    rpc_port: int
 
 
 def write_homes(
@@ -139,7 +83,7 @@ def write_homes(
     *,
     host: str = "127.0.0.1",
     timing: Timing | None = None,
-    snapshots_every: int = 0,
+    snapshots_every: int = SNAPSHOTS_EVERY,
     passphrase: bytes | None = None,
 ) -> list[Path]:
     """Write a home folder for each genesis validator, all on one machine, in genesis order.
@@ -154,163 +98,118 @@ def write_homes(
     """
     if folder.exists() and any(folder.iterdir()):
         raise InputError([Problem(str(folder), "is not empty; choose a new folder")])
-    timing = timing or Timing()
     ports = iter(free_ports(host, 3 * len(genesis.validators)))
-    nodes = []
-    for validator in genesis.validators:
-        home = folder / validator.party
-        key, certificate = make_identity(validator.party)
-        address, public = _make_keys(home, genesis, validator.party, passphrase)
-        write_key(home / LINK_KEY, key)
-        member = Member(validator.party, host, next(ports), certificate)
-        nodes.append(_NodeInfo(member, validator.weight, public, address, next(ports), next(ports)))
-    document = _genesis_document(genesis, nodes)
-    for own in nodes:
-        home = folder / own.member.name
-        others = [other for other in nodes if other is not own]
+    chain = genesis_hash(genesis)
+    peers, keys = [], {}
+    for name in (validator.party for validator in genesis.validators):
+        home = folder / name
+        tls_key, certificate = make_identity(name)
+        config.write_node_key(home, random(SEED_BYTES))
+        write_key(home / LINK_KEY, tls_key)
+        keys[name] = make_key(
+            home / SIGNER,
+            kind=COMETBFT,
+            chain=chain,
+            name=name,
+            passphrase=passphrase,
+            chain_id=config.chain_id(chain),
+        )
+        node_id = config.read_node_id(home)
+        peers.append(Peer(name, host, next(ports), certificate, node_id, next(ports)))
+    for own in peers:
+        home = folder / own.name
         settings = NodeSettings(
-            name=own.member.name,
+            name=own.name,
             host=host,
-            rpc_port=own.rpc_port,
-            link_port=own.member.port,
-            certificate=own.member.certificate,
-            peers=[other.member for other in others],
+            rpc_port=next(ports),
+            link_port=own.port,
+            certificate=own.certificate,
+            peers=[other for other in peers if other is not own],
             snapshots_every=snapshots_every,
+            node_port=own.node_port,
         )
-        config = _CONFIG.format(
-            name=own.member.name,
-            log_level="error",
-            host=host,
-            rpc_port=own.rpc_port,
-            p2p_port=own.p2p_port,
-            peers=",".join(f"{other.address}@{host}:{other.p2p_port}" for other in others),
-            batch_max=BATCH_MAX,
-            commit_ms=timing.commit_ms,
-            propose_ms=timing.propose_ms,
-        )
-        write_durably(home / COMETBFT / "config" / "config.toml", config.encode())
-        write_durably(home / COMETBFT / "config" / "genesis.json", document)
-        write_durably(home / NODE, msgspec.json.format(msgspec.json.encode(settings)) + b"\n")
+        rpc_address = f"tcp://{config.join_address(host, settings.rpc_port)}"
+        config.write_config(home, own.name, rpc_address, timing or Timing())
+        config.write_genesis(home, genesis, keys)
         write_durably(home / GENESIS, genesis_to_json(genesis))
-    return [folder / own.member.name for own in nodes]
+        write_settings(home, settings)
+    return [folder / own.name for own in peers]
+
+
+def write_cometbft_home(home: Path, genesis: Genesis, seat: Seat, like: Path | None) -> None:
+    """Complete the folder of a candidate, which has its keys. Existing settings are kept.
+
+    Args:
+        like: a copy of a validator's public files, which name the validators of today.
+
+    Raises:
+        InputError: `like` is of another network, or the seat's name is taken.
+    """
+    known = None if like is None else read_known_seats(like, genesis)
+    check_seat(seat, known)
+    own = read_known_seats(home, genesis)
+    if known is not None and (own is None or own.height < known.height):
+        write_known_seats(home, known)
+    if (home / NODE).exists():
+        return
+    chain = genesis_hash(genesis)
+    chain_id = config.chain_id(chain)
+    bind_key(home / SIGNER, kind=COMETBFT, chain=chain, name=seat.name, chain_id=chain_id)
+    config.write_config(home, seat.name, f"unix://{config.RPC_SOCKET}", Timing())
+    config.write_genesis(home, genesis, {item.name: item.consensus_key for item in genesis.seats})
+    write_atomically(home / GENESIS, genesis_to_json(genesis))
+    certificate = ssl.DER_cert_to_PEM_cert(seat.certificate)
+    settings = NodeSettings(
+        seat.name,
+        seat.host,
+        0,
+        seat.port,
+        certificate,
+        [],
+        SNAPSHOTS_EVERY,
+        node_port=seat.node_port,
+    )
+    write_settings(home, settings)
+
+
+def write_settings(home: Path, settings: NodeSettings) -> None:
+    """Write `node.json` atomically; a validator reads it at startup."""
+    write_atomically(home / NODE, msgspec.json.format(msgspec.json.encode(settings)) + b"\n")
 
 
 def read_settings(home: Path) -> NodeSettings:
     """Read `node.json`; raise InputError if it is missing or invalid."""
     path = home / NODE
     try:
-        return msgspec.json.decode(path.read_bytes(), type=NodeSettings)
+        settings = msgspec.json.decode(path.read_bytes(), type=NodeSettings)
     except (OSError, msgspec.MsgspecError) as error:
         raise InputError([Problem(str(path), f"no settings of a validator: {error}")]) from error
+    for name, address in settings.addresses.items():
+        if split_address(address) is None:
+            text = f"addresses.{name} {address!r} is not HOST:PORT, such as 10.0.0.2:7101"
+            raise InputError([Problem(str(path), text)])
+    return settings
 
 
-def validator_keys(home: Path) -> dict[str, bytes]:
-    """Return the validators' public consensus keys, by party.
-
-    Raises:
-        InputError: CometBFT's genesis file is missing or invalid.
-    """
-    path = home / COMETBFT / "config" / "genesis.json"
-    try:
-        validators = json.loads(path.read_bytes())["validators"]
-        return {entry["name"]: base64.b64decode(entry["pub_key"]["value"]) for entry in validators}
-    except (OSError, ValueError, KeyError, TypeError) as error:
-        raise InputError([Problem(str(path), f"names no validators: {error!r}")]) from error
-
-
-def node_id(home: Path) -> str:
-    """Return a validator's CometBFT node ID.
-
-    Raises:
-        InputError: its node key is missing or invalid.
-    """
-    path = home / COMETBFT / "config" / "node_key.json"
-    try:
-        key = base64.b64decode(json.loads(path.read_bytes())["priv_key"]["value"])
-    except (OSError, ValueError, KeyError, TypeError) as error:
-        raise InputError([Problem(str(path), f"no key of a node: {error!r}")]) from error
-    return _address(key[SEED_BYTES:]).lower()
+def open_rpc(home: Path, settings: NodeSettings) -> RpcClient:
+    """Return a client of the validator's own CometBFT."""
+    unix_socket = None if settings.rpc_port else home / COMETBFT / config.RPC_SOCKET
+    return RpcClient(settings.host, settings.rpc_port, unix_socket)
 
 
 def begin_from_peers(home: Path, peers: Sequence[Path], *, height: int, block: str) -> None:
-    """Configure a validator without a ledger to start by state sync.
+    """Configure a validator without a ledger to start by state sync from a block of your choice.
 
     Args:
         home: the validator's folder; its sign state is left unchanged.
-        peers: the folders of at least two other validators.
+        peers: the folders of at least two other validators that have an `rpc_port`.
         height: the height of a block that the operator trusts.
         block: that block's hash in hexadecimal.
 
     Raises:
         InputError: the validator has a ledger.
     """
-    if (home / "ledger").exists():
-        raise InputError([Problem(str(home / "ledger"), "is there; move it away first")])
-    servers = [(settings.host, settings.rpc_port) for settings in map(read_settings, peers)]
-    text = _STATE_SYNC.format(
-        servers=",".join(f"{host}:{port}" for host, port in servers), height=height, block=block
-    )
-    config = home / COMETBFT / "config" / "config.toml"
-    kept = config.read_text(encoding="utf-8").partition("\n[statesync]")[0]
-    write_atomically(config, (kept + text).encode())
-
-
-def _make_keys(
-    home: Path, genesis: Genesis, name: str, passphrase: bytes | None
-) -> tuple[str, bytes]:
-    """Generate the node key and the consensus key; return the node ID and the public key."""
-    config = home / COMETBFT / "config"
-    config.mkdir(parents=True)
-    (home / COMETBFT / "data").mkdir()
-    public, secret = crypto_sign_keypair()
-    key = {"type": "tendermint/PrivKeyEd25519", "value": base64.b64encode(secret).decode()}
-    write_key(config / "node_key.json", json.dumps({"priv_key": key}, indent=2).encode())
-    chain = genesis_hash(genesis)
-    signs_with = make_key(
-        home / SIGNER,
-        kind=COMETBFT,
-        chain=chain,
-        name=name,
-        passphrase=passphrase,
-        chain_id=chain_id(chain),
-    )
-    return _address(public).lower(), signs_with
-
-
-def _genesis_document(genesis: Genesis, nodes: Sequence[_NodeInfo]) -> bytes:
-    name = genesis_hash(genesis)
-    document = {
-        "genesis_time": datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
-        "chain_id": chain_id(name),
-        "initial_height": "1",
-        "consensus_params": {
-            "block": {"max_bytes": str(BLOCK_BYTES_MAX), "max_gas": "-1"},
-            "evidence": {
-                "max_age_num_blocks": "100000",
-                "max_age_duration": "172800000000000",
-                "max_bytes": "1048576",
-            },
-            "validator": {"pub_key_types": ["ed25519"]},
-            "version": {"app": "0"},
-            "abci": {"vote_extensions_enable_height": "0"},
-        },
-        "validators": [
-            {
-                "address": _address(own.public),
-                "pub_key": {
-                    "type": "tendermint/PubKeyEd25519",
-                    "value": base64.b64encode(own.public).decode(),
-                },
-                "power": str(own.weight),
-                "name": own.member.name,
-            }
-            for own in nodes
-        ],
-        "app_hash": "",
-        "app_state": json.loads(app_state(name)),
-    }
-    return json.dumps(document, indent=2).encode()
-
-
-def _address(public_key: bytes) -> str:
-    return hashlib.sha256(public_key).hexdigest()[:40].upper()
+    if (home / LEDGER).exists():
+        raise InputError([Problem(str(home / LEDGER), "is there; move it away first")])
+    servers = [config.join_address(peer.host, peer.rpc_port) for peer in map(read_settings, peers)]
+    config.write_state_sync(home, ",".join(servers), height, block)

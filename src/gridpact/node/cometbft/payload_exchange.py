@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import random
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
 
 from gridpact.core.codec import CodecError, Hash, Wire, decode, encode, sha256
@@ -75,6 +75,8 @@ class PayloadLink:
             limits=LIMITS,
         )
         self._arrival = asyncio.Event()
+        self.handlers: dict[int, Callable[[str, bytes], None]] = {}
+        """Receivers of the other channels, which are called with the peer and the frame."""
 
     def push(self, items: Sequence[tuple[bytes, bytes]]) -> None:
         """Push payloads to all connected peers that keep up; the others request them later."""
@@ -115,6 +117,8 @@ class PayloadLink:
                 self._arrival.set()
             elif channel == WANT:
                 self._send_all(peer, pushes(self._adapter.find_payloads(decode(Want, data).ids)))
+            elif channel in self.handlers:
+                self.handlers[channel](peer, data)
             else:
                 raise LinkError(Reason.MALFORMED, f"nothing is said on channel {channel}")
         except CodecError as error:

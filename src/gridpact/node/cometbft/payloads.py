@@ -15,7 +15,7 @@ import sqlite3
 from collections.abc import Iterable
 from pathlib import Path
 
-from gridpact.core.errors import invariant
+from gridpact.core.errors import StoreError, invariant
 from gridpact.node.storage.tables import store_errors
 
 WAITING_MAX = 100_000
@@ -70,6 +70,10 @@ class Payloads:
         """Return the (envelope, payload) of a pending transaction, if it is here."""
         return self._waiting.get(transaction_id)
 
+    def list_envelopes(self) -> list[tuple[bytes, bytes]]:
+        """Return the id and envelope of each pending transaction."""
+        return [(key, envelope) for key, (envelope, _) in self._waiting.items()]
+
     def keep(self, ids: Iterable[bytes], ledger: int, cometbft: int) -> None:
         """Atomically persist pending payloads and the CometBFT height for a ledger height.
 
@@ -87,10 +91,27 @@ class Payloads:
         with store_errors(self._path), self._db:  # in one transaction
             self._db.executemany("DELETE FROM payloads WHERE id = ?", done)
             self._db.executemany("REPLACE INTO payloads VALUES (?, ?, ?)", new)
-            self._db.execute("DELETE FROM heights WHERE ledger < ?", (ledger - 1,))
+            # `ledger` may be that of a proposal, and the tip's height is found by its parent's row.
+            self._db.execute("DELETE FROM heights WHERE ledger < ?", (ledger - 2,))
             self._db.execute("REPLACE INTO heights VALUES (?, ?)", (ledger, cometbft))
         self._done.clear()
         self._durable.update(row[0] for row in new)
+
+    def wipe(self) -> None:
+        """Delete the rows of dropped payloads, and rewrite the files without their bytes.
+
+        Raises:
+            StoreError: the disk is full, or another program is reading the database.
+        """
+        with store_errors(self._path):
+            with self._db:
+                done = [(key,) for key in self._done if key not in self._durable]
+                self._db.executemany("DELETE FROM payloads WHERE id = ?", done)
+            self._done.clear()
+            self._db.execute("VACUUM")
+            is_busy, _, _ = self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
+        if is_busy:
+            raise StoreError(f"{self._path}: another program is reading this file; close it")
 
     def cometbft_height(self, ledger: int) -> int | None:
         """Return the last height of CometBFT at which the ledger had this height."""

@@ -8,12 +8,12 @@ import os
 import shutil
 import signal
 import sys
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from pathlib import Path
 
 import structlog
 
-from gridpact.core.errors import InputError, Problem
+from gridpact.core.errors import GridpactError, InputError, Problem
 
 PROGRAM = "cometbft"
 VERSION = "v0.38.25"
@@ -57,7 +57,7 @@ class CometbftProcess:
         app_socket: Path,
         signer_socket: Path,
         *,
-        starts: Callable[[], None],
+        prepare: Callable[[], Awaitable[Mapping[str, str]]],
         answers: Callable[[], Awaitable[None]],
     ) -> None:
         """Prepare the supervisor, which runs only after `start`.
@@ -66,14 +66,16 @@ class CometbftProcess:
             home: CometBFT's home folder.
             app_socket: the socket on which the application listens.
             signer_socket: the socket on which CometBFT listens for its signer.
-            starts: called before each start, at which CometBFT's mempool is empty.
+            prepare: awaited before each start; returns the settings that override `config.toml`,
+                by keys such as `p2p.laddr`.
             answers: returns once the started CometBFT accepts transactions.
         """
         self._program, self._home = program, home
         self._app_socket, self._signer_socket = app_socket, signer_socket
-        self._starts, self._answers = starts, answers
+        self._prepare, self._answers = prepare, answers
         self._process: asyncio.subprocess.Process | None = None
         self._task: asyncio.Task[None] | None = None
+        self._restart = asyncio.Event()
         self._ends = 0
         """Number of exits since CometBFT last ran stably."""
         self.trouble = "CometBFT is starting"
@@ -88,11 +90,19 @@ class CometbftProcess:
         """Process ID of CometBFT, if it was started."""
         return None if self._process is None else self._process.pid
 
+    def restart(self) -> None:
+        """Stop CometBFT if it is running, and start it again with new settings."""
+        self._restart.set()
+
     async def stop(self) -> None:
-        """Send SIGTERM to CometBFT, and kill it after `STOP_WAITS_S`."""
+        """Stop CometBFT for good."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
+        await self._terminate()
+
+    async def _terminate(self) -> None:
+        """Send SIGTERM to CometBFT, and kill it after `STOP_WAITS_S`."""
         process = self._process
         if process is None or process.returncode is not None:
             return
@@ -107,8 +117,9 @@ class CometbftProcess:
 
     async def _keep_running(self) -> None:
         while True:
-            self._starts()
             self.trouble = await self._run()
+            if self._restart.is_set():
+                continue
             pause_s = pause_after(self._ends)
             self._ends += 1
             _log.warning("CometBFT is away", reason=self.trouble, pause_s=pause_s)
@@ -118,19 +129,31 @@ class CometbftProcess:
         """Run CometBFT until it exits and return the reason."""
         log = self._home / "cometbft.log"
         try:
+            overrides = await self._prepare()
+            self._restart.clear()
             log_offset = log.stat().st_size if log.exists() else 0
-            self._process = await self._spawn(log)
-        except OSError as error:
+            self._process = await self._spawn(log, overrides)
+        except (OSError, GridpactError) as error:
+            self._restart.clear()
             return f"CometBFT cannot be started: {error}"
         watch = asyncio.create_task(self._watch())
+        interrupt = asyncio.create_task(self._terminate_on_restart())
         try:
             code = await self._process.wait()
         finally:
             watch.cancel()
+            interrupt.cancel()
+        if self._restart.is_set():
+            return "CometBFT is restarting"
         reason = read_exit_reason(log, log_offset) or "it gave no reason"
         return f"CometBFT ended with code {code}: {reason}; see {log}"
 
-    async def _spawn(self, log: Path) -> asyncio.subprocess.Process:
+    async def _terminate_on_restart(self) -> None:
+        await self._restart.wait()
+        await self._terminate()
+
+    async def _spawn(self, log: Path, overrides: Mapping[str, str]) -> asyncio.subprocess.Process:
+        settings = {f"CMT_{key.replace('.', '_').upper()}": overrides[key] for key in overrides}
         # CometBFT cannot bind while the socket file of a killed instance exists.
         self._signer_socket.unlink(missing_ok=True)
         with log.open("ab") as output:
@@ -147,6 +170,7 @@ class CometbftProcess:
                 "--priv_validator_laddr",
                 f"unix://{self._relative_path(self._signer_socket)}",
                 cwd=self._home,
+                env=os.environ | settings,
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,

@@ -5,15 +5,18 @@ from __future__ import annotations
 import asyncio
 import base64
 import contextlib
+import socket
 from collections.abc import Sequence
 from contextlib import closing
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
+from pathlib import Path
 from typing import Any
 
 import msgspec
 
 from gridpact.core.errors import GridpactError
+from gridpact.node.runtime.ports import unix_address
 
 BATCH_MAX = 500
 """Maximum transactions per request, matching the node's `max_request_batch_size`."""
@@ -31,8 +34,9 @@ class RpcError(GridpactError):
 class RpcClient:
     """JSON-RPC client of one CometBFT node."""
 
-    def __init__(self, host: str, port: int) -> None:
-        self._host, self._port = host, port
+    def __init__(self, host: str, port: int, unix_socket: Path | None = None) -> None:
+        """Address the node by host and port, or by its Unix socket if one is given."""
+        self._host, self._port, self._unix_socket = host, port, unix_socket
 
     async def broadcast(self, envelopes: Sequence[bytes]) -> list[str]:
         """Broadcast at most `BATCH_MAX` transactions to the mempool, in order.
@@ -55,7 +59,7 @@ class RpcClient:
             }
             for number, envelope in enumerate(envelopes)
         ]
-        answers = await self._call(calls)
+        answers = await self.exchange(calls)
         if not isinstance(answers, list):
             answers = [answers]
         if len(answers) != len(calls):
@@ -68,7 +72,9 @@ class RpcClient:
         Raises:
             RpcError: the node is unreachable or returned an error.
         """
-        answer = await self._call({"jsonrpc": "2.0", "id": 0, "method": method, "params": params})
+        answer = await self.exchange(
+            {"jsonrpc": "2.0", "id": 0, "method": method, "params": params}
+        )
         if not isinstance(answer, dict) or "result" not in answer:
             raise RpcError(f"{method}: {answer}")
         return answer["result"]
@@ -81,17 +87,24 @@ class RpcClient:
                     return
             await asyncio.sleep(LOOK_S)
 
-    async def _call(self, calls: object) -> Any:
+    async def exchange(self, calls: object) -> Any:
+        """Post any JSON-RPC request and return the whole response; raise RpcError on failure."""
         try:
             return msgspec.json.decode(
                 await asyncio.to_thread(self._answer, msgspec.json.encode(calls))
             )
         except (OSError, HTTPException, ValueError, msgspec.MsgspecError) as error:
-            raise RpcError(f"{self._host}:{self._port}: {error!r}") from error
+            address = self._unix_socket or f"{self._host}:{self._port}"
+            raise RpcError(f"{address}: {error!r}") from error
 
     def _answer(self, body: bytes) -> bytes:
         """Post a request on a new connection and return the response body."""
         with closing(HTTPConnection(self._host, self._port, timeout=ANSWER_WAITS_S)) as connection:
+            if self._unix_socket is not None:
+                connection.sock = socket.socket(socket.AF_UNIX)
+                connection.sock.settimeout(ANSWER_WAITS_S)
+                with unix_address(self._unix_socket) as address:
+                    connection.sock.connect(address)
             connection.request("POST", "/", body, HEADERS)
             answer = connection.getresponse()
             data = answer.read(ANSWER_BYTES_MAX + 1)

@@ -1,8 +1,7 @@
 """State sync: chunked ledger snapshots for a validator that starts without a ledger.
 
 A snapshot contains personal values, because execution needs them. CometBFT serves chunks to every
-connected peer, so snapshots are taken only if configured, and the network must be closed:
-persistent peers only, without peer exchange (`folders`, `docs/how-to/cometbft.md`).
+connected peer, so `peer_filter` admits only validators with a seat.
 
 A received snapshot is accepted only if its block hash matches the app hash that CometBFT's light
 client has verified.
@@ -18,7 +17,7 @@ import structlog
 
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
-from gridpact.core.files import write_durably
+from gridpact.core.files import sync_folder, write_atomically
 from gridpact.ledger.app.application import Application
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.storage.snapshot import restore_ledger, snapshot_at
@@ -28,10 +27,20 @@ FORMAT = 1
 CHUNK_BYTES = 4 * 2**20
 CHUNKS_MAX = 4096
 KEPT = 3
-"""Number of snapshots retained; CometBFT needs two blocks above the one that it restores."""
+"""Number of snapshots retained, so that a newcomer can finish while new ones are taken."""
+PROOF_BLOCKS = 2
+"""Number of blocks above a snapshot that CometBFT needs to verify it."""
 _HASH_BYTES = 32
 
 _log = structlog.get_logger(__name__)
+
+
+def make_tick(height: int) -> bytes:
+    """Return a mempool entry that makes an idle CometBFT produce empty blocks up to this height.
+
+    It is never proposed, and the mempool evicts it at that height.
+    """
+    return b"tick %d" % height
 
 
 class Snapshots:
@@ -49,21 +58,41 @@ class Snapshots:
         self._restored = restored
         self._wanted: abci.RequestOfferSnapshot | None = None
         self._chunks: list[bytes] = []
+        self.applied = 0
+        """Number of chunks received, which shows the progress of a state sync."""
 
-    def after_block(self, application: Application, store: LedgerStore, height: int) -> None:
-        """Take a snapshot if one is due, and delete the oldest."""
-        if not self._every or application.height % self._every:
-            return
+    @property
+    def is_enabled(self) -> bool:
+        """Whether this validator takes and serves snapshots."""
+        return self._every > 0
+
+    def is_due(self, ledger_height: int) -> bool:
+        """Return whether a regular snapshot follows this ledger block."""
+        return self.is_enabled and ledger_height % self._every == 0
+
+    def take(self, application: Application, store: LedgerStore, height: int) -> None:
+        """Store the current state under CometBFT's height, and delete the oldest snapshot."""
         entries = dict(application.state.entries)
         data = snapshot_at(store, store.record(application.height), entries)
         self._folder.mkdir(exist_ok=True, mode=0o700)
-        write_durably(self._path(height), data)
-        for old in self._heights()[:-KEPT]:
+        write_atomically(self._path(height), data)
+        for old in self.list_heights()[:-KEPT]:
             self._path(old).unlink(missing_ok=True)
+
+    def list_heights(self) -> list[int]:
+        """Return the CometBFT heights of the snapshots on offer, in ascending order."""
+        paths = self._folder.glob("*.snapshot") if self.is_enabled else ()
+        return sorted(int(path.stem) for path in paths if path.stem.isdigit())
+
+    def delete_all(self) -> None:
+        """Durably delete all snapshots, even partly written ones."""
+        if self._folder.exists():
+            shutil.rmtree(self._folder)
+            sync_folder(self._folder.parent)
 
     def on_offer(self) -> abci.ResponseListSnapshots:
         """List the snapshots available to peers."""
-        return abci.ResponseListSnapshots(tuple(self._describe(h) for h in self._heights()))
+        return abci.ResponseListSnapshots(tuple(self._describe(h) for h in self.list_heights()))
 
     def chunk(self, request: abci.RequestLoadSnapshotChunk) -> abci.ResponseLoadSnapshotChunk:
         """Return a snapshot chunk, or an empty one if it is not available."""
@@ -103,6 +132,7 @@ class Snapshots:
             again, senders = (request.index,), (request.sender,) if request.sender else ()
             return abci.ResponseApplySnapshotChunk(abci.RETRY_CHUNK, again, senders)
         self._chunks.append(request.chunk)
+        self.applied += 1
         if len(self._chunks) < wanted.snapshot.chunks:
             return abci.ResponseApplySnapshotChunk(abci.ACCEPT)
         self._wanted = None
@@ -126,10 +156,6 @@ class Snapshots:
 
     def _path(self, height: int) -> Path:
         return self._folder / f"{height}.snapshot"
-
-    def _heights(self) -> list[int]:
-        paths = self._folder.glob("*.snapshot") if self._every else ()
-        return sorted(int(path.stem) for path in paths if path.stem.isdigit())
 
     def _describe(self, height: int) -> abci.Snapshot:
         data = self._path(height).read_bytes()

@@ -5,26 +5,25 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
+from gridpact.core.files import read_text
 from gridpact.ledger.app.genesis_files import genesis_from_json
+from gridpact.node.cometbft import config
 from gridpact.node.cometbft.adapter import Adapter
+from gridpact.node.cometbft.config import COMETBFT
 from gridpact.node.cometbft.engine import CometbftEngine
-from gridpact.node.cometbft.folders import (
-    COMETBFT,
-    GENESIS,
-    LINK_KEY,
-    NODE,
-    SIGNER,
-    node_id,
-    read_settings,
-    validator_keys,
-)
+from gridpact.node.cometbft.folders import LINK_KEY, open_rpc, read_settings
 from gridpact.node.cometbft.payload_exchange import PayloadLink
+from gridpact.node.cometbft.peer_calls import PeerCalls
+from gridpact.node.cometbft.peers import SeatFollower, open_roster
 from gridpact.node.cometbft.process import CometbftProcess, find_program
-from gridpact.node.cometbft.rpc import RpcClient
 from gridpact.node.cometbft.server import AbciServer
+from gridpact.node.cometbft.state_sync import StateSync
 from gridpact.node.monitoring import has_quorum
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
+from gridpact.node.replica import folders as replica_folders
+from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER
+from gridpact.node.replica.settings import NODE
 from gridpact.node.runtime.metrics import (
     Address,
     Counts,
@@ -40,7 +39,6 @@ from gridpact.node.signer.process import SignerProcess
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.validator import Validator
 
-LEDGER = "ledger"
 APPLICATION = "app.sock"
 """Socket on which the application listens for CometBFT."""
 
@@ -50,17 +48,23 @@ class CometbftValidator(Validator):
 
     def __init__(self, home: Path) -> None:
         program = find_program()
-        genesis_path = home / GENESIS
-        self._settings = read_settings(home)
-        node = node_id(home)
+        self._home = home
+        self._settings = settings = read_settings(home)
+        node, keys = config.read_node_id(home), config.read_founder_keys(home)
+        genesis = genesis_from_json(read_text(home / GENESIS).encode(), str(home / GENESIS))
+        self._roster = open_roster(home, settings, genesis)
+        self._has_manual_sync = config.is_state_sync_enabled(home)
         if (home / LEDGER).exists():
             store = LedgerStore.open(home / LEDGER)
         else:
-            genesis = genesis_from_json(genesis_path.read_bytes(), str(genesis_path))
             store = LedgerStore.create(home / LEDGER, genesis)
         try:
-            keys, every = validator_keys(home), self._settings.snapshots_every
-            self.adapter = Adapter(store, keys, snapshots_every=every)
+            self.adapter = Adapter(
+                store,
+                keys,
+                snapshots_every=settings.snapshots_every,
+                blocks_kept=settings.blocks_kept,
+            )
         except BaseException:
             store.close()
             raise
@@ -68,9 +72,9 @@ class CometbftValidator(Validator):
             self.link = PayloadLink(
                 self.adapter,
                 self.adapter.application.genesis_hash,
-                self._settings.member(),
-                home / LINK_KEY,
-                self._settings.peers,
+                settings.member(),
+                home / (LINK_KEY if (home / LINK_KEY).exists() else replica_folders.LINK_KEY),
+                self._roster.peers.live,
             )
         except BaseException:
             self.adapter.close()
@@ -82,21 +86,25 @@ class CometbftValidator(Validator):
         self.adapter.fetch = self.link.fetch
         self.server = AbciServer(self.adapter.answer, self._on_failure)
         self._signer: SignerProcess | None = None
-        rpc = RpcClient(self._settings.host, self._settings.rpc_port)
+        rpc = open_rpc(home, settings)
+        self._calls = PeerCalls(self.adapter, self.link, rpc)
+        self._seats = SeatFollower(settings, self._roster, self.adapter, self.link.mesh)
+        self._sync = StateSync(home, self.adapter, self._calls, self._roster.others)
+        self.adapter.advanced = self._after_block
         self.engine = CometbftEngine(self.adapter, self.link, rpc)
         self.process = CometbftProcess(
             program,
             home / COMETBFT,
             home / APPLICATION,
             home / SIGNER / SOCKET,
-            starts=self.engine.begin_mempool,
+            prepare=self._prepare_start,
             answers=lambda: rpc.until_up(node),
         )
         super().__init__(self._settings.name, self.engine)
 
     @classmethod
     async def start(cls, home: Path, *, passphrase_file: Path | None = None) -> CometbftValidator:
-        """Open or create the ledger in a folder from `write_homes`, and join the network.
+        """Open or create the ledger in a validator's folder, and join the network.
 
         Raises:
             InputError: the folder or the CometBFT executable is missing.
@@ -109,6 +117,7 @@ class CometbftValidator(Validator):
         try:
             with listening_on(settings.host, settings.link_port, home / NODE):
                 await validator.link.mesh.start()
+            validator._seats.start(validator._on_failure)
             await validator.server.start(home / APPLICATION)
             await validator._start_signer(home / SIGNER, passphrase_file)
             validator.process.start()
@@ -122,6 +131,8 @@ class CometbftValidator(Validator):
         """Stop CometBFT, the signer, the servers and the engine, and close the ledger."""
         await self._stop_serving()
         await self.process.stop()
+        self._sync.close()
+        await self._calls.close()
         await self._stop_signer()
         await self.server.close()
         await self.engine.close()
@@ -130,11 +141,39 @@ class CometbftValidator(Validator):
 
     def health(self) -> Health:
         """Report whether the validator is running and CometBFT accepts transactions."""
-        reason = str(self.failure or self.process.trouble or self.engine.describe_clock_problem())
+        trouble = self._sync.trouble or self.process.trouble
+        if self._roster.is_waiting and not self.link.mesh.counts.reached:
+            trouble = self._roster.describe_wait()
+        reason = str(self.failure or trouble or self.engine.describe_clock_problem())
         weights = dict(self.adapter.application.engine_state.validators)
         reached = {self._settings.name, *self.link.mesh.counts.reached}
         is_quorate = has_quorum(self.engine.ledger.engine, weights, reached)
         return Health(is_well=not reason, reason=reason, has_quorum=is_quorate)
+
+    async def purge_log(self, height: int) -> bool:
+        """Remove old payloads and snapshots. CometBFT's own blocks hold only envelopes."""
+        del height  # all that is committed goes, which includes the blocks up to it
+        await self.adapter.at_rest.wait()
+        self.adapter.purge()
+        return True
+
+    async def _prepare_start(self) -> dict[str, str]:
+        """Return the settings that override `config.toml` at CometBFT's next start."""
+        overrides = {}
+        if self._settings.node_port:
+            if not self._has_manual_sync:
+                overrides = await self._sync.prepare(self.process.restart)
+            overrides |= self._seats.prepare_start()
+        # CometBFT cannot bind while the socket file of a killed instance exists.
+        (self._home / COMETBFT / config.RPC_SOCKET).unlink(missing_ok=True)
+        self.engine.begin_mempool()
+        return overrides
+
+    def _after_block(self) -> None:
+        self._sync.finish()
+        self._seats.follow()
+        if self._settings.node_port and self._seats.needs_restart:
+            self.process.restart()
 
     async def _start_signer(self, folder: Path, passphrase_file: Path | None) -> None:
         signer = await asyncio.to_thread(SignerProcess, folder, passphrase_file=passphrase_file)

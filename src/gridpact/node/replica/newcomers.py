@@ -56,7 +56,7 @@ def write_seated_home(
     """
     check_genesis(genesis, engine)
     known = None if like is None else read_known_seats(like, genesis)
-    _check_seat(seat, known)
+    check_seat(seat, known)
     if not ENGINES[engine].changes_seats and all(seat.name != s.name for s in genesis.seats):
         text = f"has no seat for {seat.name!r}, and {engine} cannot add validators later"
         raise InputError([Problem(GENESIS, text)])
@@ -77,7 +77,7 @@ def write_seated_home(
         write_settings(home, ReplicaSettings(engine, seat.name, members, ONE_WAY_MS, trace=False))
 
 
-def _check_seat(own: Seat, known: KnownSeats | None) -> None:
+def check_seat(own: Seat, known: KnownSeats | None) -> None:
     """Reject a seat whose name another validator has or had."""
     if known is None:
         return

@@ -101,7 +101,7 @@ class Roster:
             seats = get_seats(self._genesis, state)
             live = [*seats.active, *seats.joining]
             # The old configuration commits the new one, and may need a removed validator's vote.
-            departing = {seat.name: seat for seat in self._list_live()}
+            departing = {seat.name: seat for seat in self.list_live()}
             for seat in live:
                 departing.pop(seat.name, None)
             live += [seat for name, seat in departing.items() if not voters or name in voters]
@@ -146,13 +146,14 @@ class Roster:
             reason = "node.json lists it, but only a proposal gives it a seat"
             _log.warning("peer is ignored", peer=name, reason=reason)
 
-    def _list_live(self) -> list[Seat]:
+    def list_live(self) -> list[Seat]:
+        """Return the seats of the live peers and of this validator, in the order of admission."""
         return list(map(name_seat, self._members)) if self._known is None else self._known.live
 
     def _adopt(self, known: KnownSeats) -> None:
         # The file is written first, so that a restart never reconnects to a dropped peer.
         write_known_seats(self._home, known)
-        before = {seat.name for seat in self._list_live()}
+        before = {seat.name for seat in self.list_live()}
         self._known = known
         after = {seat.name for seat in known.live}
         for name in sorted(before ^ after):
@@ -162,7 +163,7 @@ class Roster:
 
     def _publish(self) -> None:
         former = [] if self._known is None else self._known.former
-        self.peers = Peers(self._resolve(self._list_live()), self._resolve(former))
+        self.peers = Peers(self._resolve(self.list_live()), self._resolve(former))
         self.others[:] = [member.name for member in self.peers.live]
         self.changed(self.peers)
 

@@ -13,7 +13,8 @@ from gridpact.core.codec import sha256
 from gridpact.core.model import Phase
 from gridpact.node import LedgerStore
 from gridpact.node.cometbft import messages as abci
-from gridpact.node.cometbft.adapter import Adapter, app_state, chain_id
+from gridpact.node.cometbft.adapter import Adapter
+from gridpact.node.cometbft.config import app_state, chain_id
 from gridpact.node.cometbft.protobuf import Message
 
 
@@ -97,8 +98,8 @@ class Dialogue:
     def finalize(self, request: abci.RequestBlock) -> abci.ResponseFinalizeBlock:
         return self.ask(abci.FINALIZE_BLOCK, request, abci.ResponseFinalizeBlock)
 
-    def commit(self) -> None:
-        self.ask(abci.COMMIT, abci.Empty(), abci.ResponseCommit)
+    def commit(self) -> abci.ResponseCommit:
+        return self.ask(abci.COMMIT, abci.Empty(), abci.ResponseCommit)
 
     def block(self, *transactions: Signed) -> abci.ResponseFinalizeBlock:
         """Take one block from the mempool to the disk."""

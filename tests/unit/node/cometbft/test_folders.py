@@ -34,7 +34,8 @@ def test_each_validator_pins_the_certificates_of_its_peers(homes: list[Path]) ->
     assert [member.name for member in members] == [home.name for home in homes]
     assert len({member.certificate for member in members}) == 3
     for home, node_settings, own in zip(homes, settings, members, strict=True):
-        assert node_settings.peers == [member for member in members if member != own]
+        pinned = [(peer.name, peer.certificate) for peer in node_settings.peers]
+        assert pinned == [(member.name, member.certificate) for member in members if member != own]
         Mesh(  # raises when key and certificates do not fit
             own,
             home / LINK_KEY,

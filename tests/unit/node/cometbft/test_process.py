@@ -49,6 +49,7 @@ echo "ERROR: app block height (6) is higher than core (4)"
 exit 1
 """
 STAYS = """#!/bin/sh
+echo "peers: $CMT_P2P_PERSISTENT_PEERS"
 exec sleep 60
 """
 
@@ -64,7 +65,7 @@ class Supervisor:
         self.is_up = asyncio.Event()
         app, signer = folder / "app.sock", folder / "signer.sock"
         self.process = CometbftProcess(
-            self.program, folder, app, signer, starts=self.count, answers=self.answers
+            self.program, folder, app, signer, prepare=self.count, answers=self.answers
         )
 
     def use(self, script: str) -> None:
@@ -73,10 +74,11 @@ class Supervisor:
         new.chmod(0o700)
         new.replace(self.program)
 
-    def count(self) -> None:
+    async def count(self) -> dict[str, str]:
         self.starts += 1
         if self.starts == 3:
             self.enough.set()
+        return {"p2p.persistent_peers": f"start {self.starts}"}
 
     async def answers(self) -> None:
         await self.is_up.wait()
@@ -137,3 +139,22 @@ def test_truncated_or_deleted_log_is_tolerated(tmp_path: Path) -> None:
     assert read_exit_reason(log, 5) == ""
     log.write_text("ERROR: now\n", encoding="utf-8")
     assert read_exit_reason(log, 10**6) == "ERROR: now"
+
+
+def test_a_restart_applies_new_settings_without_a_pause(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(process_module, "PAUSE_S", PAUSE_MAX_S)
+    log = tmp_path / "cometbft.log"
+
+    async def run() -> None:
+        process = Supervisor(tmp_path, STAYS).process
+        process.start()
+        for number in (1, 2):
+            while not log.exists() or f"start {number}" not in log.read_text():  # noqa: ASYNC110
+                await asyncio.sleep(0)
+            process.restart()
+        await process.stop()
+
+    asyncio.run(run())
+    assert log.read_text().startswith("peers: start 1\npeers: start 2\n")

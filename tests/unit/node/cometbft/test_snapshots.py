@@ -5,14 +5,14 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from tests.support.ledger_harness import Bench
+from tests.support.ledger_harness import OPERATOR, Bench
 from tests.unit.node.cometbft.dialogue import Dialogue, blocks_of_a_slot
 
 from gridpact.core.codec import sha256
 from gridpact.node import audit_ledger
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft import snapshots
-from gridpact.node.cometbft.snapshots import KEPT
+from gridpact.node.cometbft.snapshots import KEPT, make_tick
 
 
 @pytest.fixture(autouse=True)
@@ -128,3 +128,66 @@ def test_snapshots_are_not_served_unless_configured(taker: Dialogue) -> None:
     assert list_snapshots(taker) == ()
     assert chunk(taker, abci.Snapshot(1, 1), 0) == b""
     assert not (taker.folder / "snapshots").exists()
+
+
+def test_a_tick_stays_in_the_mempool_until_its_height_and_is_never_proposed(
+    giver: Dialogue,
+) -> None:
+    height = giver.adapter.height
+    tick = make_tick(height + 2)
+    assert giver.check(make_tick(height + 3)).code != 0
+    for _ in range(2):
+        assert giver.check(tick).code == 0
+        assert giver.prepare(tick) == ()
+        giver.block()
+    assert giver.check(tick).code != 0
+
+
+def test_blocks_are_pruned_only_below_every_snapshot(giver: Dialogue) -> None:
+    def commit_empty_block() -> int:
+        giver.finalize(giver.request())
+        return giver.commit().retain_height
+
+    tip, oldest = giver.adapter.height, list_snapshots(giver)[0].height
+    assert commit_empty_block() == 0
+    giver.adapter._blocks_kept = 7
+    assert commit_empty_block() == giver.adapter.height - 6 < oldest
+    giver.adapter._blocks_kept = 1
+    assert commit_empty_block() == oldest
+    giver.adapter.purge()
+    assert commit_empty_block() == tip, "the next snapshot is of this block"
+
+
+def test_a_snapshot_on_demand_is_of_the_last_ledger_block(giver: Dialogue) -> None:
+    last = list_snapshots(giver)[-1]
+    giver.block()
+    proposed = giver.bench.register("cyd")
+    giver.bring(proposed)
+    assert giver.accepts(giver.request(proposed[0]))
+    giver.adapter.purge()
+    assert list_snapshots(giver) == ()
+    giver.adapter.take_snapshot()
+    assert list_snapshots(giver) == (last,)
+
+
+def test_a_purge_leaves_only_payloads_that_can_still_be_committed(giver: Dialogue) -> None:
+    def is_on_disk(payload: bytes) -> bool:
+        return any(payload in path.read_bytes() for path in giver.folder.glob("payloads.sqlite*"))
+
+    bench = giver.bench
+    lost = bench.deposit("ann", 1)
+    bench.wallet.resume(OPERATOR, bench.wallet.next_nonce(OPERATOR) - 2)
+    committed, pending = bench.deposit("ann", 2), bench.deposit("ann", 3)
+    assert giver.adapter.take(*lost)
+    assert giver.accepts(giver.request(lost[0]))
+    giver.block(committed)
+    assert giver.adapter.take(*pending)
+    assert giver.accepts(giver.request(pending[0]))
+    assert all(is_on_disk(payload) for _, payload in (lost, committed, pending))
+    giver.adapter.purge()
+    assert [is_on_disk(payload) for _, payload in (lost, committed, pending)] == [
+        False,
+        False,
+        True,
+    ]
+    assert not (giver.folder / "snapshots").exists()

@@ -318,7 +318,10 @@ def candidate(
         str, typer.Option(help="Host name or address at which the other validators reach it.")
     ] = "127.0.0.1",
     port: Annotated[
-        int, typer.Option(min=1, max=65_535, help="Port on which they connect.")
+        int,
+        typer.Option(
+            min=1, max=65_535, help="Port on which they connect; CometBFT takes the next too."
+        ),
     ] = 7101,
     engine: Annotated[str, typer.Option(help="Consensus engine of the network.")] = "pbft",
     replace: Annotated[
