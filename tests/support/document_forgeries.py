@@ -222,7 +222,7 @@ def a_proof_over_two_chains(sent: Sent, chance: Random) -> None:
 
 @forgery
 def a_proof_of_a_later_version(sent: Sent, chance: Random) -> None:
-    sent.proof["version"] = 3
+    sent.proof["version"] = 4
 
 
 @forgery

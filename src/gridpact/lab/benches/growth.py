@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import csv
+import io
 import shutil
 import subprocess
 import sys
 import tempfile
 import time
-from contextlib import closing, nullcontext
+from contextlib import closing, nullcontext, redirect_stdout
 from datetime import date, timedelta
 from pathlib import Path
 
@@ -71,7 +72,8 @@ def measure_community(folder: Path) -> Figures:
         now_s = store.record(store.height()).time_s
     service = NodeService(folder, office_agents(folder, unlock(folder / KEY)))
     before_s = processor_s()
-    asyncio.run(service.run_until(now_s))
+    with redirect_stdout(io.StringIO()):  # the node's log
+        asyncio.run(service.run_until(now_s))
     restart_s = processor_s() - before_s
     _run("advance", folder, time.strftime("%Y-%m-%dT%H:%M", time.gmtime(now_s)))
     return {
@@ -101,6 +103,8 @@ def _run_community(parent: Path, months: tuple[int, int]) -> list[Path]:
         if today.day == CLOSING_DAY and (last := today - timedelta(days=CLOSING_DAY)) >= START:
             _run("close", folder, f"{last:%Y-%m}")
             if (closed := closed + 1) in months:
+                # The node works off the last import, so that a restart has no backlog.
+                _run("advance", folder, f"{today}T00:01")
                 copies.append(shutil.copytree(folder, parent / f"after-{closed}"))
     return copies
 

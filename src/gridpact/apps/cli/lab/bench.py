@@ -32,12 +32,15 @@ BENCHES = {
     "web": "gridpact.apps.web.bench:bench_web",
 }
 """Import path of each benchmark; they are imported lazily because some need extras."""
+ONLY_BY_NAME = ("growth",)
+"""Benchmarks that take too long for a run of all."""
 WITH_DAYS = ("day", "community", "web")
 
 
 def bench(
     name: Annotated[
-        str | None, typer.Argument(help=f"Benchmark to run: {', '.join(BENCHES)}. Default: all.")
+        str | None,
+        typer.Argument(help=f"Benchmark to run: {', '.join(BENCHES)}. Default: all but growth."),
     ] = None,
     days: Annotated[
         int | None,
@@ -71,7 +74,7 @@ def bench(
     if problems:
         raise InputError(problems)
     results: dict[str, dict[str, object]] = {}
-    for bench_name in BENCHES if name is None else (name,):
+    for bench_name in [n for n in BENCHES if n not in ONLY_BY_NAME] if name is None else [name]:
         module, _, function = BENCHES[bench_name].partition(":")
         measure = getattr(import_module(module), function)
         options = {key: value for key, value in (("days", days), ("minutes", minutes)) if value}

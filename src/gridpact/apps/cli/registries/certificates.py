@@ -75,7 +75,7 @@ def show(
 
     zone = zone_from(time_zone) if time_zone else UTC
     with open_ledger(ledger) as store:
-        entries = [(key, entry.value) for key, entry in store.entries()]
+        entries = [(key, entry.value) for key, entry in store.read_entries()]
     unit_wh = {
         key.split("/")[2]: value.scheme.certificate_wh
         for key, value in entries
@@ -353,12 +353,12 @@ def _load_state(ledger: Path) -> tuple[Rules, Draft]:
         return _read_state(store)
 
 
-def _read_state(store: LedgerStore) -> tuple[Rules, Draft]:
+def _read_state(store: LedgerStore, *, with_archive: bool = False) -> tuple[Rules, Draft]:
     from gridpact.ledger.app.transaction_types import LEAVES, rules_of
     from gridpact.ledger.kernel import Draft, State
 
     state = State(LEAVES.values())
-    for key, entry in store.entries():
+    for key, entry in store.read_entries() if with_archive else store.entries():
         state.put(key, entry)
     return rules_of(store.genesis), Draft(state, 0)
 
@@ -371,7 +371,7 @@ def _list_certificates(ledger: Path, participant: str | None) -> list[Certificat
     from gridpact.ledger.kernel import owner_of
 
     with open_ledger(ledger) as store:
-        rules, draft = _read_state(store)
+        rules, draft = _read_state(store, with_archive=True)
         state = draft.state
         owners = [owner_of(key) for key in state.group("account")]
         if participant is not None and participant not in owners:
