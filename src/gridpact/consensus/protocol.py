@@ -70,6 +70,10 @@ class View(Protocol):
         """Return the timer to fire early to send that update, or "" if none is needed."""
         return ""
 
+    def snapshot(self) -> bytes:
+        """Return the data of the `Compact` with which the log begins, or b"" if there is none."""
+        return b""
+
 
 class Promises(Protocol):
     """Double-sign protection: pure rules that the signer applies in its own process.

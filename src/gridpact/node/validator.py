@@ -14,6 +14,7 @@ from gridpact.node.engine.local import LocalEngine
 from gridpact.node.monitoring import read_ledger_gauges, read_peer_gauges
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
+from gridpact.node.privacy.eraser import Eraser
 from gridpact.node.rpc import LocalApi, NodeStatus, door_path
 from gridpact.node.rpc.server import build_status
 from gridpact.node.runtime.metrics import Address, Counts, Health, Metrics, OverdueWork
@@ -38,6 +39,7 @@ class Validator(ABC):
         self._local_api = LocalApi(engine, self.status, waited_for, self._report_peers)
         self._metrics = Metrics(self.status, self._counts, self.health)
         self._metrics.gauges = self._read_gauges
+        self._erasing: asyncio.Task[None] | None = None
 
     @abstractmethod
     async def close(self) -> None:
@@ -57,6 +59,13 @@ class Validator(ABC):
         (links, statuses), height = self._get_peers(), self._engine.application.height
         gauges = read_peer_gauges(height, links, statuses.peers)
         return gauges | read_ledger_gauges(self._name, self._engine)
+
+    async def purge_log(self, height: int) -> bool:
+        """Remove the payloads of all blocks up to a height from the engine's files and caches.
+
+        It is called again until it returns True, and only then is an erasure confirmed.
+        """
+        return False
 
     def _report_peers(self) -> tuple[bool, list[str]]:
         return self.health().is_well, sorted(self._get_peers()[0].reached)
@@ -100,10 +109,14 @@ class Validator(ABC):
 
     async def _start_serving(self, home: Path, metrics_host: str, metrics_port: int) -> None:
         await self._local_api.start(door_path(home))
+        self._erasing = asyncio.create_task(Eraser(self._name, self._engine, self.purge_log).run())
         if metrics_port:
             self._metrics.start(metrics_host, metrics_port)
 
     async def _stop_serving(self) -> None:
+        if self._erasing is not None:
+            self._erasing.cancel()
+            await asyncio.wait({self._erasing})
         self._metrics.close()
         await self._local_api.close()
 

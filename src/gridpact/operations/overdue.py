@@ -16,6 +16,7 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.replica.folders import LEDGER
 from gridpact.operations.duty import Context, Job, Overdue, Request
+from gridpact.operations.erasures import list_unconfirmed_erasures
 from gridpact.operations.metering import list_missing_readings
 from gridpact.operations.roles import RoleDuty, list_duties
 from gridpact.operations.view import LedgerView, StoreView, read_ledger
@@ -89,7 +90,8 @@ def _list_due_work(
 ) -> Iterator[Overdue]:
     context = Context(view, market, "", now_s)
     missing = RoleDuty("missing readings", "office", Role(0), list_missing_readings)
-    for entry in (missing, *list_duties(folder, market)):
+    erasures = RoleDuty("unconfirmed erasures", "validators", Role(0), list_unconfirmed_erasures)
+    for entry in (missing, erasures, *list_duties(folder, market)):
         try:
             for step in entry.duty(context):
                 if isinstance(step, Overdue):

@@ -17,6 +17,7 @@ from tests.support import (
     certificate_cases,
     chain_cases,
     community_cases,
+    erasure_cases,
     governance_cases,
     lifecycle_cases,
     participation_cases,
@@ -741,12 +742,14 @@ TABLE: list[tuple[str, list[Row]]] = [
     ("bill_day", community_cases.list_bill_day_rows(row(Kind.BILL_DAY))),
     *(
         (kind.name.lower(), rows(row(kind), Odd(1)))
-        for kind, rows in (lifecycle_cases.ROWS | governance_cases.ROWS).items()
+        for kind, rows in (
+            lifecycle_cases.ROWS | governance_cases.ROWS | erasure_cases.ROWS
+        ).items()
     ),
     *community_cases.list_archive_rows(row),
 ]
 BY_KIND = (lifecycle_cases, certificate_cases, path_cases, chain_cases, community_cases)
-BY_KIND += (governance_cases,)
+BY_KIND += (governance_cases, erasure_cases)
 WORLDS = {kind.name.lower(): part.world for part in BY_KIND for kind in part.ROWS}
 WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
 WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_world)
@@ -793,6 +796,7 @@ def test_every_fault_of_every_kind(golden: Callable[[str, str], None]) -> None:
     golden("verdicts.txt", "\n".join([*lines, *text, *more, *days]))
     elsewhere = {Verdict.MEMPOOL_FULL, Verdict.NO_ELECTION}  # by hosts; where nobody is elected
     elsewhere.add(Verdict.DAY_UNBALANCED)  # compared between rules 5 and 6 in test_days.py
+    elsewhere.add(Verdict.MEMBER_ERASED)  # test_erasures.py
     elsewhere.add(Verdict.CORRECTION_PENDING)  # test_billing.py
     elsewhere |= {Verdict.REFERENCE_BOOKED, Verdict.ACCOUNT_MODE_WRONG}  # test_money, test_meters
     elsewhere |= {Verdict.SEATS_FIXED, Verdict.PROPOSAL_REQUIRED}  # tests/unit/ledger/governance

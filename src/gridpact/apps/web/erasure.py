@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import sqlite3
 from contextlib import closing
 from typing import TYPE_CHECKING
 
 from gridpact.apps.web.accounts import FILE, Accounts
 from gridpact.community.membership.directory import read_people
+from gridpact.node.storage.tables import store_errors
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -31,3 +33,7 @@ def remove_forgotten(folder: Path) -> None:
         for member in erased:
             accounts.remove_member(member)
             devices.disconnect(member)
+    for name in (FILE, DEVICES):
+        # Deleted rows, also readings that expired long ago, remain in free pages until then.
+        with store_errors(folder / name), closing(sqlite3.connect(folder / name)) as db:
+            db.execute("VACUUM")

@@ -10,6 +10,7 @@ from gridpact.community.database.connection import compact_database, write_datab
 from gridpact.community.database.members import erase_member
 from gridpact.community.database.migration import erase_archived_member
 from gridpact.community.membership.applications import erase_applications
+from gridpact.community.membership.copies import erase_copies, list_remaining
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.office import LEDGER, MARKET, Task
 from gridpact.community.periods.issue_log import issued_documents
@@ -19,11 +20,14 @@ from gridpact.core.model import Phase, SlotState
 from gridpact.core.text.translation import Message, Money
 from gridpact.ledger.days.types import issued_key
 from gridpact.ledger.kernel import Account, account_key
+from gridpact.ledger.rules.erasures import NameErasure, erasure_key
 from gridpact.ledger.rules.keys import closure_key
 from gridpact.ledger.rules.meters import active_meters
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import CloseAccount, Kind
 from gridpact.node.client.submission import erase_closed, runs_by_itself
 from gridpact.node.storage.store import delete_cache
+from gridpact.operations.erasures import list_outstanding, read_requests
 from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
@@ -42,7 +46,7 @@ class Erasure(NamedTuple):
     member: str
     """The member's id on the ledger."""
     removed: Forgotten | None
-    """None on validators, whose operators each erase their own copy of the ledger."""
+    """None on validators, each of which erases its own files; see `describe_erasures`."""
     documents: list[Path]
     until: date | None
     """The day from which the last of the documents may be deleted."""
@@ -67,7 +71,10 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
         office.write([Task(Kind.CLOSE_ACCOUNT, CloseAccount(person.id, 0), None, name)], key)
     ledger = office.folder / LEDGER
     removed = None if runs_by_itself(ledger) else erase_closed(ledger, person.id)
+    if removed is None and erasure_key(person.id) not in office.entries:
+        office.write([Task(Kind.REQUEST_ERASURE, NameErasure(person.id), None, name)], key)
     delete_cache(ledger)  # also where validators erase their ledgers later
+    erase_copies(office, person, people)
     remove_bus(office.folder, person.id)
     erase_applications(office.folder, person)
     office.read()
@@ -86,6 +93,34 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
     last_year = max(issued.document.issued.year for issued in documents)
     years = office.settings.general_profile.retention_years
     return Erasure(person.id, removed, paths, date(last_year + years + 1, 1, 1))
+
+
+def describe_erasures(office: Office, member: str = "") -> Iterator[Message]:
+    """Yield what remains to be done about all erased members, or the whole progress of one."""
+    view = EntriesView(office.genesis, office.entries)
+    former = [seat.name for seat in get_seats(office.genesis, view).former]
+    for erased, request in read_requests(view).items():
+        outstanding = list_outstanding(view, request)
+        if member != erased and (member or not outstanding):
+            continue
+        yield Message(
+            "Erasure of {member}: confirmed by {confirmed}; outstanding: {outstanding}.",
+            member=erased,
+            confirmed=", ".join(request.confirmed) or Message("nobody"),
+            outstanding=", ".join(outstanding) or Message("nobody"),
+        )
+        if removed := [name for name in former if name not in request.confirmed]:
+            yield Message(
+                "Former validators receive no request. Ask them to delete their folders: {names}.",
+                names=", ".join(removed),
+            )
+    for item in list_remaining(office.folder):
+        if member in ("", item.member):
+            yield Message(
+                "{file} may still have readings of {member}. Delete it, or remove them from it.",
+                file=item.path,
+                member=item.member,
+            )
 
 
 def list_obstacles(office: Office, person: Person) -> Iterator[Message]:

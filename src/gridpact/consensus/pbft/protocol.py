@@ -174,5 +174,10 @@ class PbftView(View):
         voters = replica.state.members.voters
         return Leadership(replica.term, replica.presumed_leader, replica.may_propose, voters)
 
+    def snapshot(self) -> bytes:
+        """Return the data of the stable checkpoint."""
+        base = self._replica.state.base
+        return b"" if base is None else base.data
+
 
 PBFT = PbftProtocol("pbft", PbftReplica)

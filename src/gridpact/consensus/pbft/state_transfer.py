@@ -35,6 +35,10 @@ class StateTransfer:
         self._summary = b""
         """The snapshot data of this replica's latest checkpoint."""
 
+    @property
+    def _stable_height(self) -> int:
+        return self._state.base.height if self._state.base else 0
+
     # Requests
 
     def begin(self) -> None:
@@ -106,7 +110,12 @@ class StateTransfer:
     def on_summary(self, peer: str, message: Summary, data: bytes) -> bool:
         """Install a stable checkpoint; return whether the height advanced."""
         state = self._state
-        if message.height <= state.height:
+        is_ahead = message.height > state.height
+        # Ours: below its own height, a replica takes the proof that it lacks for its own
+        # checkpoint, or for a later one. Its decisions stay as they are.
+        own, _ = self._checkpoints.get(state.name, (None, b""))
+        is_awaited = own is not None and self._stable_height < own.height <= message.height
+        if not is_ahead and not is_awaited:
             return False
         if not self._learn_changes(message.changes) or not state.checker.is_stable(message):
             state.suspect(peer, data)
@@ -121,7 +130,7 @@ class StateTransfer:
         )
         state.take_base(base)
         self.request_from(peer)
-        return True
+        return is_ahead
 
     def _learn_changes(self, changes: Iterable[Answer]) -> bool:
         """Verify and record new membership changes; return False if one is invalid."""
@@ -140,7 +149,7 @@ class StateTransfer:
     def on_compact(self, height: int, summary: bytes) -> None:
         """Broadcast a checkpoint of the host's snapshot. All hosts snapshot the same heights."""
         state = self._state
-        if (state.base.height if state.base else 0) < height <= state.height:
+        if self._stable_height < height <= state.height:
             checkpoint = Checkpoint(0, height, digest_of(summary))
             self._summary = summary
             self._checkpoints[state.name] = (
@@ -156,12 +165,15 @@ class StateTransfer:
         if previous is None or previous[0].height < message.height:
             self._checkpoints[peer] = (message, signature_of(data))
             self._stabilize_checkpoint()
+        elif message.height <= self._stable_height:
+            # Ours: a peer that repeats its checkpoint has missed the signatures of the others.
+            self.send_committed(peer, message.height)
 
     def _stabilize_checkpoint(self) -> None:
         """Discard the log prefix once a quorum has signed this replica's checkpoint."""
         state = self._state
         own, _ = self._checkpoints.get(state.name, (None, b""))
-        if own is None or own.height <= (state.base.height if state.base else 0):
+        if own is None or own.height <= self._stable_height:
             return
         signatures = sorted((name, s) for name, (c, s) in self._checkpoints.items() if c == own)
         last = state.decided[own.height - state.decided[0].height]

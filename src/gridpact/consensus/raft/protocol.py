@@ -117,6 +117,10 @@ class RaftView:
             and log.last_term == replica.term
         )
 
+    def snapshot(self) -> bytes:
+        """Return the data of the latest snapshot."""
+        return self._replica.log.snapshot.data
+
     def has_news(self) -> bool:
         """Return whether an idle leader has a commit index to announce."""
         return self._replica.commit > self._announced and self._is_ready()

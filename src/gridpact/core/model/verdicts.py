@@ -419,6 +419,16 @@ class Verdict(IntEnum):
     NOT_CAUGHT_UP = 277
     """The validator's ledger is too far behind for it to vote."""
 
+    # 285 to 288: erasure on validators.
+    ACCOUNT_OPEN = 285
+    """The member's account is not closed, or there is no such member."""
+    ERASURE_UNKNOWN = 286
+    """The erasure of this member has not been requested."""
+    ERASURE_REPEATED = 287
+    """The erasure is already requested, or the sender has already confirmed it."""
+    MEMBER_ERASED = 288
+    """The transaction has a payload about a member whose erasure was requested."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""

@@ -55,6 +55,7 @@ from gridpact.ledger.kernel.blocks import (
 from gridpact.ledger.kernel.envelope import Transaction, open_payload
 from gridpact.ledger.kernel.statemap import MapProof, StateMap
 from gridpact.ledger.kernel.versions import version_problem
+from gridpact.ledger.rules.erasures import is_about_erased
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import (
     KNOWN_RULES,
@@ -213,13 +214,15 @@ class Application:
             last_nonce: the sender's last pending nonce, or None to use the one in the state.
 
         Rejections: UNKNOWN_SENDER, BAD_SIGNATURE, NONCE_USED, NONCE_AHEAD, EXPIRED,
-        PATHS_WRONG, UNKNOWN_VERSION, SEATS_FIXED.
+        PATHS_WRONG, MEMBER_ERASED, UNKNOWN_VERSION, SEATS_FIXED.
         """
         verdict = self._check_envelope(candidate, last_nonce)
         if verdict != _ACCEPTED:
             return verdict
         if self._is_contradicted(candidate):
             return Verdict.PATHS_WRONG
+        if candidate.sealed and is_about_erased(self.state, candidate.transaction):
+            return Verdict.MEMBER_ERASED  # a block would store the payload, whatever its verdict
         transaction = candidate.transaction
         if not isinstance(transaction.body, RaiseRules | Propose):
             return _ACCEPTED
@@ -476,6 +479,7 @@ class Application:
             self.genesis_hash,
             self.verify_signature,
             time_s,
+            self.height + 1,
         )
         try:
             verdict = rule.handler(call, call.body, call.payload)

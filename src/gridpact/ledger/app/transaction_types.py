@@ -42,6 +42,7 @@ from gridpact.ledger.rules import (
     voting,
 )
 from gridpact.ledger.rules.calendar import Calendar
+from gridpact.ledger.rules.erasures import ERASURE_KINDS, ERASURE_LEAF
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KindRule, Rules
 from gridpact.ledger.rules.keys import CORE_LEAVES, Leaf
@@ -194,6 +195,7 @@ REGISTER_KINDS = (
     INSTRUCTION_KINDS,
     DAY_KINDS,
     ARCHIVE_KINDS,
+    ERASURE_KINDS,
     GOVERNANCE_KINDS,
 )
 """Transaction types of the registries, which are available with any market."""
@@ -210,6 +212,7 @@ REGISTER_LEAVES = (
     INSTRUCTION_LEAVES,
     DAY_LEAVES,
     ARCHIVE_LEAVES,
+    (ERASURE_LEAF,),
     GOVERNANCE_LEAVES,
 )
 BEFORE_FINAL = (keep_final_slots,)

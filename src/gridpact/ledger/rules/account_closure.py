@@ -19,7 +19,7 @@ from gridpact.ledger.rules.transactions import CloseAccount
 
 OWNED_ONLY_SINCE = 6
 """First version of the rules in which a closure never deletes a market's entries."""
-_SUBJECT_FIELDS = ("participant", "party", "owner", "meter")
+SUBJECT_FIELDS = ("participant", "party", "owner", "meter")
 """Fields of public bodies that identify the subject of a transaction."""
 
 
@@ -83,9 +83,7 @@ def _end_roles(draft: Draft, member: str, metering: Metering) -> None:
 
 def concerns(sender: str, body: Wire, parties: set[str]) -> bool:
     """Return whether a transaction is sent by or refers to any of these parties."""
-    return sender in parties or any(
-        getattr(body, name, None) in parties for name in _SUBJECT_FIELDS
-    )
+    return sender in parties or any(getattr(body, name, None) in parties for name in SUBJECT_FIELDS)
 
 
 def _keys(draft: Draft) -> set[str]:

@@ -87,6 +87,8 @@ class Call(msgspec.Struct):
     """Signature verifier, called with a public key, the signed data and the signature."""
     time_s: int = 0
     """Header time of the block. Only markets with a timetable may depend on it."""
+    height: int = 0
+    """Height of the block. It is recorded in a request for erasure, and decides no verdict."""
 
     def verify_countersignature(
         self, public_key: bytes, statement: bytes, signature: bytes

@@ -22,6 +22,7 @@ from gridpact.ledger.allowances.keys import is_bound
 from gridpact.ledger.allowances.types import AllowanceHolding
 from gridpact.ledger.app.application import Application, Candidate
 from gridpact.ledger.kernel import Account, Document, Entry, account_key, owner_of
+from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.keys import CLOCK, closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind, MovePhase
@@ -37,7 +38,7 @@ from gridpact.node.client.signing import (
 from gridpact.node.engine.embedded import simulated_time
 from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.engine.local import LiveLedger
-from gridpact.node.privacy.personal_data import require_participant, transactions_about
+from gridpact.node.privacy.personal_data import require_participant, scan_payloads
 from gridpact.node.storage.store import Forgetting, LedgerStore
 from gridpact.node.storage.tables import TOTALS
 
@@ -204,10 +205,8 @@ def _remove(
     store: LedgerStore, application: Application, participant: str, removed_entries: int
 ) -> Forgotten:
     """Delete the participant's rows, then wipe their bytes from the files."""
-    own = transactions_about(store, application.state.entries, participant)
-    payloads = [t.row.seq for t in own if t.row.sealed is not None]
-    series = store.series_of(participant)
-    documents = [document for name in series for document in store.documents(name)]
+    payloads = [seq for seq in scan_payloads(store, participant) if seq is not None]
+    documents = _read_documents(store, participant)
     in_base = [
         key
         for key, (table, _, _) in store.state_rows("base_state").items()
@@ -215,9 +214,7 @@ def _remove(
     ]
     already = not (payloads or documents or in_base)
     if not already:
-        totals = _annual_totals(store, documents)
-        tip = (application.height, application.last_hash)
-        store.forget(Forgetting(participant, payloads, totals), tip)
+        delete_rows(store, participant, payloads)
     store.wipe()
     return Forgotten(
         participant,
@@ -228,6 +225,22 @@ def _remove(
         removed_entries,
         store.annual_totals(participant),
     )
+
+
+def delete_rows(store: LedgerStore, participant: str, payloads: list[int]) -> None:
+    """Atomically replace a closed account's rows by annual totals, with the last block as base.
+
+    Args:
+        payloads: the sequence numbers from `scan_payloads`.
+    """
+    totals = _annual_totals(store, _read_documents(store, participant))
+    height = store.height()
+    tip = (height, record_hash(store.record(height)))
+    store.forget(Forgetting(participant, payloads, totals), tip)
+
+
+def _read_documents(store: LedgerStore, participant: str) -> list[Document]:
+    return [line for series in store.series_of(participant) for line in store.documents(series)]
 
 
 def _annual_totals(store: LedgerStore, documents: list[Document]) -> dict[str, dict[LineKind, int]]:

@@ -4,11 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
+from typing import Any
 
 from gridpact.core.codec import CodecError, Wire, decode
 from gridpact.core.errors import InputError, Problem, StoreError
 from gridpact.core.model import Metering, Verdict
 from gridpact.ledger.app.transaction_types import KINDS
+from gridpact.ledger.certificates.transactions import (
+    IssuePayload,
+    OfficialPayload,
+    RegisterDevice,
+    ReportDevice,
+)
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.envelope import Envelope, open_payload
 from gridpact.ledger.rules.account_closure import concerns
@@ -53,15 +60,66 @@ def transactions_about(
     ]
 
 
+def scan_payloads(store: LedgerTables, participant: str) -> Iterator[int | None]:
+    """Yield for each transaction its sequence number if an erasure deletes its payload, else None.
+
+    Besides those of `transactions_about`, these are payloads that the participant shares with
+    others, and that an export therefore leaves out: an issuer's figures for its devices, and the
+    solver's schedules for slots in which it bid.
+
+    Raises:
+        StoreError: a stored envelope cannot be decoded.
+    """
+    parties = {participant, *_meters_of(store, {}, participant, [])}
+    devices: set[str] = set()
+    bid_slots: set[tuple[str, int]] = set()
+    # One pass is enough, because registrations and bids precede the payloads that refer to them.
+    for own in _read(store):
+        body, kind = own.body, own.envelope.kind
+        parties |= _meters_of_registration(store, participant, own)
+        is_own = concerns(own.envelope.sender, body, parties)
+        if is_own and isinstance(body, RegisterDevice | ReportDevice):
+            devices.add(body.device)
+        if is_own and kind in (Kind.BID, Kind.STEPPED_BID):
+            bid_slots.add(_slot_of(body))
+        is_erased = (
+            is_own
+            or not parties.isdisjoint(_members_in_payload(own))
+            or not devices.isdisjoint(_devices_in_payload(own))
+            or (kind == Kind.CLEARING and _slot_of(body) in bid_slots)
+        )
+        yield own.row.seq if is_erased and own.row.sealed is not None else None
+
+
+def _slot_of(body: Any) -> tuple[str, int]:
+    return body.market, body.slot_start_s
+
+
 def _members_in_payload(own: OwnTransaction) -> Collection[str]:
     """Return the members named in the payload, if it is stored and can be decoded."""
     rule = KINDS[own.envelope.kind]
-    if rule.payload is None or rule.names is nobody or not own.row.sealed:
+    payload = None if rule.names is nobody else _open_payload(own)
+    return () if payload is None else rule.names(payload)
+
+
+def _devices_in_payload(own: OwnTransaction) -> Collection[str]:
+    """Return the devices whose generation an issuer's payload states."""
+    if own.envelope.kind not in (Kind.ISSUE_CERTIFICATES, Kind.REPORT_OFFICIAL):
         return ()
+    payload = _open_payload(own)
+    if isinstance(payload, OfficialPayload):
+        return (payload.device,)
+    return payload.devices if isinstance(payload, IssuePayload) else ()
+
+
+def _open_payload(own: OwnTransaction) -> Wire | None:
+    payload_type = KINDS[own.envelope.kind].payload
+    if payload_type is None or not own.row.sealed:
+        return None
     try:
-        return rule.names(open_payload(rule.payload, own.row.sealed))
+        return open_payload(payload_type, own.row.sealed)
     except CodecError:  # it was rejected on execution
-        return ()
+        return None
 
 
 def require_participant(entries: Mapping[str, Entry], participant: str) -> None:
@@ -115,9 +173,15 @@ def _meters_of(
         if isinstance(metering, Metering):
             meter_ids |= {meter.meter for meter in metering.meters}
     for own in rows:
-        body = own.body
-        if own.envelope.kind == Kind.REGISTER_METER and isinstance(body, RegisterMeter):
-            subject = f"claim/{own.envelope.sender}/{own.envelope.nonce}"
-            if body.owner == participant and store.event_verdict(subject) == Verdict.ACCEPTED:
-                meter_ids.add(body.meter)
+        meter_ids |= _meters_of_registration(store, participant, own)
     return meter_ids
+
+
+def _meters_of_registration(store: LedgerTables, participant: str, own: OwnTransaction) -> set[str]:
+    """Return the meter that a transaction has registered for the participant, if any."""
+    body = own.body
+    if own.envelope.kind == Kind.REGISTER_METER and isinstance(body, RegisterMeter):
+        subject = f"claim/{own.envelope.sender}/{own.envelope.nonce}"
+        if body.owner == participant and store.event_verdict(subject) == Verdict.ACCEPTED:
+            return {body.meter}
+    return set()

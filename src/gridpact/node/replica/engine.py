@@ -113,7 +113,7 @@ class ReplicaEngine(LocalEngine):
             leaders_lie=leaders_lie,
         )
         self.led_rounds = LedRounds([entry.market for entry in ledger.application.genesis.markets])
-        self._retained = RetainedBlocks()
+        self.retained = RetainedBlocks()
         self._proposal_checks = ProposalChecks(ledger, network, weights)
         self._reads = Reads(name, network, self._tokens, lambda: ledger.application.height)
         self._changed = asyncio.Event()
@@ -270,6 +270,7 @@ class ReplicaEngine(LocalEngine):
             self._on_decide(output)
         elif isinstance(output, Restore):
             point = decode(Point, output.data)
+            self.retained.restart(point)
             if point.height > self.application.height and self.catch_up is not None:
                 self._catching_up = asyncio.create_task(self._catch_up(self.catch_up, point))
         elif isinstance(output, Judge):
@@ -294,6 +295,7 @@ class ReplicaEngine(LocalEngine):
             if party is not None and waiting.transaction.envelope.nonce <= party.nonce:
                 self._intake.lose(waiting.transaction.id)  # a snapshot carries no receipts
         self._changed.set()  # a snapshot raises the height without `after_block`
+        self._intake.block_settled.set()
         self._proposal_checks.ask_again()
         if not self._ended:
             self._drain_outputs()
@@ -304,8 +306,10 @@ class ReplicaEngine(LocalEngine):
         self._proposals.on_commit()
         # Invariant: the block is durable in the ledger before the log may be compacted up to it and
         # before any receipt is returned.
-        result = self.ledger.execute(decode(Block, decided.payload), decided.proof)
-        compact = self._retained.add(decided.height, self.ledger.point, len(decided.payload))
+        block = decode(Block, decided.payload)
+        result = self.ledger.execute(block, decided.proof)
+        point, erases = self.ledger.find_point(block), self.ledger.requests_erasure(block.height)
+        compact = self.retained.add(decided.height, point, len(decided.payload), erases=erases)
         if compact is not None:
             self._network.feed(compact)
         if result is not None:

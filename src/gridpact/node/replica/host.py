@@ -78,7 +78,7 @@ class Host:
         self.recorder: Recorder | None = None
         """Records each step before its effects run, for replay."""
         self.idle_timers = IdleTimers()
-        self._view, self._records, self._send, self._tell = view, records, send, tell
+        self._view, self.records, self._send, self._tell = view, records, send, tell
         self._timers: dict[str, asyncio.TimerHandle] = {}
         weights = view.leadership().weights
         self._leadership = Leadership(0, "", ready=False, weights=weights)
@@ -101,6 +101,12 @@ class Host:
         for timer in self._timers.values():
             timer.cancel()
         self._timers.clear()
+
+    def read_snapshot(self) -> bytes:
+        """Return the data of the snapshot with which the log begins; see `View.snapshot`."""
+        # The view of a protocol from another package need not inherit the method.
+        snapshot: Callable[[], bytes] = getattr(self._view, "snapshot", bytes)
+        return snapshot()
 
     def received(self, peer: str, data: bytes) -> None:
         """Deliver a peer's frame to the replica."""
@@ -164,7 +170,7 @@ class Host:
         self._report_changes()
 
     def _persist(self, effect: Persist) -> None:
-        self._records.persist(effect.records)
+        self.records.persist(effect.records)
 
     def _set_timer(self, effect: SetTimer) -> None:
         running = self._timers.get(effect.timer)

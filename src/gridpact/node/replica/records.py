@@ -45,3 +45,7 @@ class Records:
         self._position = self._promises.passed(self._position, records)
         self._signer.advance(self._position)
         self._wal.shorten(self._shortened)
+
+    def rewrite(self) -> None:
+        """Remove the records that the latest snapshot covers from the disk, or raise StoreError."""
+        self._wal.rewrite(self._shortened)

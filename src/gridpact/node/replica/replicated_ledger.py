@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import shutil
 from pathlib import Path
+from typing import cast
 
 from gridpact.consensus.engines import protocol_of
 from gridpact.core.codec import CodecError, decode
@@ -16,7 +17,8 @@ from gridpact.core.files import sync_folder
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
-from gridpact.ledger.kernel.blocks import header_hash, header_of
+from gridpact.ledger.kernel.blocks import header_hash, header_of, proposal_hash, record_hash
+from gridpact.ledger.rules.erasures import ERASURE_LEAF, ErasureRequest
 from gridpact.node.engine.candidates import CandidateCache
 from gridpact.node.engine.clock import is_plausible
 from gridpact.node.engine.identity import require_engine
@@ -75,6 +77,23 @@ class ReplicatedLedger(LiveLedger):
     def point(self) -> Point:
         """Height and hash of the last block."""
         return Point(self.application.height, self.application.last_hash)
+
+    def find_point(self, block: Block) -> Point:
+        """Return the point after a committed block, or the last one if this block is not stored.
+
+        When the log is replayed, the ledger is ahead, and yet all replicas must name one point.
+        """
+        if block.height < self.application.height and self.store.record_bytes(block.height):
+            record = self.store.record(block.height)
+            if record.proposal == proposal_hash(proposal_of(block)):
+                return Point(block.height, record_hash(record))
+        return self.point
+
+    def requests_erasure(self, height: int) -> bool:
+        """Return whether the executed block at this height requests the erasure of a member."""
+        state = self.application.state
+        requests = (state.entries[key].value for key in state.group(ERASURE_LEAF.name))
+        return any(cast(ErasureRequest, request).height == height for request in requests)
 
     def execute(self, block: Block, proof: bytes = b"") -> BlockResult | None:
         """Execute a committed block and make it durable; return None if it is skipped.

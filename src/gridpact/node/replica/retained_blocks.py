@@ -14,30 +14,42 @@ PART_BYTES = 16 * 2**20
 class RetainedBlocks:
     """Segments the log identically on all validators, so that their snapshots can be compared.
 
-    The latest full segment is always retained.
+    The latest full segment is retained, except that a request for erasure discards the whole log.
+    Every snapshot is at the end of a segment, so counting starts again where a log begins.
     """
 
     def __init__(self) -> None:
+        self.latest: Compact | None = None
+        """The last compaction that was returned."""
         self._blocks = self._bytes = 0
         """Blocks and bytes in the open segment."""
-        self._before: tuple[int, Point] | None = None
-        """Log index and ledger point at which the latest full segment ends."""
+        self._before: Compact | None = None
+        """The compaction up to the end of the latest full segment."""
+        self._point = Point(0, bytes(32))
 
-    def add(self, index: int, point: Point, size: int) -> Compact | None:
-        """Count a committed block.
+    def restart(self, point: Point) -> None:
+        """Begin a segment after a snapshot that has replaced the log."""
+        self._blocks = self._bytes = 0
+        self._before, self._point = None, point
+
+    def add(self, index: int, point: Point, size: int, *, erases: bool = False) -> Compact | None:
+        """Count a committed block, and return the compaction that is due after it, if any.
 
         Args:
             index: the block's log index.
             point: the ledger point after the block.
             size: the block's size in bytes.
-
-        Returns:
-            If the block fills a segment, the event that compacts all earlier segments.
+            erases: whether the block requests the erasure of a member.
         """
+        # A block that the log holds twice must not take the point back when it is replayed.
+        if point.height >= self._point.height:
+            self._point = point
         self._blocks += 1
         self._bytes += size
-        if self._blocks < PART_BLOCKS and self._bytes < PART_BYTES:
+        if not erases and self._blocks < PART_BLOCKS and self._bytes < PART_BYTES:
             return None
-        before, self._before = self._before, (index, point)
+        here = Compact(index, encode(self._point))
+        due, self._before = (here, None) if erases else (self._before, here)
         self._blocks = self._bytes = 0
-        return None if before is None else Compact(before[0], encode(before[1]))
+        self.latest = due or self.latest
+        return due

@@ -112,6 +112,13 @@ class NetworkThread:
         """Run a function in the thread, in order with events and frames."""
         self._call_thread(call)
 
+    async def ask(self, question: Callable[[Host], bool]) -> bool:
+        """Run a function on the host, in its thread. An exception in it stops the thread."""
+        answer: Future[bool] = Future()
+        answer.set_running_or_notify_cancel()  # cancelling the caller must not invalidate it
+        self._call_thread(lambda: answer.set_result(bool(self._host and question(self._host))))
+        return await asyncio.wrap_future(answer)
+
     def _call_thread(self, call: Callable[..., object], *arguments: object) -> None:
         # The thread may close its loop at any moment; the cause is reported through `failed`.
         with contextlib.suppress(RuntimeError):

@@ -8,6 +8,7 @@ write fails or the size limit is reached, recording stops and the validator cont
 from __future__ import annotations
 
 import os
+import re
 from itertools import count
 from pathlib import Path
 
@@ -24,11 +25,20 @@ from gridpact.consensus.trace import (
     digest,
     frame_bytes,
 )
+from gridpact.node.storage.tables import store_errors
 
 TRACE_BYTES_MAX = 2**30
 """Maximum size of one trace file."""
 
 _log = structlog.get_logger(__name__)
+
+
+def delete_traces(home: Path) -> None:
+    """Delete the traces of all starts, which hold every block that the replica has seen."""
+    with store_errors(home):
+        for path in home.glob(f"{TRACE}*"):
+            if re.fullmatch(rf"{TRACE}(-\d+)?", path.name) and path.is_file():
+                path.unlink()
 
 
 class Recorder:
@@ -58,7 +68,7 @@ class Recorder:
             except FileExistsError:
                 self.path = home / f"{TRACE}-{number}"
             except OSError as error:
-                self._end(error.strerror)
+                self.stop(error.strerror)
                 break
         self._write(begin_bytes(origin))
 
@@ -110,16 +120,17 @@ class Recorder:
         if self._file < 0:
             return
         if self._size + len(data) > TRACE_BYTES_MAX:
-            self._end(f"it has {self._size} bytes")
+            self.stop(f"it has {self._size} bytes")
             return
         self._size += len(data)
         try:
             while data:
                 data = data[os.write(self._file, data) :]
         except OSError as error:
-            self._end(error.strerror)
+            self.stop(error.strerror)
 
-    def _end(self, why: str | None) -> None:
+    def stop(self, why: str | None) -> None:
+        """Record nothing more until the validator is started again."""
         _log.warning("trace ends", path=str(self.path), reason=why)
         if self._file >= 0:
             os.close(self._file)

@@ -16,10 +16,12 @@ from gridpact.ledger.rules.voting import FIXED
 from gridpact.node.monitoring import has_quorum
 from gridpact.node.p2p import Counts as LinkCounts
 from gridpact.node.p2p.status import StatusExchange
+from gridpact.node.privacy.eraser import ERASED
 from gridpact.node.replica.blocks import encode_message
 from gridpact.node.replica.engine import ReplicaEngine
-from gridpact.node.replica.folders import GENESIS, LEDGER, check_voting, read_genesis
+from gridpact.node.replica.folders import GENESIS, LEDGER, check_voting, read_genesis, wal_path
 from gridpact.node.replica.host import ReplicaOutput
+from gridpact.node.replica.log_purge import purge_log
 from gridpact.node.replica.network import make_network
 from gridpact.node.replica.newcomers import watch_members
 from gridpact.node.replica.proposals import Weights
@@ -96,7 +98,10 @@ class ReplicaValidator(Validator):
             self.ledger, others, self._send_message, self.engine.after_block, peers_lie=peers_lie
         )
         super().__init__(self.settings.name, self.engine, self.engine.led_rounds.waited_for)
-        self._genesis = genesis
+        self._home, self._genesis = home, genesis
+        if not wal_path(home, self.settings.engine).exists():
+            # A new log is filled by peers, which may not have erased everybody yet.
+            (home / LEDGER / ERASED).unlink(missing_ok=True)
 
     @classmethod
     async def start(cls, home: Path) -> ReplicaValidator:
@@ -132,6 +137,14 @@ class ReplicaValidator(Validator):
         await self._network.close()
         await self.engine.close()
         self.ledger.close()
+
+    async def purge_log(self, height: int) -> bool:
+        """Rewrite the log without the blocks up to a height, and delete traces and snapshots."""
+        sync = self.engine.catch_up
+        if self.engine.is_catching_up or (sync is not None and not sync.drop_snapshot()):
+            return False
+        compact = self.engine.retained.latest
+        return await self._network.ask(partial(purge_log, self._home, height, compact))
 
     def _weights(self) -> Weights:
         """Return the next block's voting weights, from the ledger or, on old chains, `node.json`.

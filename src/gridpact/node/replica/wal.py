@@ -94,8 +94,11 @@ class WriteAheadLog:
         Raises:
             StoreError: the write failed, or the file is corrupt.
         """
-        if self.size < self._rewritten + REWRITE_BYTES:
-            return
+        if self.size >= self._rewritten + REWRITE_BYTES:
+            self.rewrite(shortened)
+
+    def rewrite(self, shortened: Callable[[Sequence[bytes]], list[bytes]]) -> None:
+        """Compact the file now; see `shorten`."""
         aside = self.path.with_suffix(".new")
         try:
             records, _ = _read(self.path, self.path.read_bytes(), self._header)

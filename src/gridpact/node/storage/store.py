@@ -352,17 +352,30 @@ class LedgerStore(LedgerTables):
         Raises:
             StoreError: another program is reading the ledger, or the disk is full.
         """
+        self.vacuum()
+        is_truncated = self.truncate_log(WIPE_WAITS_MS)
         with store_errors(self.folder):
-            self._db.execute("PRAGMA secure_delete = ON")
-            self._db.execute(f"PRAGMA busy_timeout = {WIPE_WAITS_MS}")
-            self._db.execute("VACUUM")
-            busy, _, _ = self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
             delete_cache(self.folder)
-        if busy:
+        if not is_truncated:
             raise StoreError(
                 f"{self.folder}: another program reads this ledger, so old bytes are still in its "
                 "log; close it and run the same command again"
             )
+
+    def vacuum(self) -> None:
+        """Rewrite all pages. The old ones remain in the files until `truncate_log` succeeds."""
+        with store_errors(self.folder):
+            self._db.execute("PRAGMA secure_delete = ON")
+            self._db.execute("VACUUM")
+
+    def truncate_log(self, wait_ms: int) -> bool:
+        """Move the WAL into the database and empty it; return False if a reader prevents that."""
+        with store_errors(self.folder):
+            (before_ms,) = self._db.execute("PRAGMA busy_timeout").fetchone()
+            self._db.execute(f"PRAGMA busy_timeout = {wait_ms}")
+            busy, _, _ = self._db.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()
+            self._db.execute(f"PRAGMA busy_timeout = {before_ms}")
+        return not busy
 
     @contextlib.contextmanager
     def _transaction(self) -> Iterator[None]:

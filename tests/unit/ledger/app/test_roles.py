@@ -20,6 +20,7 @@ from tests.support.carbon_harness import ANN, SLOTS
 from tests.support.certificate_cases import CERTIFICATE_BODIES
 from tests.support.chain_harness import CHAIN_BODIES
 from tests.support.community_cases import COMMUNITY_BODIES
+from tests.support.erasure_cases import ERASURE_BODIES
 from tests.support.governance_cases import GOVERNANCE_BODIES
 from tests.support.ledger_harness import (
     MARKET,
@@ -159,6 +160,8 @@ OPEN_TO: dict[Kind, set[Role]] = {
     Kind.METER_SERVICE: {Role.OPERATOR},
     Kind.REPLACE_METER: {Role.OPERATOR},
     Kind.REQUEST_KEY: {Role.OPERATOR, Role.VALIDATOR, Role.MEMBER},
+    Kind.REQUEST_ERASURE: {Role.OPERATOR},
+    Kind.CONFIRM_ERASURE: {Role.VALIDATOR},
     # These need a seat instead of a role.
     **{kind: set(Role) for kind in GOVERNANCE_BODIES},
 }
@@ -169,7 +172,7 @@ MICROGRID = bids_of()["ann"]
 STEPS = [GreenStep([500], 10_000)]
 CERTIFICATE = Certificate(b"", b"", b"", b"", b"", [], [], [], [])
 WRITTEN = CERTIFICATE_BODIES | ALLOWANCE_BODIES | PATH_BODIES | CHAIN_BODIES | COMMUNITY_BODIES
-WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES
+WRITTEN |= LIFECYCLE_BODIES | GOVERNANCE_BODIES | ERASURE_BODIES
 WRITERS: dict[Kind, Callable[[Bench, str], Signed]] = {
     Kind.REGISTER_PARTICIPANT: lambda bench, sender: bench.register(f"of-{sender}", sender=sender),
     Kind.REGISTER_METER: lambda bench, sender: bench.meter("ann", f"m-{sender}", sender=sender),

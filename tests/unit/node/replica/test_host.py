@@ -169,7 +169,7 @@ class SignerlessHost(Host):
     """A mutant that does not advance the signer."""
 
     def _persist(self, effect: Persist) -> None:
-        self._records._wal.append(effect.records)
+        self.records._wal.append(effect.records)
 
 
 @pytest.mark.parametrize("host_type", [Host, LatePersistHost, SignerlessHost])

@@ -290,6 +290,7 @@ def status(folder: Folder) -> None:
     Example: `gridpact community status sonnfeld`
     """
     from gridpact.community.membership.directory import read_people
+    from gridpact.community.membership.erasure import describe_erasures
     from gridpact.community.membership.keys import holds_own_key
     from gridpact.community.payments.balances import open_lines
     from gridpact.community.periods.market_days import list_unbilled_days
@@ -314,7 +315,7 @@ def status(folder: Folder) -> None:
     waiting = waiting_days(office, people, days_with_readings(office))
     provisional = find_marks(office, people, days).describe_provisional()
     warnings = map(str, (*waiting, *provisional, *not_yet_active(members)))
-    for line in warnings:
+    for line in (*warnings, *describe_erasures(office)):
         typer.echo(f"! {line}")
     for line in describe_held(folder, list_held(folder)):
         typer.echo(line)
@@ -338,6 +339,7 @@ def forget(
     Example: `gridpact community forget sonnfeld "Ben Kern"`
     """
     from gridpact.apps.web.erasure import remove_forgotten
+    from gridpact.community.membership.erasure import describe_erasures
     from gridpact.community.membership.erasure import forget as forget_member
     from gridpact.core.text.amounts import counted
 
@@ -348,10 +350,9 @@ def forget(
         typer.echo(f"forgot {name}: {removed.documents} bill lines, {removed.payloads} records")
     else:
         typer.echo(f"forgot {name} in the office's records, and closed the account")
-        typer.echo(
-            "! each validator, this one too, still has the data. One at a time, stop it and run: "
-            f"gridpact forget {erasure.member} FOLDER/ledger --seed 0"
-        )
+        typer.echo("each validator now erases its copy; `community status` shows the progress")
+    for line in describe_erasures(office, erasure.member):
+        typer.echo(line)
     if erasure.documents:
         typer.echo(
             f"{counted(len(erasure.documents), 'document')} must be retained by law until "

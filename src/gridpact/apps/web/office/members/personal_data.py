@@ -16,7 +16,7 @@ from gridpact.apps.web.office.members.lookup import PATH, find_member
 from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.membership.erasure import forget, list_obstacles
+from gridpact.community.membership.erasure import describe_erasures, forget, list_obstacles
 from gridpact.community.membership.export import export_member
 from gridpact.community.office import Office
 from gridpact.core.text.translation import Message
@@ -56,14 +56,7 @@ def erase_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]
                     "By law, the member's invoices must be kept until {day}.", day=erasure.until
                 )
             )
-        if erasure.removed is None:
-            notes.append(
-                Message(
-                    "Each validator, this one too, still has the data. One at a time, stop it and "
-                    "run: {command}",
-                    command=f"gridpact forget {member_id} FOLDER/ledger --seed 0",
-                )
-            )
+        notes.extend(describe_erasures(office, member_id))
         return JobResult(Message("Member {number} was erased.", number=number), notes, PATH)
 
     title = Message("Erase member {number}", number=number)

@@ -1,0 +1,165 @@
+"""The task with which a validator carries out the erasures that are requested on its ledger.
+
+It erases the store first and the engine's log second, and only then writes the member into a list
+beside the store, from which a duty confirms the erasure. Every step can be repeated, so after a
+crash the task starts again. The list is in the ledger's folder, so that a ledger that is fetched
+again from a peer, which may still have the data, is erased again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+from collections.abc import Awaitable, Callable, Collection
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import cast
+
+import msgspec
+import structlog
+
+from gridpact.core.files import sync_folder, write_atomically
+from gridpact.ledger.kernel import owner_of
+from gridpact.ledger.rules.erasures import ERASURE_LEAF, ErasureRequest
+from gridpact.node.engine.local import LocalEngine
+from gridpact.node.privacy.erasure import delete_rows
+from gridpact.node.privacy.personal_data import scan_payloads
+from gridpact.node.storage.store import DATABASE, LedgerStore, delete_cache
+from gridpact.node.storage.tables import store_errors
+
+ERASED = "erased.json"
+"""File in a ledger's folder that lists the members whom this validator has erased."""
+RETRY_S = 2.0
+"""Pause while the engine's log or a reader of the store is awaited."""
+FAILURE_PAUSE_S = 300.0
+"""Pause after a failure such as a full disk, since each attempt holds up the validator."""
+READER_WAIT_MS = 200
+"""How long blocks are held up for a reader of the store, such as a page or a duty."""
+SCAN_BATCH = 500
+"""Number of transactions that are examined before other tasks may run."""
+REWRITE_BYTES_PER_S = 20 * 2**20
+"""A cautious estimate of how fast a store is rewritten, by which validators take turns."""
+
+_log = structlog.get_logger(__name__)
+
+
+def read_erased(ledger: Path) -> set[str]:
+    """Return the members whom the validator of this ledger has erased from all its files."""
+    try:
+        return msgspec.json.decode((ledger / ERASED).read_bytes(), type=set[str])
+    except (FileNotFoundError, msgspec.MsgspecError):  # a damaged list only repeats the work
+        return set()
+
+
+class Eraser:
+    """Erases members from one validator's folder."""
+
+    def __init__(
+        self, name: str, engine: LocalEngine, purge_log: Callable[[int], Awaitable[bool]]
+    ) -> None:
+        """Prepare the task; see `Validator.purge_log` for `purge_log`."""
+        self._name, self._engine, self._purge_log = name, engine, purge_log
+        self._store: LedgerStore | None = None
+        """The store to which the two sets refer. A snapshot can replace it at any `await`."""
+        self._deleted: set[str] = set()
+        """Members whose rows are deleted and whose pages are rewritten."""
+        self._erased: set[str] = set()
+
+    async def run(self) -> None:
+        """Look for requests after each block, until the task is cancelled or the engine fails."""
+        with suppress(Exception):  # only the wait raises, with an error that the engine reports
+            while True:
+                height = self._engine.application.height
+                try:
+                    is_done = await self.erase_requested()
+                except Exception as error:  # noqa: BLE001 - consensus must continue regardless
+                    _log.error("erasure postponed", reason=f"{type(error).__name__}: {error}")
+                    await asyncio.sleep(FAILURE_PAUSE_S)
+                    continue
+                await (self._engine.wait_for_block(height) if is_done else asyncio.sleep(RETRY_S))
+
+    async def erase_requested(self) -> bool:
+        """Work on all requests once; return whether none is left.
+
+        Raises:
+            StoreError: the disk failed or is full.
+        """
+        store = self._engine.store
+        if store is not self._store:
+            self._store, self._erased = store, _read_valid_list(store)
+            self._deleted = set(self._erased)
+        if not self._has_work():
+            return True
+        heights = _read_heights(store)
+        if heights.keys() <= self._erased:
+            return False  # the block with the request is executed, but not stored yet
+        if members := heights.keys() - self._deleted:
+            await self._delete(store, members)
+        # The store is truncated first, because a reader that began earlier could refill the cache.
+        if store is not self._engine.store or not store.truncate_log(READER_WAIT_MS):
+            return False
+        if not await self._purge_log(max(heights.values())) or store is not self._engine.store:
+            return False
+        with store_errors(store.folder):
+            _delete_copies(store.folder)
+        write_atomically(store.folder / ERASED, msgspec.json.encode(sorted(heights)))
+        _log.info("members erased", members=sorted(heights.keys() - self._erased))
+        self._erased = set(heights)
+        return not self._has_work()
+
+    def _has_work(self) -> bool:
+        keys = self._engine.application.state.group(ERASURE_LEAF.name)
+        return not self._erased.issuperset(map(owner_of, keys))
+
+    async def _delete(self, store: LedgerStore, members: Collection[str]) -> None:
+        """Delete the members' rows and rewrite the store, unless it is replaced meanwhile."""
+        payloads = {member: await _find_payloads(store.folder, member) for member in members}
+        await asyncio.sleep(self._compute_turn_s(store))
+        if store is self._engine.store:
+            for member in sorted(members):
+                delete_rows(store, member, payloads[member])
+            store.vacuum()
+            self._deleted.update(members)
+
+    def _compute_turn_s(self, store: LedgerStore) -> float:
+        """Return how long to wait, so that the other validators go on while one rewrites."""
+        names = sorted(name for name, _ in self._engine.application.engine_state.validators)
+        position = names.index(self._name) if self._name in names else 0
+        return position * (store.folder / DATABASE).stat().st_size / REWRITE_BYTES_PER_S
+
+
+def _read_heights(store: LedgerStore) -> dict[str, int]:
+    """Return the block of each request, by member."""
+    entries = store.read_entries(only=ERASURE_LEAF.name)
+    return {owner_of(key): cast(ErasureRequest, entry.value).height for key, entry in entries}
+
+
+def _read_valid_list(store: LedgerStore) -> set[str]:
+    """Return the erased members, but none if an older database was put beside the list."""
+    erased, heights, base = read_erased(store.folder), _read_heights(store), store.base()
+    base_height = 0 if base is None else base.height
+    if all(member in heights and heights[member] <= base_height for member in erased):
+        return erased
+    (store.folder / ERASED).unlink()
+    return set()
+
+
+async def _find_payloads(folder: Path, member: str) -> list[int]:
+    """Return the sequence numbers of a member's payloads, while blocks are being committed."""
+    payloads = []
+    with closing(LedgerStore.open(folder, writable=False)) as reader:
+        for count, seq in enumerate(scan_payloads(reader, member), 1):
+            if seq is not None:
+                payloads.append(seq)
+            if count % SCAN_BATCH == 0:
+                await asyncio.sleep(0)
+    return payloads
+
+
+def _delete_copies(ledger: Path) -> None:
+    """Delete the web app's cache, and ledgers that an interrupted restore left beside this one."""
+    delete_cache(ledger)
+    for name in (f"{ledger.name}.old", f"{ledger.name}.restored", f".{ledger.name}.restored.new"):
+        if (copy := ledger.with_name(name)).exists():
+            shutil.rmtree(copy)
+    sync_folder(ledger.parent)

@@ -1,0 +1,36 @@
+"""Removal of an erased member's payloads from a replica's write-ahead log and traces."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from gridpact.consensus.state_machine import Compact
+from gridpact.core.codec import decode
+from gridpact.node.replica.blocks import Point
+from gridpact.node.replica.host import Host
+from gridpact.node.replica.trace import delete_traces
+
+
+def purge_log(home: Path, height: int, compact: Compact | None, host: Host) -> bool:
+    """Remove the blocks up to a height from the files, if the protocol has discarded them.
+
+    Args:
+        compact: the latest compaction that the engine has asked for.
+
+    Returns:
+        Whether the blocks are gone. PBFT discards them only when a quorum signs a checkpoint.
+
+    Raises:
+        StoreError: the log cannot be rewritten.
+    """
+    data = host.read_snapshot()
+    if not data or decode(Point, data).height < height:
+        if compact is not None:
+            # Checkpoints are sent once, so a replica that was down has to ask again.
+            host.feed(compact)
+        return False
+    host.records.rewrite()
+    if host.recorder is not None:
+        host.recorder.stop("a member was erased")
+    delete_traces(home)
+    return True
