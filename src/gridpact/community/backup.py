@@ -26,7 +26,9 @@ from gridpact.core.text.translation import Message
 from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
 from gridpact.node.signer.keyfile import public_key
 from gridpact.node.storage.backup import copy_database, copy_ledger
-from gridpact.node.storage.store import GENESIS
+from gridpact.node.storage.predecessors import PREDECESSORS, locate_predecessor
+from gridpact.node.storage.store import GENESIS, LedgerStore
+from gridpact.node.verification.succession import check_link
 from gridpact.operations.overdue import FAILURES
 
 if TYPE_CHECKING:
@@ -116,13 +118,14 @@ def thin_out(folder: Path, target: Path) -> list[Path]:
 def list_backups(folder: Path, target: Path) -> dict[datetime, Path]:
     """Return the backups of a community in `target`, by the local time in their names."""
     start = folder.resolve().name.replace("%", "%%")
-    genesis = (folder / LEDGER / GENESIS).read_bytes()
+    ledgers = [folder / LEDGER, *folder.glob(f"{PREDECESSORS}/*")]
+    own = {(ledger / GENESIS).read_bytes() for ledger in ledgers if (ledger / GENESIS).is_file()}
     backups = {}
     for path in target.glob(f"*/{LEDGER}/{GENESIS}"):
         copy = path.parent.parent
         with suppress(ValueError):  # made by hand, or of a community with another name
             time = datetime.strptime(copy.name, f"{start}-{NAME}")  # noqa: DTZ007
-            if path.read_bytes() == genesis:
+            if path.read_bytes() in own:
                 backups[time] = copy
     return backups
 
@@ -158,9 +161,19 @@ def check_copy(copy: Path) -> Office:
     for path in sorted(copy.rglob(f"*{DATABASE}")):
         _check_database(path)
     office = Office.open(copy)
+    _require_predecessors(office)
     for path in copy.glob(f"{DOCUMENTS}/*/{SENT}"):
         read_list(path, Sent)
     return office
+
+
+def _require_predecessors(office: Office) -> None:
+    genesis = office.genesis
+    while folder := locate_predecessor(office.folder / LEDGER, genesis):
+        with closing(LedgerStore.open(folder, writable=False)) as frozen:
+            if problems := [Problem(str(folder), text) for text in check_link(genesis, frozen)]:
+                raise InputError(problems)
+            genesis = frozen.genesis
 
 
 def _verify(copy: Path, folder: Path) -> None:

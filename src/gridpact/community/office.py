@@ -25,6 +25,7 @@ from gridpact.core.files import LOCK, take_lock, write_atomically, written_aside
 from gridpact.core.model import Clock, Party, Role, Verdict
 from gridpact.core.text.translation import Message
 from gridpact.ledger.app.genesis_files import GENESIS_VERSION, genesis_hash
+from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import CommunityDay
 from gridpact.ledger.rules.genesis import (
     FallbackRule,
@@ -54,6 +55,10 @@ if TYPE_CHECKING:
 
 SETTINGS, KEY, LEDGER = "community.toml", "office-key.json", "ledger"
 OFFICE, MARKET = "office", "community"
+MOVE = ".move"
+"""Folder in which a move to another ledger is prepared; see `community.succession.move`."""
+MOVE_MARKS = ("retired", "committed")
+"""Names in `MOVE`, either of which shows that the old ledger has been given up."""
 INTERVAL_S = 900
 AT_ONCE = 5_000
 """Maximum number of transactions per write, so that they fit one block with their barrier."""
@@ -84,6 +89,11 @@ def node_command(folder: Path, genesis: Genesis) -> str:
     if is_stepped(genesis):
         return command_line("advance", folder, "DAY")
     return shlex.join(["gridpact", "node", str(folder)])
+
+
+def is_moving(folder: Path) -> bool:
+    """Return whether a move to another ledger is committed, but not finished."""
+    return any((folder / MOVE / name).exists() for name in MOVE_MARKS)
 
 
 def send_with_shared_keys(folder: Path, written: Sequence[Written]) -> None:
@@ -252,6 +262,12 @@ class Office:
         if not (folder / SETTINGS).is_file():
             text = f"has no {SETTINGS}; `{command_line('init', folder)}` makes a community"
             raise InputError([Problem(str(folder), text)])
+        if is_moving(folder):
+            message = Message(
+                "The move to a new ledger is not finished. Finish it with `{command}`.",
+                command=command_line("move", folder),
+            )
+            raise InputError([Problem(str(folder), message)])
         office = cls(folder, read_settings(folder / SETTINGS), known or {})
         office.read(may_lack_members=may_lack_members, with_archive=with_archive)
         office._check_calendar()
@@ -281,6 +297,8 @@ class Office:
         """Return whether a day is settled by a sharing key, and not by a market's slots."""
         if not self.is_trading:
             return True
+        if day_prices_key(MARKET, day.isoformat()) in self.entries:  # traded before a move
+            return False
         first_day = self.settings.sharing_from or date.max
         return first_day <= day and day.isoformat() < self.terms.terms[0].first_day
 
@@ -366,7 +384,8 @@ class Office:
     def _require_shared_days(self) -> None:
         """Raise InputError if the settings leave out a day that was shared, and so has bills."""
         first = min(self.open_days(), default=date.max)
-        if first.isoformat() < self.terms.terms[0].first_day and not self.is_shared(first):
+        is_left_out = first < (self.settings.sharing_from or date.max)
+        if first.isoformat() < self.terms.terms[0].first_day and is_left_out:
             text = Message(
                 "Energy was already shared on {day}. Set sharing_from = {day} again.",
                 day=first.isoformat(),

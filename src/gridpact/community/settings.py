@@ -24,6 +24,7 @@ from gridpact.community.tariffs.prices import (
     Comparison,
     Prices,
     Steps,
+    get_price,
     steps_of,
 )
 from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX, TimePrice, TimePriceKey
@@ -31,7 +32,7 @@ from gridpact.community.tariffs.validation import ENERGY_PRICES, check_dates, ch
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, check_language
 from gridpact.core.units import floor_divide
-from gridpact.energy.tables.calendar import parse_zone
+from gridpact.energy.tables.calendar import FIRST_DATE, parse_zone
 from gridpact.energy.tables.toml_file import read_toml
 
 if TYPE_CHECKING:
@@ -94,7 +95,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """The community's name on invoices and SEPA files."""
     prices: Prices
     market: str = SHARING
-    """Name of the market, which is fixed at founding. Releases before trading reject this key."""
+    """Name of the market; `community move` changes it. Releases before trading reject this key."""
     certificates: Literal["", "granular", "eu-go", "cn-gec"] = ""
     """Scheme of a trading community's green certificates; empty for none."""
     sharing_from: date | None = None
@@ -133,16 +134,23 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     fees: dict[str, Fee] = {}
     tax_profile: TaxProfile | None = None
     """The community's own profile, read from the file that the settings name."""
+    sharing_until: date | None = None
+    """Last day on which a community that moved to a market shares at its own prices."""
 
     @property
     def is_trading(self) -> bool:
         """Whether members trade in a market instead of sharing energy by a key."""
         return self.market != SHARING
 
+    def has_own_prices(self, day: date) -> bool:
+        """Return whether a day has the prices of these settings, and not those of a market."""
+        return not self.is_trading or day <= (self.sharing_until or date.min)
+
     def apply_terms(self, history: TermsHistory) -> Settings:
         """Return the settings with the prices and correction period of a market's terms."""
         prices = {
-            name: {
+            name: self._list_own_prices(name)
+            | {
                 date.fromisoformat(terms.first_day): getattr(terms, f"{name}_micro_per_kwh")
                 / MICRO_PER_CENT
                 for terms in history.terms
@@ -155,6 +163,12 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
             correction_days=max(terms.correction_days for terms in history.terms),
         )
 
+    def _list_own_prices(self, name: str) -> Steps:
+        """Return a price's steps on the days before a market."""
+        price = getattr(self.prices, name)
+        steps = [(FIRST_DATE, get_price(price, FIRST_DATE)), *steps_of(price)]
+        return {day: micro / MICRO_PER_CENT for day, micro in steps if self.has_own_prices(day)}
+
     def get_comparison(self, day: date) -> Comparison:
         """Return a day's prices without the community; `retail` and `network_fee` include VAT.
 
@@ -162,7 +176,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
             InputError: the tax profile has no rate for a trading community on that day.
         """
         prices = self.prices.get_comparison(day)
-        if not self.is_trading:
+        if self.has_own_prices(day):
             return prices
         # A market's terms bound its net prices, so they lack the VAT that the community adds.
         permille = 1000 + self.general_profile.get_vat(self.vat, day, self.language).rate_permille
@@ -267,11 +281,12 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
 def _check_market_keys(table: dict[str, Any]) -> Iterator[tuple[str, Message]]:
     """Yield the keys that would have no effect in the community's market."""
     if table.get("market", SHARING) == SHARING:
-        for key in filter(table.get, ("certificates", "sharing_from")):
+        for key in filter(table.get, ("certificates", "sharing_from", "sharing_until")):
             yield key, Message("applies only if members trade; remove it")
         return
     prices = table["prices"] if isinstance(table.get("prices"), dict) else {}
-    for key in (*ENERGY_PRICES, "tariffs", "time_of_day", "correction_days"):
+    of_sharing = () if "sharing_until" in table else (*ENERGY_PRICES, "tariffs", "time_of_day")
+    for key in (*of_sharing, "correction_days"):
         if key in prices or table.get(key):
             message = Message(
                 "has no effect in a market; remove it, and see `gridpact community terms`"
@@ -369,7 +384,7 @@ fee_per_month = 0        # {currency}, of each member
 # Firma = {{2026-01-01 = 13, 2027-01-01 = 15}}
 """
 _TRADING_KEYS = """\
-market = {market}       # fixed; `gridpact community terms` shows its prices and timetable
+market = {market}       # `gridpact community terms` shows its prices and timetable
 certificates = {certificates}        # "granular", "eu-go" or "cn-gec"; fixed once it is set"""
 _TRADING_PRICES = """\
 [prices]

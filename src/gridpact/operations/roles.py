@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -9,15 +10,16 @@ from typing import NamedTuple
 from gridpact.core.model import Role
 from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.rules.genesis import Genesis, Market
+from gridpact.ledger.succession.types import IMPORT
 from gridpact.node.client.submitter import Author
 from gridpact.operations.carbon import allocate_carbon
 from gridpact.operations.certificates import expire_certificates, issue_certificates
-from gridpact.operations.duty import Assignment, Duty
+from gridpact.operations.duty import Assignment, Context, Duty, Step
 from gridpact.operations.erasures import confirm_erasures
 from gridpact.operations.governance import claim_seat, enact_proposals
 from gridpact.operations.metering import report_readings
 from gridpact.operations.phases import apply_deferred, move_phases
-from gridpact.operations.tariffs import set_tariffs
+from gridpact.operations.tariffs import set_tariffs_until_stopped
 
 
 class RoleDuty(NamedTuple):
@@ -32,12 +34,13 @@ class RoleDuty(NamedTuple):
 
 def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
     """Return the duties of a node's folder in the order in which their transactions are sent."""
+    tariffs = partial(set_tariffs_until_stopped, folder)
     duties = [
         # Proposals come first, so that new terms precede the tariff of their first day.
         RoleDuty("proposals", "validators", Role.VALIDATOR, enact_proposals),
         RoleDuty("seat", "validators", Role.VALIDATOR, claim_seat),
         RoleDuty("erasures", "validators", Role.VALIDATOR, partial(confirm_erasures, folder)),
-        RoleDuty("tariffs", "price authority", Role.PRICE_AUTHORITY, set_tariffs),
+        RoleDuty("tariffs", "price authority", Role.PRICE_AUTHORITY, tariffs),
         RoleDuty("readings", "metering operator", Role.METERING_OPERATOR, report_readings),
     ]
     if solver := MARKETS[market.mechanism].solver:
@@ -45,7 +48,7 @@ def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
     if market.carbon is not None:
         carbon = partial(allocate_carbon, folder)
         duties.append(RoleDuty("carbon", "grid operator", Role.GRID_COMPANY, carbon))
-    return [
+    duties = [
         *duties,
         RoleDuty("certificates", "issuer", Role.ISSUER, issue_certificates),
         RoleDuty("expiry", "issuer", Role.ISSUER, expire_certificates),
@@ -53,6 +56,12 @@ def list_duties(folder: Path, market: Market) -> list[RoleDuty]:
         RoleDuty("phases", "operator", Role.OPERATOR | Role.VALIDATOR, move_phases),
         RoleDuty("barriers", "operator", Role.OPERATOR, apply_deferred),
     ]
+    return [entry._replace(duty=partial(_run_after_import, entry.duty)) for entry in duties]
+
+
+def _run_after_import(duty: Duty, context: Context) -> Iterable[Step]:
+    """Run a duty, unless a successor chain still lacks a part of its state."""
+    return duty(context) if context.view.value(IMPORT) is None else ()
 
 
 def assign_duties(folder: Path, genesis: Genesis, author: Author) -> list[Assignment]:

@@ -5,18 +5,29 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from datetime import date, datetime
 from itertools import groupby
+from pathlib import Path
 
-from gridpact.core.model import SlotTariff
+from gridpact.core.model import Metering, SlotTariff
 from gridpact.energy.tables.calendar import day_bounds, parse_zone
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import find_next_tariff
 from gridpact.ledger.rules.transactions import Kind, SetDayTariff
 from gridpact.operations.duty import Context, Request, Step, Wake
+from gridpact.operations.view import LedgerView
+
+STOPPED = "trading-stopped"
+"""File in a node's folder that keeps further days from opening, before a move."""
 
 
 def compute_day_bounds_s(day: date, time_zone: str) -> tuple[int, int]:
     """Return the start and the end of a local day, in Unix seconds."""
     return day_bounds(day, 1, parse_zone(time_zone))[0]
+
+
+def set_tariffs_until_stopped(folder: Path, context: Context) -> Iterator[Step]:
+    """Do `set_tariffs` unless the folder has the file `STOPPED`."""
+    if not (folder / STOPPED).exists():
+        yield from set_tariffs(context)
 
 
 def set_tariffs(context: Context) -> Iterator[Step]:
@@ -29,7 +40,7 @@ def set_tariffs(context: Context) -> Iterator[Step]:
     start_s, due_s = upcoming
     # On validators, members can be admitted only once the nodes run, and a day counts only for
     # those who were admitted before it opened.
-    if start_s == terms.start_s and not any(view.keys("metering/")):
+    if start_s == terms.start_s and not _has_meters(view):
         due_s = start_s
     if context.now_s < due_s:
         yield Wake(due_s)
@@ -40,6 +51,10 @@ def set_tariffs(context: Context) -> Iterator[Step]:
     starts = range(start_s, end_s, length_s)[: max(1, (end_s - start_s) // length_s)]
     tariffs = dict.fromkeys(starts, terms.build_tariff(day.isoformat()))
     yield from price_day(context, tariffs, end_s, due_s)
+
+
+def _has_meters(view: LedgerView) -> bool:
+    return any(metering.meters for metering in view.scan("metering/", Metering).values())
 
 
 def price_day(

@@ -21,6 +21,7 @@ from tests.support.erasure_cases import ERASURE_BODIES, ERASURE_VALUES
 from tests.support.governance_cases import GOVERNANCE_BODIES, GOVERNANCE_VALUES
 from tests.support.lifecycle_cases import LIFECYCLE_BODIES, LIFECYCLE_VALUES
 from tests.support.path_cases import PATH_BODIES, ROUTES, SENT
+from tests.support.succession_cases import SUCCESSION_BODIES, SUCCESSION_VALUES
 from tests.support.timetables import TERMS as MARKET_TERMS
 
 from gridpact.core.codec import Wire, decode, encode, sha256, tagged_hash
@@ -422,6 +423,7 @@ BODIES: dict[Kind, tuple[Wire, Wire | None]] = {
     **LIFECYCLE_BODIES,
     **GOVERNANCE_BODIES,
     **ERASURE_BODIES,
+    **SUCCESSION_BODIES,
     Kind.BARRIER: (Barrier(12), None),
     Kind.CONTRACT: (ContractBody("bi", SLOT, TIME_MS), SignedTerms(AGREED, bytes(64))),
     Kind.CONTRACT_END: (ContractBody("bi", SLOT, TIME_MS), SignedTerms(AGREED, bytes(64))),
@@ -719,6 +721,8 @@ case(Participation(30, [("val-1", 4), ("val-2", 5)], "val-1", ["val-2"]))
 case(ScoreParts(49_800_000, 100_000_000, 0, 0, None, 10, 1))
 case(PAPER_SCORING)
 for stored in (*COMMUNITY_VALUES, *LIFECYCLE_VALUES, *GOVERNANCE_VALUES, *ERASURE_VALUES):
+    case(stored)
+for stored in SUCCESSION_VALUES:
     case(stored)
 case(Claim(Kind.DEPOSIT, TIME_MS, encode(Deposit("ann", TIME_MS)), encode(MoneyPayload(1, ""))))
 case(Endorsement([[b"val-1", encode(MovePhase("lv1", 7, Phase.CLOSED, SLOT, 1, SLOT))]]))

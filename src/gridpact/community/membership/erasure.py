@@ -14,6 +14,7 @@ from gridpact.community.membership.copies import erase_copies, list_remaining
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.office import LEDGER, MARKET, Task
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.succession.personal_data import erase_from_predecessors
 from gridpact.community.trading.connections import remove_bus
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Phase, SlotState
@@ -75,6 +76,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
         office.write([Task(Kind.REQUEST_ERASURE, NameErasure(person.id), None, name)], key)
     delete_cache(ledger)  # also where validators erase their ledgers later
     erase_copies(office, person, people)
+    erase_from_predecessors(office, person.id)
     remove_bus(office.folder, person.id)
     erase_applications(office.folder, person)
     office.read()

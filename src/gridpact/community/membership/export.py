@@ -11,6 +11,7 @@ from gridpact.community.membership.types import Person
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.payments.balances import entries_of
 from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.succession.personal_data import export_from_predecessors
 from gridpact.ledger.rules.keys import metering_key
 from gridpact.node.privacy.export import export_participant
 
@@ -41,6 +42,8 @@ def export_member(office: Office, person: Person) -> dict[str, Any]:
             "fields": application.fields,
             "consent": application.consent,
         }
+    if earlier := export_from_predecessors(office, person.id):
+        records["earlier_ledgers"] = earlier
     is_registered = metering_key(person.id) in office.entries
     return {
         "format": "gridpact-member-export",

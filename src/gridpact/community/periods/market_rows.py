@@ -87,8 +87,9 @@ def _split_shared(
     """Separate contracted energy from the remainder, whose price no limit of the member binds."""
     if item != "energy":
         return [(text, lines)]
-    traded = [line for line in lines if not line.reference.endswith(".shared")]
-    shared = [line for line in lines if line.reference.endswith(".shared")]
+    # A price by time of day adds its name to the reference of shared energy.
+    traded = [line for line in lines if "shared" not in line.reference.split(".")]
+    shared = [line for line in lines if "shared" in line.reference.split(".")]
     return [
         (Message("{item}, from your orders", item=text), traded),
         (Message("{item}, shared after metering", item=text), shared),

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from contextlib import closing
+
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.factur_x import write_xml
 from gridpact.community.invoicing.types import Document
 from gridpact.community.periods.proof_comparison import Comparison, compare_with_proof
 from gridpact.core.codec import CodecError
 from gridpact.ledger.app.proof_values import open_claim
-from gridpact.ledger.kernel.blocks import read_record, record_hash
+from gridpact.ledger.kernel.blocks import Record, read_record, record_hash
 from gridpact.ledger.kernel.check_code import code_of
 from gridpact.ledger.kernel.proofs import ProofError, check_proof, read_proof
+from gridpact.node.storage.predecessors import list_predecessors, name_predecessor
 from gridpact.node.storage.store import LedgerStore
 
 
@@ -22,12 +25,10 @@ def verify_document(store: LedgerStore, bill: ClosedBill, document: Document) ->
     """
     proofs = [read_proof(data) for data in (bill.proof, *bill.source_proofs)]
     try:
-        height = read_record(proofs[0].record).height
+        record = read_record(proofs[0].record)
     except CodecError as error:
         raise ProofError(f"the block record cannot be read: {error}") from error
-    if store.record_bytes(height) is None:
-        raise ProofError(f"the ledger has no block {height}")
-    root = record_hash(store.record(height))
+    height, root = record.height, _find_block_hash(store, record)
     if code_of(root) != document.check_code:
         raise ProofError(f"the check code of {document.number} is not that of block {height}")
     claims = [check_proof(proof, root).state for proof in proofs]
@@ -36,3 +37,14 @@ def verify_document(store: LedgerStore, bill: ClosedBill, document: Document) ->
         raise ProofError(f"the proof of {document.number} is not that of the member's bill")
     own, *sources = statements
     return compare_with_proof(write_xml(document), own, store.genesis.currency, sources)
+
+
+def _find_block_hash(store: LedgerStore, record: Record) -> bytes:
+    """Return the ledger's own hash of a proof's block, which may be from before a move."""
+    for folder in list_predecessors(store.folder, store.genesis):
+        if folder.name == name_predecessor(record.genesis):
+            with closing(LedgerStore.open(folder, writable=False)) as frozen:
+                return _find_block_hash(frozen, record)
+    if store.record_bytes(record.height) is None:
+        raise ProofError(f"the ledger has no block {record.height}")
+    return record_hash(store.record(record.height))

@@ -42,13 +42,12 @@ def first_unbilled_day(office: Office) -> date:
 
 def repriced_days(office: Office) -> list[date]:
     """Return the settled days whose common price has changed in the settings."""
-    if office.is_trading:
-        return []
     unbilled = first_unbilled_day(office)
     return [
         day
         for day in office.open_days()
-        if (known := settled_day(office, day))
+        if office.settings.has_own_prices(day)
+        and (known := settled_day(office, day))
         and (
             _choose_prices(office, day, known, unbilled) != _get_settled_prices(known)
             or _choose_windows(office, day, known, unbilled) != settled_windows(office, day)
@@ -135,7 +134,7 @@ def _choose_prices(
     # An invoiced day keeps its prices. So does a settled day before the first dated price.
     if known is not None and day < max(unbilled, prices.first_day):
         return _get_settled_prices(known)
-    if office.is_trading:
+    if not office.settings.has_own_prices(day):
         # The middle of the band, at which the market also shares a slot without trades.
         tariff = office.terms.terms[0].build_tariff(day.isoformat())
         middle = floor_divide(sum(price_limits(FeePayer.BUYER, tariff)), 2)
@@ -149,6 +148,8 @@ def _choose_windows(
     """Return the day's prices by time of day; an invoiced day keeps those that it was billed at."""
     if known is not None and day < unbilled:
         return settled_windows(office, day)
+    if not office.settings.has_own_prices(day):
+        return None
     return plan_windows(office.settings.time_of_day, day, office.settings.zone)
 
 

@@ -97,8 +97,7 @@ def describe_waiting_days(waiting: Mapping[date, list[str]]) -> Iterator[Message
 
 def simulate(office: Office, tasks: Iterable[Task]) -> tuple[PlainState, set[date]]:
     """Apply transactions to a copy of the state; also return the days that change or fail."""
-    with office.ledger() as store:
-        rules = rules_of(store.genesis)
+    rules = rules_of(office.genesis)
     state = PlainState(LEAVES.values())
     for key, entry in office.entries.items():
         state.put(key, entry)

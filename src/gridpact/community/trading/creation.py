@@ -128,7 +128,8 @@ def create_trading_community(
             require_empty(fellows)
             fellows = stack.enter_context(written_aside(fellows))
         aside = stack.enter_context(create_folder(folder, settings, passphrase, profile))
-        genesis = _build_genesis(aside, founding)
+        chosen, office_key = read_settings(aside / SETTINGS), public_key(aside / KEY)
+        genesis = build_genesis(aside, founding, chosen, office_key)
         consortium.write_folders(aside, fellows, genesis)
         create_ledger(aside, genesis, consortium.engine)
         finish(aside)
@@ -140,8 +141,11 @@ def preview_terms(founding: Founding, settings: Settings) -> MarketTerms:
     return _choose_terms(founding, _define_market(founding), settings)
 
 
-def _build_genesis(folder: Path, founding: Founding) -> Genesis:
-    settings, market = read_settings(folder / SETTINGS), _define_market(founding)
+def build_genesis(
+    folder: Path, founding: Founding, settings: Settings, office_key: bytes
+) -> Genesis:
+    """Return a new market's genesis, and copy its grid model into `folder`."""
+    market = _define_market(founding)
     terms = _choose_terms(founding, market, settings)
     rehearsal = founding.rehearsal_clock
     if rehearsal is None and founding.rehearsal_speed is not None and terms.timetable is not None:
@@ -156,7 +160,7 @@ def _build_genesis(folder: Path, founding: Founding) -> Genesis:
         network=_copy_grid(founding.grid, folder) if founding.grid else "",
         previous=b"",
         markets=[market],
-        parties=[GenesisParty(OFFICE, public_key(folder / KEY), int(_OFFICE_ROLES)), *nodes],
+        parties=[GenesisParty(OFFICE, office_key, int(_OFFICE_ROLES)), *nodes],
         validators=[Validator(node.party, 1) for node in nodes],
         limits=LIMITS,
         fallback=FallbackRule(quorum=len(nodes) // 2 + 1, delay_s=SECONDS_PER_DAY),

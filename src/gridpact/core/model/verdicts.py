@@ -429,6 +429,16 @@ class Verdict(IntEnum):
     MEMBER_ERASED = 288
     """The transaction has a payload about a member whose erasure was requested."""
 
+    # 295 to 298: successor chains.
+    CHAIN_FROZEN = 295
+    """The chain has ended, and a successor continues it."""
+    NOT_MOVABLE = 296
+    """The chain has several validators, or state that its successor could not receive."""
+    IMPORT_PENDING = 297
+    """A successor takes no other transaction until it has imported its predecessor's state."""
+    IMPORT_WRONG = 298
+    """The entries are not the next ones under the root in the genesis file."""
+
     # 193 to 195: seller preferences.
     PREFERENCE_FOREIGN = 193
     """A member may set only its own preference; the operator may set anyone's."""

@@ -68,6 +68,8 @@ from gridpact.ledger.rules.keys import CLOCK, RULES, VOTING, RulesInForce, Votin
 from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.timetable import find_plan, schedule_key
 from gridpact.ledger.rules.transactions import MovePhase, RaiseRules
+from gridpact.ledger.succession.handlers import check_open
+from gridpact.ledger.succession.types import IMPORT, PendingImport
 
 _ACCEPTED = Verdict.ACCEPTED
 """Alias that avoids the slow enum attribute lookup on the hot path."""
@@ -160,6 +162,8 @@ class Application:
             draft.put(party_key(party.party), Party(party.public_key, party.roles, 0, 0))
         for terms in self.genesis.terms:
             store_terms(draft, terms)
+        if self.genesis.succession is not None:
+            draft.put(IMPORT, PendingImport(self.genesis.succession.root, 0))
         draft.commit()
         self.state_map = self.state_map.updated(_contents(draft.writes))
         return draft.writes
@@ -244,7 +248,9 @@ class Application:
             return Verdict.NONCE_AHEAD
         clock = cast(Clock, self.state.entries[CLOCK].value)
         closed_s = latest_closed_s(self.rules, clock, candidate.transaction.body)
-        return Verdict.EXPIRED if envelope.expiry_s < closed_s else _ACCEPTED
+        if envelope.expiry_s < closed_s:
+            return Verdict.EXPIRED
+        return check_open(self.state.entries, envelope.kind)
 
     def _is_contradicted(self, candidate: Candidate) -> bool:
         """Evaluate `KindRule.contradicts`; an undecodable payload is rejected at execution."""

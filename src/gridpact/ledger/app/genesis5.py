@@ -1,4 +1,4 @@
-"""The schema of version 5 genesis files, which add terms, a rehearsal clock and seats."""
+"""The schema of version 5 genesis files, which add terms, a rehearsal, seats and a predecessor."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import msgspec
 from gridpact.ledger.app import genesis4
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.rules import genesis as now
-from gridpact.ledger.rules.genesis import Rehearsal, Seat, list_seat_problems
+from gridpact.ledger.rules.genesis import Rehearsal, Seat, Succession, list_seat_problems
 from gridpact.ledger.rules.terms import MarketTerms
 from gridpact.ledger.rules.terms_changes import list_terms_problems
 
@@ -22,12 +22,14 @@ class Genesis(genesis4.Genesis, frozen=True):
     terms: list[MarketTerms]
     rehearsal: Rehearsal | None
     seats: list[Seat]
+    succession: Succession | None
 
 
 def write(genesis: now.Genesis) -> Genesis:
     """Convert an in-memory genesis to its file form."""
     fields = msgspec.structs.asdict(genesis4.write(genesis))
-    return Genesis(**fields, terms=genesis.terms, rehearsal=genesis.rehearsal, seats=genesis.seats)
+    added = {name: getattr(genesis, name) for name in Genesis.__struct_fields__[len(fields) :]}
+    return Genesis(**fields, **added)
 
 
 def list_problems(genesis: now.Genesis) -> list[str]:

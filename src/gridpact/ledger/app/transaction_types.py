@@ -47,6 +47,7 @@ from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.interfaces import KindRule, Rules
 from gridpact.ledger.rules.keys import CORE_LEAVES, Leaf
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.succession.handlers import SUCCESSION_KINDS, SUCCESSION_LEAVES
 
 ANYBODY = Role(0)
 
@@ -197,6 +198,7 @@ REGISTER_KINDS = (
     ARCHIVE_KINDS,
     ERASURE_KINDS,
     GOVERNANCE_KINDS,
+    SUCCESSION_KINDS,
 )
 """Transaction types of the registries, which are available with any market."""
 REGISTER_LEAVES = (
@@ -214,6 +216,7 @@ REGISTER_LEAVES = (
     ARCHIVE_LEAVES,
     (ERASURE_LEAF,),
     GOVERNANCE_LEAVES,
+    SUCCESSION_LEAVES,
 )
 BEFORE_FINAL = (keep_final_slots,)
 """Registry hooks that read a slot before its readings are archived."""

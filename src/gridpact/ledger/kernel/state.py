@@ -304,6 +304,13 @@ class Draft:
         if namespace.group is not None:
             self._listed.setdefault(namespace.group(key), {})[key] = True
 
+    def adopt(self, key: str, entry: Entry) -> None:
+        """Stage an entry of another chain with its salt, so that its commitment stays the same."""
+        group_of = self.state.namespace(key).group
+        if group_of is not None:
+            self._listed.setdefault(group_of(key), {})[key] = True
+        self.writes[key] = entry
+
     def replace(self, key: str, value: Wire) -> None:
         """Stage a public, ungrouped value whose integers are known to be in range."""
         self.writes[key] = Entry(value, b"", self.phase, encode_small(value))

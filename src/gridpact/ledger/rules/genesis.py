@@ -13,7 +13,7 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Text, Wire
+from gridpact.core.codec import Hash, Name, Natural, PositiveQuantity, PublicKey, Text, Wire
 from gridpact.core.model import CarbonRules
 from gridpact.core.units import PERMILLE
 from gridpact.ledger.rules.terms import MarketTerms
@@ -127,6 +127,17 @@ class Rehearsal(Wire, frozen=True):
     """Market seconds per wall-clock second. With 0, time moves only in explicit jumps."""
 
 
+class Succession(Wire, frozen=True):
+    """The link to a frozen chain, whose last block is `Genesis.previous`."""
+
+    chain: Hash
+    """Genesis hash of that chain."""
+    root: Hash
+    """Root of the entries that are carried over; see `ledger.succession.carried`."""
+    sharing_key: Annotated[int, Meta(ge=1, le=5)]
+    """The `SharingKey` that divides the days before the first trading day."""
+
+
 class Market(msgspec.Struct, frozen=True):
     """One market, fixed for the life of the chain."""
 
@@ -170,6 +181,8 @@ class Genesis(msgspec.Struct, frozen=True):
     """Rehearsal clock, or None for the wall clock; only in files of version 5."""
     seats: list[Seat] = []
     """The identities of `validators` in the same order, or none; only in files of version 5."""
+    succession: Succession | None = None
+    """The chain that this one continues, or None; only in files of version 5."""
 
 
 Currency = Annotated[str, Meta(pattern=r"^[A-Z]{3}\Z")]

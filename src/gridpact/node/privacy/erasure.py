@@ -27,6 +27,7 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.keys import CLOCK, closure_key
 from gridpact.ledger.rules.transactions import CloseAccount, Kind, MovePhase
 from gridpact.ledger.settlement.bills import SUMMED_WITH
+from gridpact.ledger.succession.types import HANDOVER
 from gridpact.node.client.keys import SimulatedKeys
 from gridpact.node.client.signing import (
     Author,
@@ -94,7 +95,8 @@ def remove_closed(folder: Path, participant: str) -> Forgotten:
 
 def remove_closed_from(ledger: LiveLedger, participant: str) -> Forgotten:
     """Do `remove_closed` on an open ledger, between two blocks."""
-    if closure_key(participant) not in ledger.application.state.entries:
+    # A frozen ledger has handed all accounts over to its successor.
+    if ledger.application.state.entries.keys().isdisjoint({closure_key(participant), HANDOVER}):
         raise InputError([Problem(participant, "has an open account; close it first")])
     return _remove(ledger.store, ledger.application, participant, 0)
 

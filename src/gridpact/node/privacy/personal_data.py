@@ -22,6 +22,7 @@ from gridpact.ledger.rules.account_closure import concerns
 from gridpact.ledger.rules.interfaces import nobody
 from gridpact.ledger.rules.keys import closure_key, metering_key
 from gridpact.ledger.rules.transactions import Kind, RegisterMeter
+from gridpact.ledger.succession.types import CarriedEntries, ImportState
 from gridpact.node.storage.tables import LedgerTables, StoredTransaction
 
 NAMED_MAX = 8
@@ -80,6 +81,8 @@ def scan_payloads(store: LedgerTables, participant: str) -> Iterator[int | None]
         is_own = concerns(own.envelope.sender, body, parties)
         if is_own and isinstance(body, RegisterDevice | ReportDevice):
             devices.add(body.device)
+        if is_own and isinstance(body, ImportState):
+            devices.update(_list_imported_devices(own))
         if is_own and kind in (Kind.BID, Kind.STEPPED_BID):
             bid_slots.add(_slot_of(body))
         is_erased = (
@@ -110,6 +113,12 @@ def _devices_in_payload(own: OwnTransaction) -> Collection[str]:
     if isinstance(payload, OfficialPayload):
         return (payload.device,)
     return payload.devices if isinstance(payload, IssuePayload) else ()
+
+
+def _list_imported_devices(own: OwnTransaction) -> list[str]:
+    payload = _open_payload(own)
+    keys = [item.key for item in payload.entries] if isinstance(payload, CarriedEntries) else []
+    return [key.rpartition("/")[2] for key in keys if key.startswith("device/")]
 
 
 def _open_payload(own: OwnTransaction) -> Wire | None:
@@ -178,8 +187,11 @@ def _meters_of(
 
 
 def _meters_of_registration(store: LedgerTables, participant: str, own: OwnTransaction) -> set[str]:
-    """Return the meter that a transaction has registered for the participant, if any."""
+    """Return the meter that a transaction has registered for the participant, or those imported."""
     body = own.body
+    if isinstance(body, ImportState) and own.row.verdict == Verdict.ACCEPTED:
+        values = (item.value for item in body.parties if item.key == metering_key(participant))
+        return {meter.meter for value in values for meter in decode(Metering, value).meters}
     if own.envelope.kind == Kind.REGISTER_METER and isinstance(body, RegisterMeter):
         subject = f"claim/{own.envelope.sender}/{own.envelope.nonce}"
         if body.owner == participant and store.event_verdict(subject) == Verdict.ACCEPTED:

@@ -32,9 +32,9 @@ from gridpact.ledger.kernel.snapshots import (
 )
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES
+from gridpact.ledger.rules.statements import check_lines, line_count
 from gridpact.ledger.rules.upgrades import rules_problem
 from gridpact.node.storage.archive_check import open_archive
-from gridpact.node.storage.base_state import check_lines, line_count
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.verification.history import first_state_of
 

@@ -32,6 +32,7 @@ from gridpact.ledger.kernel.versions import version_problem
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import RULES
 from gridpact.ledger.rules.upgrades import rules_problem
+from gridpact.ledger.succession.types import HANDOVER
 from gridpact.node.storage.archive_table import erase_archived, save_archived
 from gridpact.node.storage.decision_table import first_proof, proof_at, save_proof
 from gridpact.node.storage.schema import SCHEMA, STORE_VERSION
@@ -266,6 +267,8 @@ class LedgerStore(LedgerTables):
             # A closure deletes the member's live entries, and its archived ones go with them.
             closures = (key for key in result.changes if key.startswith("closure/"))
             erase_archived(self._db, map(owner_of, closures))
+            if HANDOVER in result.changes:  # the archives go to the successor, with their roots
+                self._db.execute("DROP TABLE IF EXISTS private_archive")
             if proof:
                 save_proof(self._db, height, proof)
         # Advanced only after the commit, so a failed write leaves no gap in the sequence.

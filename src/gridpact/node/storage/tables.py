@@ -47,9 +47,13 @@ TOTALS = (
 
 _OF_CLOSED = (
     "FROM private_documents WHERE owner IN "
-    "(SELECT substr(key, 9) FROM base_state WHERE key LIKE 'closure/%')"
+    "(SELECT substr(key, 9) FROM base_state WHERE key LIKE 'closure/%') "
+    "OR EXISTS (SELECT 1 FROM base_state WHERE key = 'handover')"
 )
-"""Personal records of participants whose accounts were closed before the base."""
+"""Personal records of participants whose accounts were closed before the base.
+
+A frozen chain has handed all accounts over, so none of its records has a bill any more.
+"""
 
 
 class StoredTransaction(msgspec.Struct, frozen=True):

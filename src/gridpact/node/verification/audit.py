@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -31,23 +32,38 @@ from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Record, reco
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.rules.carbon_balance import carbon_residuals
 from gridpact.ledger.rules.keys import CLOCK
+from gridpact.ledger.rules.statements import check_lines, line_count
+from gridpact.ledger.succession.types import HANDOVER, IMPORT
 from gridpact.node.engine.identity import engine_state, stored_engine
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.storage.archive_check import open_archive
-from gridpact.node.storage.base_state import check_base, check_lines, line_count
+from gridpact.node.storage.base_state import check_base
+from gridpact.node.storage.predecessors import locate_predecessor
 from gridpact.node.storage.snapshot import VerifiedSnapshot
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.storage.tables import Base, StoredTransaction
 from gridpact.node.storage.writer_versions import Writer
 from gridpact.node.verification.history import PublicHistory, differences, stored_record
+from gridpact.node.verification.succession import check_link
 
 VIOLATIONS_MAX = 100
 """Number of violations at which an audit stops."""
 OF_A_BASE = ("base_state", "private_base_state", "first_state", "annual_totals")
 COUNTED = ("blocks", "events", "private_payloads", "private_documents", *OF_A_BASE)
 """Tables besides `transactions` whose rows are counted."""
+
+
+@dataclass(frozen=True, slots=True)
+class PredecessorAudit:
+    """Result of the audit of a frozen ledger, whose violations its successor's report lists."""
+
+    folder: str
+    height: int | None
+    """Number of its blocks; None if the folder is missing, so that nothing was checked."""
+    expected_height: int = 0
+    """As in `AuditReport`."""
 
 
 @dataclass(slots=True)
@@ -72,6 +88,8 @@ class AuditReport:
     violations: list[str] = field(default_factory=list)
     expected_height: int = 0
     """Height of the expected record; 0 if none was given or no block matches."""
+    predecessors: list[PredecessorAudit] = field(default_factory=list)
+    """The frozen ledgers that this one continues, the latest first."""
 
     @property
     def ok(self) -> bool:
@@ -88,6 +106,8 @@ def audit_ledger(
     progress: Callable[[int, int], None] | None = None,
 ) -> AuditReport:
     """Replay a ledger and compare the results with the stored data, without modifying it.
+
+    The frozen ledgers that it continues are audited too, if they lie beside it.
 
     Args:
         expected_root: a block hash in hexadecimal, or a prefix of one, from an independent source.
@@ -107,8 +127,12 @@ def audit_ledger(
     try:
         with store.one_moment():
             asyncio.run(_Replay(store, report).run(since, progress))
-            if expected_root:
-                _find_expected(store, report, expected_root.lower())
+            is_found = _find_expected(store, report, expected_root.lower())
+        is_found |= _audit_predecessors(store, report, expected_root.lower(), progress)
+        if expected_root and not is_found:
+            last = report.record_hash or "missing"
+            text = f"no record is the expected {expected_root.lower()}; the last one is {last}"
+            report.violations.append(text)
     except (StoreError, InvariantError) as error:
         report.violations.append(f"replay stopped: {error}")
     finally:
@@ -116,24 +140,44 @@ def audit_ledger(
     return report
 
 
-def _find_expected(store: LedgerStore, report: AuditReport, expected: str) -> None:
+def _audit_predecessors(
+    store: LedgerStore,
+    report: AuditReport,
+    expected: str,
+    progress: Callable[[int, int], None] | None,
+) -> bool:
+    """Replay the frozen ledgers and check their links; return whether one has `expected`."""
+    genesis, is_linked = store.genesis, True
+    while is_linked and (folder := locate_predecessor(store.folder, genesis)):
+        if not folder.is_dir():  # only the office has it
+            report.predecessors.append(PredecessorAudit(str(folder), None))
+            break
+        own = AuditReport()
+        with closing(LedgerStore.open(folder, writable=False)) as frozen, frozen.one_moment():
+            asyncio.run(_Replay(frozen, own).run(None, progress))
+            _find_expected(frozen, own, expected)
+            broken = list(check_link(genesis, frozen))
+            genesis, is_linked = frozen.genesis, not broken
+        report.violations += [f"{folder}: {text}" for text in (*broken, *own.violations)]
+        report.predecessors.append(PredecessorAudit(str(folder), own.height, own.expected_height))
+    return any(audit.expected_height for audit in report.predecessors)
+
+
+def _find_expected(store: LedgerStore, report: AuditReport, expected: str) -> bool:
     """Find the expected record by following parent hashes back from the last block.
 
     A match therefore counts only if all later blocks build on it.
     """
     wanted = report.record_hash
-    for height in range(report.height, 0, -1):
+    for height in range(report.height, 0, -1) if expected else ():
         record = stored_record(store, height, lambda _text: None)
         if record is None or record_hash(record).hex() != wanted:
             break
         if wanted.startswith(expected):
             report.expected_height = height
-            return
+            return True
         wanted = record.parent.hex()
-    text = (
-        f"no record is the expected {expected}; the last one is {report.record_hash or 'missing'}"
-    )
-    report.violations.append(text)
+    return False
 
 
 class _Replay:
@@ -185,12 +229,16 @@ class _Replay:
                     progress(number, height)
         finally:
             await verifier.close()
+        if IMPORT in self.application.state.entries:
+            self.report_violation("the import of the predecessor's state is not finished")
         self._compare_state()
         self._check_archive()
         self._compare_documents()
         if since is not None:
             return  # rows of earlier blocks were counted by the earlier audit
         expected = {"transactions": self.report.transactions, **self.counts}
+        if base is not None and HANDOVER in self.application.state.entries:
+            del expected["private_documents"]  # the archives that counted them were handed over
         for table, count in expected.items():
             if (stored := self.store.count(table)) != count:
                 self.report_violation(f"table {table} has {stored} rows, the replay gives {count}")
@@ -333,8 +381,11 @@ class _Replay:
             if entry is not None and isinstance(entry.value, SlotState)
         }
         state = self.application.state
+        if IMPORT in state.entries:  # a part of the carried state is still missing
+            return
         # Every barrier advances the clock, even if it changes no slot.
-        for text in balance_violations(state) if CLOCK in result.changes else ():
+        is_barrier = CLOCK in result.changes or IMPORT in result.changes
+        for text in balance_violations(state) if is_barrier else ():
             self.report_violation(f"{where}: {text}")
         for key, slot in slots.items():
             _, market, start_s = key.split("/")

@@ -37,6 +37,7 @@ from gridpact.ledger.kernel.blocks import (
     validators_id,
 )
 from gridpact.ledger.kernel.envelope import Transaction
+from gridpact.ledger.kernel.snapshots import entry_of
 from gridpact.ledger.rules.deferred import Place, place_of
 from gridpact.ledger.rules.interfaces import KindRule
 from gridpact.ledger.rules.keys import claim_key, party_key
@@ -49,6 +50,7 @@ from gridpact.ledger.rules.transactions import (
     MovePhase,
 )
 from gridpact.ledger.rules.voting import FIXED
+from gridpact.ledger.succession.types import ImportState
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.storage.tables import Base, LedgerTables, StoredTransaction
@@ -318,6 +320,9 @@ class PublicHistory:
         if isinstance(body, Barrier | MovePhase):
             if isinstance(body, Barrier) or self._is_barrier(envelope.sender, body):
                 self._decide(name, body.number, events)
+        elif isinstance(body, ImportState):
+            for carried in body.parties:
+                self._state.put(carried.key, entry_of(LEAVES, carried.key, b"", carried.value))
         elif KINDS[envelope.kind].effect is not None:
             self._defer(claim_key(envelope.sender, envelope.nonce), envelope.kind, body)
         elif isinstance(body, Enact):

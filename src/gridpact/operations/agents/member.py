@@ -6,11 +6,11 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from datetime import tzinfo
 from functools import partial
 from typing import Any, cast
-from zoneinfo import ZoneInfo
 
 from gridpact.core.model import Phase, SlotState, Verdict
 from gridpact.core.model.certificates import PowerLimits
 from gridpact.core.registry import MARKETS
+from gridpact.core.text.times import zone_of
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.certificates.keys import holding_key
 from gridpact.ledger.kernel.envelope import countersign_digest
@@ -156,7 +156,7 @@ class MemberAgent:
         terms = get_terms(view, market.market, now_s)
         if terms is None or not instructions.trade:
             return
-        zone = ZoneInfo(terms.time_zone)
+        zone = zone_of(terms.time_zone)
         yield from plan_preferences(context, instructions)
         yield from load_agent(market.mechanism).plan(
             AgentContext(

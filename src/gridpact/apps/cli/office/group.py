@@ -30,6 +30,7 @@ from gridpact.apps.cli.office.instruct import instruct
 from gridpact.apps.cli.office.invite import invite
 from gridpact.apps.cli.office.keys import approve, key
 from gridpact.apps.cli.office.meters import meter
+from gridpact.apps.cli.office.move import move
 from gridpact.apps.cli.office.pay import pay
 from gridpact.apps.cli.office.remind import remind
 from gridpact.apps.cli.office.schedule import schedule
@@ -83,6 +84,7 @@ community.command()(terms)
 community.command()(meter)
 community.command()(candidate)
 community.command()(approve)
+community.command()(move)
 
 
 @community.command(name="try")

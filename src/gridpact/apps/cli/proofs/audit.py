@@ -5,6 +5,7 @@ from __future__ import annotations
 import getpass
 import sys
 from contextlib import closing
+from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
     from gridpact.ledger.kernel.proofs import ProofFile
     from gridpact.node import LedgerStore
     from gridpact.node.signer.keyfile import SigningKey
-    from gridpact.node.verification.audit import AuditReport
+    from gridpact.node.verification.audit import AuditReport, PredecessorAudit
     from gridpact.simulation.runner.carbon_audit import CarbonAudit
 
 LedgerArgument = Annotated[
@@ -115,6 +116,8 @@ def audit(
             typer.echo(f"market root  {report.market_state_root}")
         if report.expected_height:
             typer.echo(f"expected     {_describe_expected_block(report)}")
+        for predecessor in report.predecessors:
+            typer.echo(f"continues    {_describe_predecessor(predecessor)}")
         if report.written_by:
             wrote = [
                 f"{writer.version} from block {writer.first_height}" for writer in report.written_by
@@ -145,6 +148,7 @@ def _encode_report(
             {"first_height": writer.first_height, "version": writer.version}
             for writer in report.written_by
         ],
+        "predecessors": [asdict(predecessor) for predecessor in report.predecessors],
         "violations": report.violations,
     }
 
@@ -180,6 +184,15 @@ def _describe_expected_block(report: AuditReport) -> str:
     later = report.height - report.expected_height
     since = f"; the ledger has gone on since, by {counted(later, 'block')}" if later else ""
     return f"record of block {report.expected_height}{since}"
+
+
+def _describe_predecessor(audit: PredecessorAudit) -> str:
+    if audit.height is None:
+        return f"a frozen ledger that was not checked; copy it from the office to {audit.folder}"
+    expected = (
+        f"; block {audit.expected_height} is the expected one" if audit.expected_height else ""
+    )
+    return f"{audit.folder}, frozen after {audit.height} blocks{expected}"
 
 
 def _describe_coverage(report: AuditReport) -> str:

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from typing import cast
-from zoneinfo import ZoneInfo
 
 from gridpact.core.model import MicrogridBid, MicrogridTerms, Phase, SlotBid, SlotState
 from gridpact.core.model.microgrids import SlotSteps
+from gridpact.core.text.times import zone_of
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.terms import get_terms
@@ -88,5 +88,5 @@ def _report_unsolved(context: Context, plans: Sequence[DayPlan]) -> Iterator[Ove
 
 def _format_start(context: Context, start_s: int) -> str:
     terms = get_terms(context.view, context.market.market, start_s)
-    zone = ZoneInfo(terms.time_zone if terms else "UTC")
+    zone = zone_of(terms.time_zone if terms else "UTC")
     return f"{datetime.fromtimestamp(start_s, zone):%Y-%m-%d %H:%M}"

@@ -2,39 +2,56 @@
 
 from __future__ import annotations
 
+from gridpact.ledger.days.trading import day_prices_key
 from gridpact.ledger.days.types import (
     Membership,
 )
 from gridpact.ledger.kernel import Draft
-from gridpact.ledger.rules.genesis import Market
+from gridpact.ledger.rules.genesis import Genesis, Market
 from gridpact.ledger.rules.interfaces import Call
 from gridpact.ledger.rules.terms import get_terms_on
-from gridpact.markets.sharing.rules import MIDDLE, SharingKey, SharingRules, rule_problems
+from gridpact.markets.sharing.rules import (
+    MIDDLE,
+    SharingKey,
+    SharingRules,
+    rule_problems,
+    sharing_rules,
+)
 
-_BEFORE_TRADING = SharingRules(SharingKey.DYNAMIC, MIDDLE, [], [])
-"""Pro rata, as a real market shares the energy that no trade covers."""
+
+def get_sharing_key(genesis: Genesis, market: Market) -> SharingKey:
+    """Return the key that divides a market's shared days.
+
+    A real market keeps the key of the community that moved to it. Otherwise it shares pro rata,
+    as it does with the energy that no trade covers.
+    """
+    if isinstance(market.rules, SharingRules):
+        return market.rules.key
+    return SharingKey(genesis.succession.sharing_key if genesis.succession else SharingKey.DYNAMIC)
 
 
 def shares_by_key(call: Call, name: str, day: str) -> bool:
     """Return whether a market exists and allocates a day's energy by a sharing key.
 
-    A real market does so on the days before its first trading day.
+    A real market does so on the days before its first trading day, unless its predecessor traded.
     """
     if (market := call.rules.markets.get(name)) is None:
         return False
+    if isinstance(market.rules, SharingRules):
+        return True
     terms = get_terms_on(call.draft, name, day)
-    return isinstance(market.rules, SharingRules) or (terms is not None and day < terms.first_day)
+    is_traded = call.draft.entry(day_prices_key(name, day)) is not None
+    return terms is not None and day < terms.first_day and not is_traded
 
 
-def terms_of(draft: Draft, market: Market) -> SharingRules:
-    """Return the market's key and price with the terms of all members."""
+def terms_of(draft: Draft, key: SharingKey, market: Market) -> SharingRules:
+    """Return a sharing key with the terms of all members."""
     memberships = [
-        draft.require(key, Membership) for key in draft.group(f"membership/{market.market}")
+        draft.require(name, Membership) for name in draft.group(f"membership/{market.market}")
     ]
-    rules = market.rules if isinstance(market.rules, SharingRules) else _BEFORE_TRADING
     return SharingRules(
-        rules.key,
-        rules.price_micro_per_kwh,
+        key,
+        MIDDLE,  # each day is settled with its own prices
         [term for member in memberships for term in member.participations],
         [term for member in memberships for term in member.shares],
     )
@@ -42,4 +59,4 @@ def terms_of(draft: Draft, market: Market) -> SharingRules:
 
 def membership_problems(draft: Draft, market: Market) -> list[str]:
     """Return the inconsistencies between the members' terms and the sharing key."""
-    return rule_problems(terms_of(draft, market))
+    return rule_problems(terms_of(draft, sharing_rules(market).key, market))

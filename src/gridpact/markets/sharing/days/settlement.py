@@ -33,7 +33,7 @@ from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.postings import SlotPostings
 from gridpact.ledger.rules.terms import is_date
 from gridpact.markets.sharing.allocation import Community
-from gridpact.markets.sharing.days.participation import shares_by_key, terms_of
+from gridpact.markets.sharing.days.participation import get_sharing_key, shares_by_key, terms_of
 from gridpact.markets.sharing.days.pricing import price_lines
 from gridpact.markets.sharing.rules import SharingRules
 
@@ -114,7 +114,8 @@ def apply_day(claimed: Claimed, body: SettleDay, _: None) -> Verdict:
         for member_energy in energies.values()
         for point_energy in member_energy.points
     }
-    split = split_day(terms_of(draft, market), body.day, readings, stated=bool(body.stated))
+    terms = terms_of(draft, get_sharing_key(claimed.rules.genesis, market), market)
+    split = split_day(terms, body.day, readings, stated=bool(body.stated))
     if isinstance(split, Verdict):
         return split
     must_balance = rules_version(claimed.rules, draft) >= BALANCED_DAYS_SINCE

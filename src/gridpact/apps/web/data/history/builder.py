@@ -10,7 +10,7 @@ from sqlite3 import Connection
 
 from gridpact.apps.web.data.history import cache
 from gridpact.apps.web.data.history.changes import index_period_bills
-from gridpact.apps.web.data.history.day_source import DaySource, read_memberships
+from gridpact.apps.web.data.history.day_source import DaySource, Report, read_memberships
 from gridpact.apps.web.data.history.day_table import DayTable, MemberResult
 from gridpact.apps.web.data.history.shared_days import divide_shared_day, read_shared_results
 from gridpact.apps.web.data.history.totals import OfficeTerms, compute_totals, describe_terms
@@ -74,8 +74,8 @@ class Builder:
         reports, lines = {}, defaultdict(list)
         if (totals := view.get(day_key(self._market, day), CommunityDay)) and totals.ended:
             self._index_bills(day)
-            query = "SELECT member, seq, has_marks FROM reports WHERE day = ?"
-            reports = {member: (seq, marks) for member, seq, marks in db.execute(query, (day,))}
+            query = "SELECT member, seq, has_marks, ledger FROM reports WHERE day = ?"
+            reports = {member: Report(*row) for member, *row in db.execute(query, (day,))}
             query = "SELECT member, line FROM bill_lines WHERE day = ? ORDER BY rowid"
             for member, data in db.execute(query, (day,)):
                 lines[member].append(decode(BillLine, data))

@@ -15,7 +15,7 @@ from gridpact.apps.web.data.history.day_table import ROWS, Rows, list_slots, mer
 from gridpact.apps.web.data.history.types import Slot, Totals
 from gridpact.core.files import OWNER_ONLY
 
-VERSION = 1
+VERSION = 2
 """Raise this when the schema or the meaning of a value changes; the cache is then rebuilt."""
 FILE = "history.sqlite"
 COMMUNITY, PUBLIC = "/community", "/public"
@@ -35,7 +35,7 @@ CREATE TABLE IF NOT EXISTS market_slots (
 CREATE INDEX IF NOT EXISTS market_slots_by_day ON market_slots (day);
 CREATE TABLE IF NOT EXISTS claims (key TEXT PRIMARY KEY, day TEXT NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS reports (
-  day TEXT, member TEXT, seq INTEGER NOT NULL, has_marks INTEGER NOT NULL,
+  day TEXT, member TEXT, seq INTEGER NOT NULL, has_marks INTEGER NOT NULL, ledger TEXT NOT NULL,
   PRIMARY KEY (day, member)) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS bills (key TEXT PRIMARY KEY, lines INTEGER NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS bill_lines (day TEXT NOT NULL, member TEXT NOT NULL, line BLOB NOT NULL);

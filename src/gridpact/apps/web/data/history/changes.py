@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import date
+from pathlib import Path
 from sqlite3 import Connection
 
 import msgspec
@@ -28,7 +29,9 @@ from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.keys import claim_key, slot_carbon_key
 from gridpact.ledger.rules.terms import is_date
 from gridpact.ledger.rules.transactions import Kind
-from gridpact.operations.view import StoreView
+from gridpact.ledger.succession.types import IMPORT
+from gridpact.node.storage.predecessors import list_predecessors
+from gridpact.operations.view import StoreView, read_ledger
 
 _DAY_BODIES = (ReportDay, SettleDay, SettleTimedDay, BillDay, EndDay)
 _DAY_KINDS = {kind for kind, rule in KINDS.items() if rule.body in _DAY_BODIES}
@@ -50,12 +53,15 @@ def follow_ledger(db: Connection, view: StoreView) -> None:
     store = view.store
     base = store.base()
     closed = view.keys("closure/")
-    identity = sha256(repr((VERSION, __version__, base and base.height, closed)).encode()).hex()
+    traits = VERSION, __version__, base and base.height, closed, view.value(IMPORT)
+    identity = sha256(repr(traits).encode()).hex()
     position = db.execute("SELECT identity, height, record, open_slot FROM position").fetchone()
     if position is None:
         height, open_slot = 0, ""
         # A ledger that starts from a snapshot lacks the transactions of its first days.
         _mark_stale(db, (key.rpartition("/")[2] for key in view.keys("day/")))
+        for folder in reversed(list(list_predecessors(store.folder, view.genesis))):
+            _index_earlier_reports(db, folder)
     else:
         known_identity, height, record, open_slot = position
         if (known_identity, record) != (identity, store.record_bytes(height) or b""):
@@ -68,6 +74,18 @@ def follow_ledger(db: Connection, view: StoreView) -> None:
     db.execute("DELETE FROM position")
     row = identity, height, store.record_bytes(height) or b"", open_slot
     db.execute("INSERT INTO position VALUES (?, ?, ?, ?)", row)
+
+
+def _index_earlier_reports(db: Connection, folder: Path) -> None:
+    """Index the readings on a frozen ledger, which are the only copy once their day has ended."""
+    with read_ledger(folder) as view:
+        for seq, data in view.store.accepted_envelopes(0):
+            envelope = _read_envelope(data)
+            if KINDS[envelope.kind].body is ReportDay:
+                body = decode(ReportDay, envelope.public)
+                has_marks = envelope.kind == Kind.MARKED_DAY_ENERGY
+                row = body.day, body.participant, seq, has_marks, folder.name
+                db.execute("REPLACE INTO reports VALUES (?, ?, ?, ?, ?)", row)
 
 
 def _follow_transactions(db: Connection, view: StoreView, after_height: int) -> None:
@@ -85,10 +103,10 @@ def _follow_transactions(db: Connection, view: StoreView, after_height: int) -> 
         if isinstance(body, ReportDay):
             days.add(body.day)
             has_marks = envelope.kind == Kind.MARKED_DAY_ENERGY
-            reports.append((body.day, body.participant, seq, has_marks))
+            reports.append((body.day, body.participant, seq, has_marks, ""))
         else:
             claims[claim_key(envelope.sender, envelope.nonce)] = body.day
-    db.executemany("REPLACE INTO reports VALUES (?, ?, ?, ?)", reports)
+    db.executemany("REPLACE INTO reports VALUES (?, ?, ?, ?, ?)", reports)
     # A deferred transaction changes its day at the next barrier, which may be in a later block.
     pending = set(view.keys("claim/")) if claims else set()
     db.execute("DELETE FROM claims")

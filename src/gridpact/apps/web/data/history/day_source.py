@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass
 from datetime import tzinfo
 from functools import cached_property
+from typing import NamedTuple
 
 from gridpact.core.codec import WireType, decode
 from gridpact.core.model import BillLine
@@ -23,7 +25,17 @@ from gridpact.ledger.days.types import (
 )
 from gridpact.ledger.kernel.envelope import open_payload
 from gridpact.ledger.rules.genesis import Market
-from gridpact.operations.view import StoreView
+from gridpact.node.storage.predecessors import PREDECESSORS
+from gridpact.operations.view import StoreView, read_ledger
+
+
+class Report(NamedTuple):
+    """The transaction with a member's last readings of a day."""
+
+    seq: int
+    has_marks: bool
+    ledger: str
+    """Name of the predecessor that has it; empty if the current ledger does."""
 
 
 @dataclass(frozen=True)
@@ -37,8 +49,7 @@ class DaySource:
     """All members whose accounts are open."""
     slot_starts: Sequence[int]
     """Starts of the day's settled market slots; empty if the day is shared by a key."""
-    reports: Mapping[str, tuple[int, bool]]
-    """Sequence number of each member's last report of readings, and whether it has marks."""
+    reports: Mapping[str, Report]
     archived_lines: Mapping[str, Sequence[BillLine]]
     """The day's lines on the bills of periods, if the day has ended."""
 
@@ -106,13 +117,17 @@ class DaySource:
 
     def _read_payloads(self) -> dict[str, MarkedEnergy]:
         readings = {}
-        for member, (seq, has_marks) in self.reports.items():
-            if member in self.memberships and (sealed := self.view.store.sealed_payload(seq)):
-                readings[member] = (
-                    open_payload(MarkedEnergy, sealed)
-                    if has_marks
-                    else join_marks(open_payload(DayEnergy, sealed), None)
-                )
+        with ExitStack() as stack:
+            stores, shelf = {"": self.view.store}, self.view.store.folder.parent / PREDECESSORS
+            for member, (seq, has_marks, ledger) in self.reports.items():
+                if ledger not in stores:
+                    stores[ledger] = stack.enter_context(read_ledger(shelf / ledger)).store
+                if member in self.memberships and (sealed := stores[ledger].sealed_payload(seq)):
+                    readings[member] = (
+                        open_payload(MarkedEnergy, sealed)
+                        if has_marks
+                        else join_marks(open_payload(DayEnergy, sealed), None)
+                    )
         return readings
 
 

@@ -31,8 +31,9 @@ from gridpact.ledger.days.types import (
     midnight_s,
     timed_prices_key,
 )
+from gridpact.markets.sharing.days.participation import get_sharing_key
 from gridpact.markets.sharing.days.settlement import Registers, split_intervals
-from gridpact.markets.sharing.rules import MIDDLE, SharingKey, SharingRules
+from gridpact.markets.sharing.rules import MIDDLE, SharingRules
 
 
 def read_shared_results(source: DaySource) -> dict[str, MemberResult]:
@@ -102,10 +103,9 @@ def mark_quality(rows: Rows, points: Iterable[MarkedPoint]) -> None:
 def _split(source: DaySource, totals: CommunityDay) -> dict[str, Registers]:
     """Return the registers of each metering point; empty if some readings are missing."""
     terms = [membership for membership in source.memberships.values() if membership]
-    rules = source.market.rules
     by_point = split_intervals(
         SharingRules(
-            rules.key if isinstance(rules, SharingRules) else SharingKey.DYNAMIC,
+            get_sharing_key(source.view.genesis, source.market),
             MIDDLE,
             [participation for membership in terms for participation in membership.participations],
             [share for membership in terms for share in membership.shares],

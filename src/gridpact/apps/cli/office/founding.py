@@ -1,0 +1,236 @@
+"""The options with which `community init` and `community move` found a market."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from datetime import datetime
+from pathlib import Path
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.instructions import parse_value
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from gridpact.community.trading.creation import Founding
+    from gridpact.community.trading.validators import Consortium
+    from gridpact.ledger.rules.genesis import Genesis
+
+_TRADING, _VALIDATORS = "Trading", "Validators"
+
+Start = Annotated[
+    datetime | None,
+    typer.Option(
+        formats=["%Y-%m-%d"],
+        help="First trading day. Default: tomorrow.",
+        rich_help_panel=_TRADING,
+    ),
+]
+SlotMinutes = Annotated[
+    int, typer.Option(help="Length of a slot; it divides an hour.", rich_help_panel=_TRADING)
+]
+Readings = Annotated[
+    str,
+    typer.Option(
+        help="Readings that are billed: the grid operator's files, or members' devices.",
+        metavar="files|devices",
+        rich_help_panel=_TRADING,
+    ),
+]
+Terms = Annotated[
+    list[str] | None,
+    typer.Option(
+        metavar="KEY=VALUE",
+        help="A price or time, such as retail=30; see `community terms`.",
+        rich_help_panel=_TRADING,
+    ),
+]
+Rules = Annotated[
+    list[str] | None,
+    typer.Option(
+        metavar="KEY=VALUE",
+        help="A permanent rule of the market design, such as fine_permille=500.",
+        rich_help_panel=_TRADING,
+    ),
+]
+Certificates = Annotated[
+    str | None,
+    typer.Option(
+        metavar="SCHEME",
+        help="Issue green certificates: granular, eu-go or cn-gec.",
+        rich_help_panel=_TRADING,
+    ),
+]
+Carbon = Annotated[
+    float | None,
+    typer.Option(
+        metavar="GRAMS",
+        help="Allocate carbon, with this much CO2 per kWh from the grid.",
+        rich_help_panel=_TRADING,
+    ),
+]
+Grid = Annotated[
+    str | None,
+    typer.Option(
+        metavar="MODEL",
+        help="Trace carbon on a grid model, such as pandapower:FILE or csv:FOLDER.",
+        rich_help_panel=_TRADING,
+    ),
+]
+Rehearsal = Annotated[
+    str | None,
+    typer.Option(
+        metavar="stepped|SPEED",
+        help="Rehearse on a clock that moves only with `gridpact community advance`, or at "
+        "this many times real speed.",
+        rich_help_panel=_TRADING,
+    ),
+]
+Validators = Annotated[
+    list[Path] | None,
+    typer.Option(
+        metavar="FILE",
+        help="A fellow validator's file from `community candidate`. The first one becomes "
+        "the standby operator.",
+        rich_help_panel=_VALIDATORS,
+    ),
+]
+LocalValidators = Annotated[
+    int | None,
+    typer.Option(
+        min=2,
+        max=16,
+        help="Create this many validators on this machine, for a trial.",
+        rich_help_panel=_VALIDATORS,
+    ),
+]
+Engine = Annotated[
+    str | None,
+    typer.Option(help="Engine. Default: the candidates', or pbft.", rich_help_panel=_VALIDATORS),
+]
+Host = Annotated[
+    str,
+    typer.Option(help="Address at which fellows reach this node.", rich_help_panel=_VALIDATORS),
+]
+Port = Annotated[
+    int,
+    typer.Option(
+        min=1, max=65_535, help="Port on which they connect.", rich_help_panel=_VALIDATORS
+    ),
+]
+
+
+def list_given(command: typer.Context) -> set[str]:
+    """Return the names of the parameters that were given."""
+    sources = {name: command.get_parameter_source(name) for name in command.params}
+    return {name for name, source in sources.items() if source and source.name != "DEFAULT"}
+
+
+def check_options(command: typer.Context, *, is_trading: bool = True) -> Iterator[Problem]:
+    """Report options that are wrong, or that were given and would have no effect."""
+    from gridpact.core.model.certificate_schemes import SCHEMES
+
+    given, values = list_given(command), command.params
+    for option in command.command.params:
+        if option.name not in given:
+            continue
+        if option.name == "key" and is_trading:
+            yield Problem("--key", "applies only to sharing; leave it out")
+        elif getattr(option, "rich_help_panel", None) in {_TRADING, _VALIDATORS} and not is_trading:
+            yield Problem(option.opts[0], "applies only if members trade; add --market auction")
+        elif option.name in {"host", "port"} and not values["validator"]:
+            yield Problem(option.opts[0], "applies only with --validator; leave it out")
+        elif option.name == "readings":
+            readings = values["readings"]
+            if parse_assignments(values["term"] or ()).get("readings", readings) != readings:
+                yield Problem("--readings", "contradicts --term readings; give only one of them")
+    if (scheme := values["certificates"]) not in {None, *SCHEMES}:
+        yield Problem("--certificates", f"{scheme!r} is not one of: {', '.join(SCHEMES)}")
+
+
+def read_founding(command: typer.Context, market: str) -> Founding:
+    """Return the choices in a command's options, or raise InputError."""
+    from gridpact.community.trading.creation import Founding
+    from gridpact.community.trading.validators import Consortium
+    from gridpact.node.candidacy import read_candidate
+
+    values = SimpleNamespace(**command.params)
+    source = {"readings": values.readings} if "readings" in list_given(command) else {}
+    candidates = [read_candidate(Path(path)) for path in values.validator or ()]
+    local_fellows = (values.local_validators or 1) - 1
+    default_engine = "pbft" if local_fellows else "embedded"
+    if candidates:
+        default_engine = candidates[0].engine
+    return Founding(
+        mechanism=market,
+        first_day=values.start.date() if values.start else None,
+        slot_minutes=values.slot_minutes,
+        terms=source | parse_assignments(values.term or ()),
+        rules={k: parse_value(text) for k, text in parse_assignments(values.rule or ()).items()},
+        rehearsal_speed=_parse_speed(values.rehearsal),
+        grid_g_per_kwh=values.carbon,
+        grid=values.grid or "",
+        consortium=Consortium(
+            values.engine or default_engine, candidates, local_fellows, values.host, values.port
+        ),
+    )
+
+
+def parse_assignments(texts: Sequence[str]) -> dict[str, str]:
+    """Split `KEY=VALUE` arguments, or raise InputError."""
+    if wrong := [text for text in texts if "=" not in text]:
+        raise InputError([Problem(text, "write KEY=VALUE, such as retail=30") for text in wrong])
+    pairs = (text.split("=", 1) for text in texts)
+    return {key.strip().replace("-", "_"): value.strip() for key, value in pairs}
+
+
+def _parse_speed(text: str | None) -> int | None:
+    if text is None or text == "stepped":
+        return None if text is None else 0
+    if not re.fullmatch("[1-9][0-9]{0,8}", text):
+        raise InputError([Problem("--rehearsal", f"{text!r} is neither stepped nor a speed")])
+    return int(text)
+
+
+def describe_market(genesis: Genesis) -> Iterator[str]:
+    """Describe a new market and its terms."""
+    from gridpact.community.trading.terms import format_terms, warn_of_low_prices
+
+    market, terms = genesis.markets[0], genesis.terms[0]
+    kind = "market" if genesis.rehearsal is None else "rehearsal"
+    minutes = market.slot_length_s // 60
+    yield f"{market.mechanism} {kind} from {terms.first_day}, in slots of {minutes} min"
+    yield "terms: " + " ".join(f"{key}={value}" for key, value in format_terms(terms).items())
+    yield "prices are in cents per kWh"
+    yield from (f"! {warning}" for warning in warn_of_low_prices(terms))
+    if market.carbon is not None:
+        yield f"carbon: {market.carbon.supplier_mg_per_kwh / 1000:g} g of CO2 per kWh from the grid"
+
+
+def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> Iterator[str]:
+    """Describe the commands that start a new ledger's nodes."""
+    from gridpact.community.office import node_command
+    from gridpact.community.trading.validators import locate_local_validators
+    from gridpact.ledger.app.genesis_files import genesis_hash
+
+    node = node_command(folder, genesis)
+    if consortium.candidates:
+        yield f"chain {genesis_hash(genesis).hex()}"
+        yield f"send {folder / 'genesis.json'} to the fellow validators"
+        yield "each runs `gridpact join FOLDER --genesis genesis.json` and `gridpact node FOLDER`"
+        yield "start your own validator first:"
+        yield f"  {node}"
+    elif consortium.local_fellows:
+        fellows = locate_local_validators(folder if folder.name else folder.resolve())
+        yield "start the validators first:"
+        yield f"  {node}"
+        for fellow in genesis.validators[1:]:
+            yield "  " + shlex.join(["gridpact", "node", str(fellows / fellow.party)])
+    else:
+        when = "from now on" if genesis.succession else "once members are admitted"
+        yield f"{when}, `{node}` runs the market"

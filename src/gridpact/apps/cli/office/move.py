@@ -1,0 +1,198 @@
+"""`community move`: continue a community in another market, or on validators."""
+
+from __future__ import annotations
+
+import dataclasses
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.office import founding as options
+from gridpact.apps.cli.office.commands import (
+    DRY_RUN,
+    DryRun,
+    Folder,
+    Passphrase,
+    open_office,
+    unlock_office_key,
+)
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.registry import MARKETS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from gridpact.community.office import Office
+    from gridpact.community.succession.plan import Destination, Plan
+    from gridpact.node.signer.keyfile import SigningKey
+
+_OF_THE_MARKET = {"start", "slot_minutes", "readings", "term", "rule", "carbon", "grid"}
+"""Options that found a new market, even one of the same design."""
+
+
+def move(
+    command: typer.Context,
+    folder: Folder,
+    market: Annotated[
+        str | None,
+        typer.Option(help=f"New market: {', '.join(m for m in MARKETS if m != 'sharing')}."),
+    ] = None,
+    passphrase_file: Passphrase = None,
+    dry_run: DryRun = False,
+    stop_trading: Annotated[
+        bool,
+        typer.Option(
+            "--stop-trading", help="Only stop opening days, so that the market can be left."
+        ),
+    ] = False,
+    copy: Annotated[
+        Path | None,
+        typer.Option(metavar="FOLDER", help="With --rehearsal: move a copy in this new folder."),
+    ] = None,
+    start: options.Start = None,
+    slot_minutes: options.SlotMinutes = 15,
+    readings: options.Readings = "files",
+    term: options.Terms = None,
+    rule: options.Rules = None,
+    certificates: options.Certificates = None,
+    carbon: options.Carbon = None,
+    grid: options.Grid = None,
+    rehearsal: options.Rehearsal = None,
+    validator: options.Validators = None,
+    local_validators: options.LocalValidators = None,
+    engine: options.Engine = None,
+    host: options.Host = "127.0.0.1",
+    port: options.Port = 7101,
+) -> None:
+    """Freeze the ledger, and continue on a new one with another market or with validators.
+
+    Members, balances, invoices and numbering are carried over. Prices, slots and readings stay
+    as they are unless you give them. Run the command again to finish an interrupted move.
+
+    Example: `gridpact community move sonnfeld --market auction --start 2026-12-01`
+    """
+    from gridpact.community.office import alone, is_moving
+    from gridpact.community.succession.rehearsal import is_copy
+
+    given = options.list_given(command)
+    if stop_trading:
+        _stop_trading(open_office(folder, command), given)
+        return
+    if copy is not None and rehearsal is None:
+        raise InputError([Problem("--copy", "is for rehearsals; add --rehearsal")])
+    home = copy if copy is not None and (is_moving(copy) or is_copy(copy)) else folder
+    if is_moving(home):
+        typer.echo(f"{home}: continuing the move that was begun, with its options")
+        if dry_run:
+            typer.echo(DRY_RUN)
+            return
+        command.with_resource(alone(home))
+        _finish(home, unlock_office_key(home, passphrase_file))
+    else:
+        _begin(command, open_office(home, command), copy, passphrase_file, dry_run=dry_run)
+
+
+def _stop_trading(office: Office, given: set[str]) -> None:
+    from gridpact.community.office import node_command
+    from gridpact.community.succession.plan import require_movable
+    from gridpact.core.files import write_atomically
+    from gridpact.operations.tariffs import STOPPED
+
+    if others := given - {"folder", "stop_trading"}:
+        names = ", ".join(f"--{name.replace('_', '-')}" for name in sorted(others))
+        raise InputError([Problem("--stop-trading", f"cannot be combined with {names}")])
+    office.require_trading()
+    require_movable(office)
+    write_atomically(office.folder / STOPPED, b"")
+    node = node_command(office.folder, office.genesis)
+    typer.echo(f"no further day opens; run `{node}` until the open days are final, and move then")
+    typer.echo(f"to trade again in this market, delete {office.folder / STOPPED}")
+
+
+def _begin(
+    command: typer.Context,
+    office: Office,
+    copy: Path | None,
+    passphrase_file: Path | None,
+    *,
+    dry_run: bool,
+) -> None:
+    from gridpact.community.succession.move import begin_move, require_idle
+    from gridpact.community.succession.plan import plan_move
+    from gridpact.community.succession.rehearsal import make_copy, require_copy
+
+    destination = _read_destination(command, office)
+    if destination.founding.rehearsal_speed is not None and copy is None:
+        require_copy(office)
+    with TemporaryDirectory() as scratch:
+        plan = plan_move(office, destination, Path(scratch))
+    for line in _describe(office, destination, plan):
+        typer.echo(line)
+    if dry_run:
+        typer.echo(DRY_RUN)
+        return
+    require_idle(office.folder)
+    key = unlock_office_key(office.folder, passphrase_file)
+    if copy is not None and copy != office.folder:
+        make_copy(office.folder, copy)
+        office = open_office(copy, command)
+    genesis = begin_move(office, destination, key)
+    typer.echo(f"{office.folder}: the old ledger is frozen at block {genesis.previous.hex()}")
+    typer.echo("! copies of the folder from before now are not frozen; never work in one again")
+    for line in options.describe_nodes(office.folder, destination.founding.consortium, genesis):
+        typer.echo(line)
+    _finish(office.folder, key)
+
+
+def _read_destination(command: typer.Context, office: Office) -> Destination:
+    from gridpact.community.settings import SHARING
+    from gridpact.community.succession.plan import Destination
+
+    given, present = options.list_given(command), office.settings.market
+    market = command.params["market"] or present
+    if market == SHARING:
+        text = "name the market in which members will trade, such as auction"
+        raise InputError([Problem("--market", text)])
+    if problems := list(options.check_options(command)):
+        raise InputError(problems)
+    founding = options.read_founding(command, market)
+    if office.is_trading and "slot_minutes" not in given:
+        founding = dataclasses.replace(founding, slot_minutes=office.market.slot_length_s // 60)
+    keeps_market = market == present and not given & _OF_THE_MARKET
+    return Destination(founding, keeps_market, command.params["certificates"] or "")
+
+
+def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[str]:
+    from gridpact.community.periods.issue_log import issued_documents
+    from gridpact.core.text.amounts import counted
+
+    if destination.keeps_market:
+        yield f"{office.market.mechanism} continues with its terms, orders and open slots"
+    else:
+        yield from options.describe_market(plan.genesis)
+        how = "pro rata" if office.is_trading else "with the present key and prices"
+        yield f"days that are not traded before {plan.genesis.terms[0].first_day} are shared {how}"
+    members = sum(key.startswith("account/") for key in office.entries)
+    documents = len(issued_documents(office))
+    yield (
+        f"carries {counted(members, 'member')}, {counted(documents, 'document')} "
+        f"and {counted(len(office.open_days()), 'day')} that can still be corrected"
+    )
+    if closed := office.issued_periods():
+        last = max(closed, key=office.settings.days_of)
+        yield f"{last} is the last closed period; later days are invoiced on the new ledger"
+
+
+def _finish(folder: Path, key: SigningKey) -> None:
+    from gridpact.community.office import command_line
+    from gridpact.community.succession.move import awaits_validators, finish_move, install_files
+
+    install_files(folder)
+    if awaits_validators(folder):
+        typer.echo(f"once the validators run, finish with `{command_line('move', folder)}`")
+        return
+    for remark in finish_move(folder, key):
+        typer.echo(f"! {remark}")
+    typer.echo(f"{folder}: the move is finished; make a backup now")

@@ -1,0 +1,49 @@
+"""Rehearsals of a move. A real community never gets a rehearsal clock; only a copy of it does."""
+
+from __future__ import annotations
+
+import shutil
+from typing import TYPE_CHECKING
+
+from gridpact.community.office import LEDGER, require_empty
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.files import write_durably, written_aside
+from gridpact.node.storage.backup import copy_ledger
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from gridpact.community.office import Office
+
+COPY = ".rehearsal-copy"
+"""Mark of a folder that was copied for a rehearsal. It is hidden, so no backup has it."""
+
+
+def is_copy(folder: Path) -> bool:
+    """Return whether a folder was copied for a rehearsal, and has not moved yet."""
+    return (folder / COPY).exists()
+
+
+def require_copy(office: Office) -> None:
+    """Raise InputError unless a community may move onto a rehearsal clock."""
+    if not (office.is_rehearsal or is_copy(office.folder)):
+        text = "would end real billing in this folder for good; add --copy with a new folder"
+        raise InputError([Problem("--rehearsal", text)])
+
+
+def make_copy(folder: Path, copy: Path) -> None:
+    """Copy an idle community for a rehearsal; raise InputError if `copy` is not a new folder."""
+    if copy.resolve().is_relative_to(folder.resolve()):
+        raise InputError([Problem(str(copy), "is in the community's folder; choose another")])
+    require_empty(copy)
+
+    def list_skipped(parent: str, names: list[str]) -> list[str]:
+        is_top = parent == str(folder)
+        return [
+            n for n in names if n.startswith(".") or n.endswith(".sock") or (is_top and n == LEDGER)
+        ]
+
+    with written_aside(copy) as aside:
+        shutil.copytree(folder, aside, ignore=list_skipped, dirs_exist_ok=True)
+        copy_ledger(folder / LEDGER, aside / LEDGER)
+        write_durably(aside / COPY, b"")

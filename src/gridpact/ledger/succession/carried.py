@@ -1,0 +1,115 @@
+"""The choice of the state entries that a successor chain receives, their order and their root."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from gridpact.core.codec import encode, sha256, tagged_hash
+from gridpact.core.model import Party, Phase, Role, SlotState
+from gridpact.ledger.kernel import Entry, Namespace, Privacy, owner_of
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.keys import party_key
+from gridpact.ledger.succession.types import HANDOVER, IMPORT, CarriedEntry, CarriedRow
+
+PARTIES = frozenset({"party", "metering"})
+"""Namespaces that travel in the public body of an import."""
+_OF_THE_CHAIN = frozenset(
+    {
+        "rules",
+        "voting",
+        "seats",
+        "proposals",
+        "erasure",
+        "endorsement",
+        "participation",
+        HANDOVER,
+        IMPORT,
+    }
+)
+"""Namespaces that describe a chain and its validators. They are never carried."""
+_OF_THE_COMMUNITY = PARTIES | {
+    *("clock", "system", "secret", "account", "booked", "closure", "member-key", "key-requests"),
+    *("service", "membership", "standing-instructions", "preference", "power", "ballot"),
+    *("energy", "marks", "member-day", "day", "timed-prices", "traded-day", "day-prices"),
+    *("slot", "shared", "lapse", "bill", "credit", "issued", "documents"),
+    *("slot-carbon", "carbon", "carbon-store", "score", "rounds", "archive", "archived-days"),
+}
+"""Namespaces that mean the same in every market."""
+_OF_THE_MARKET = frozenset({"terms", "schedule", "calendar", "tariff", "recent"})
+"""Prices and the timetable, which another market replaces with its own."""
+_MEMBER_ROLES = int(Role.MEMBER | Role.METER)
+
+
+class Selection(NamedTuple):
+    """The keys of a state, divided by what becomes of them. The others stay behind."""
+
+    carried: list[str]
+    """Keys in the order of their import."""
+    obstacles: list[str]
+    """Keys that a successor could not honour, and that must not be lost."""
+
+
+def select_entries(
+    genesis: Genesis,
+    entries: Mapping[str, Entry],
+    namespaces: Mapping[str, Namespace],
+    *,
+    keeps_market: bool,
+) -> Selection:
+    """Choose the entries that a chain hands over."""
+    founders = {party_key(party.party) for party in genesis.parties}  # the successor has its own
+    carried, obstacles = [], []
+    for key, entry in entries.items():
+        name = key.partition("/")[0]
+        if key in founders or name in _OF_THE_CHAIN:
+            continue
+        if not keeps_market and name in _OF_THE_MARKET:
+            continue
+        is_open_slot = isinstance(entry.value, SlotState) and entry.value.phase != Phase.FINAL
+        fits = keeps_market or (name in _OF_THE_COMMUNITY and not is_open_slot)
+        (carried if fits and may_import(key, entry, namespaces) else obstacles).append(key)
+    return Selection(sort_keys(carried, namespaces), sorted(obstacles))
+
+
+def may_import(key: str, entry: Entry, namespaces: Mapping[str, Namespace]) -> bool:
+    """Return whether any successor may receive an entry.
+
+    Validators agree to a genesis file that shows only a root, so the entries behind it must grant
+    no powers. Sealed entries other than secrets can describe several members, and the erasure of
+    one of them would not find the import.
+    """
+    name = key.partition("/")[0]
+    if isinstance(entry.value, Party):
+        return not entry.value.roles & ~_MEMBER_ROLES
+    is_sealed = namespaces[name].privacy is Privacy.SEALED
+    return name not in _OF_THE_CHAIN and (name == "secret" or not is_sealed)
+
+
+def get_owner(key: str, namespaces: Mapping[str, Namespace]) -> str:
+    """Return the member to whom an entry belongs, or "" if it is public."""
+    is_public = namespaces[key.partition("/")[0]].privacy is Privacy.PUBLIC
+    return "" if is_public else owner_of(key)
+
+
+def commit_to(item: CarriedEntry | CarriedRow) -> tuple[str, bytes]:
+    """Return the key and the commitment with which an entry enters the root."""
+    if isinstance(item, CarriedRow):
+        return item.entry.key, sha256(encode(item))
+    return item.key, sha256(item.salt + item.value)  # as in the state; a bill commits to its lines
+
+
+def sort_keys(keys: Iterable[str], namespaces: Mapping[str, Namespace]) -> list[str]:
+    """Sort keys by owner, so that few transactions carry each member's entries."""
+    return sorted(keys, key=lambda key: (get_owner(key, namespaces), key))
+
+
+def compute_root(commitments: Sequence[tuple[str, bytes]], rest: bytes) -> bytes:
+    """Return the root of keys with their commitments, followed by entries with the root `rest`.
+
+    The root is a hash chain, so each import is checked before it takes effect, however the
+    entries are divided among transactions.
+    """
+    for key, commitment in reversed(commitments):
+        rest = tagged_hash(b"gridpact/carried/v1", rest + commitment + key.encode())
+    return rest

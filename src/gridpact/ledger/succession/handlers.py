@@ -1,0 +1,136 @@
+"""The last transaction of a chain, and the first ones of its successor."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from gridpact.core.model import Role, Verdict
+from gridpact.ledger.archive.types import ARCHIVED_NAMESPACES
+from gridpact.ledger.kernel import Document, Entry, Privacy
+from gridpact.ledger.kernel.archive import ArchivedEntry
+from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
+from gridpact.ledger.rules.interfaces import Call, KindRule
+from gridpact.ledger.rules.keys import CLOCK, Leaf
+from gridpact.ledger.rules.kinds import Kind
+from gridpact.ledger.rules.statements import check_lines, line_count
+from gridpact.ledger.succession.carried import (
+    PARTIES,
+    commit_to,
+    compute_root,
+    get_owner,
+    may_import,
+    select_entries,
+)
+from gridpact.ledger.succession.types import (
+    HANDOVER,
+    IMPORT,
+    NOTHING,
+    CarriedEntries,
+    CarriedEntry,
+    CarriedRow,
+    Freeze,
+    Handover,
+    ImportState,
+    PendingImport,
+)
+
+
+def check_open(entries: Mapping[str, Entry], kind: int) -> Verdict:
+    """Check that a chain takes a kind of transaction. Rejections: CHAIN_FROZEN, IMPORT_PENDING."""
+    if HANDOVER in entries:
+        return Verdict.CHAIN_FROZEN
+    if IMPORT in entries and kind != Kind.IMPORT_STATE:
+        return Verdict.IMPORT_PENDING
+    return Verdict.ACCEPTED
+
+
+def freeze(call: Call, body: Freeze, _: None) -> Verdict:
+    """End the chain, and replace the carried entries by their root.
+
+    They leave the state so that a member can later be erased from this chain without a block.
+
+    Rejections: NOT_MOVABLE if the chain has several validators, or an entry cannot be carried.
+    """
+    draft, rules = call.draft, call.rules
+    entries = draft.state.entries
+    carried, obstacles = select_entries(
+        rules.genesis, entries, rules.leaves, keeps_market=bool(body.keeps_market)
+    )
+    if obstacles or len(rules.genesis.validators) > 1:
+        return Verdict.NOT_MOVABLE
+    root = compute_root([(key, entries[key].content()) for key in carried], body.archived)
+    for key in carried:
+        if key != CLOCK and key.partition("/")[0] not in PARTIES:
+            draft.delete(key)
+    draft.put(HANDOVER, Handover(root))
+    return Verdict.ACCEPTED
+
+
+def import_state(call: Call, body: ImportState, payload: CarriedEntries) -> Verdict:
+    """Write the next carried entries, with their lines.
+
+    Rejections: IMPORT_WRONG unless an import is pending and these are exactly its next entries.
+    """
+    draft, owner = call.draft, body.participant
+    pending = draft.get(IMPORT, PendingImport)
+    items = [*body.parties, *payload.entries, *payload.archived]
+    if pending is None or compute_root([*map(commit_to, items)], body.rest) != pending.root:
+        return Verdict.IMPORT_WRONG
+    try:
+        is_valid = (
+            all(_write_entry(call, owner, item, is_party=True) for item in body.parties)
+            and all(_write_entry(call, owner, item, is_party=False) for item in payload.entries)
+            and all(_write_row(call, owner, row) for row in payload.archived)
+        )
+    except (SnapshotError, IndexError, ValueError):  # a value is invalid, or a key lacks a segment
+        is_valid = False
+    if not (items and is_valid):
+        return Verdict.IMPORT_WRONG
+    progress = PendingImport(body.rest, pending.imported + 1)
+    draft.put_or_delete(IMPORT, None if body.rest == NOTHING else progress)
+    return Verdict.ACCEPTED
+
+
+def _write_entry(call: Call, owner: str, carried: CarriedEntry, *, is_party: bool) -> bool:
+    """Stage an entry of the state; return whether it is allowed."""
+    key, leaves = carried.key, call.rules.leaves
+    entry = entry_of(leaves, key, carried.salt, carried.value)
+    # The genesis file has written the clock, the system accounts and the terms, which give way.
+    is_taken = (owner or is_party) and call.draft.entry(key) is not None
+    if is_taken or is_party != (key.partition("/")[0] in PARTIES):
+        return False
+    call.draft.adopt(key, entry)
+    return may_import(key, entry, leaves) and _write_lines(call, owner, carried, entry)
+
+
+def _write_row(call: Call, owner: str, row: CarriedRow) -> bool:
+    """Stage an archived entry; return whether it is allowed."""
+    item = row.entry
+    if item.key.partition("/")[0] not in ARCHIVED_NAMESPACES:
+        return False
+    archived = ArchivedEntry(item.key, row.period, row.index, item.salt, item.value, row.erased)
+    call.draft.archived.append(archived)
+    if row.erased:
+        return not (item.salt or item.value or item.lines)
+    entry = entry_of(call.rules.leaves, item.key, item.salt, item.value)
+    return _write_lines(call, owner, item, entry)
+
+
+def _write_lines(call: Call, owner: str, carried: CarriedEntry, entry: Entry) -> bool:
+    """Stage an entry's lines; return whether they are its own, and the entry is the owner's."""
+    key = carried.key
+    lines = [Document(owner, key, index, *line) for index, line in enumerate(carried.lines)]
+    call.draft.documents.extend(lines)
+    if (lines or line_count(entry.value)) and any(check_lines(key, entry.value, lines)):
+        return False
+    return get_owner(key, call.rules.leaves) == owner
+
+
+SUCCESSION_KINDS: dict[int, KindRule] = {
+    Kind.FREEZE: KindRule(Role.OPERATOR, freeze, since=6),
+    Kind.IMPORT_STATE: KindRule(Role.OPERATOR, import_state, since=6),
+}
+SUCCESSION_LEAVES = (
+    Leaf(HANDOVER, Handover, Privacy.PUBLIC),
+    Leaf(IMPORT, PendingImport, Privacy.PUBLIC),
+)

@@ -1,0 +1,29 @@
+"""The audit of the link between a successor chain and its frozen predecessor."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from gridpact.core.codec import decode
+from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.succession.types import HANDOVER, Handover
+from gridpact.node.storage.store import LedgerStore
+
+
+def check_link(successor: Genesis, predecessor: LedgerStore) -> Iterator[str]:
+    """Yield the differences between a genesis and the end of the ledger that it names.
+
+    The replays of the two ledgers prove the rest: the predecessor's that its root is that of its
+    final state, and the successor's that it imported exactly the entries under that root.
+    """
+    link, tip = successor.succession, predecessor.tip()
+    if link is None or link.chain != genesis_hash(predecessor.genesis):
+        yield "it is not the chain that its successor names"
+        return
+    if tip is None or tip[1] != successor.previous:
+        yield f"its last block is not {successor.previous.hex()}, which its successor names"
+    if (handover := predecessor.encoded_value(HANDOVER)) is None:
+        yield "it is not frozen"
+    elif decode(Handover, handover).root != link.root:
+        yield "the entries that its successor carries over differ from its final state"

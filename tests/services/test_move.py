@@ -1,0 +1,52 @@
+"""The released sharing community moves to an auction on four validators, and bills October."""
+
+import json
+from contextlib import closing
+from datetime import date
+
+import pytest
+from tests.released.community import PASSPHRASE, copy_private, run
+from tests.support.moved_october import EXPECTED, RELEASED, check_october
+from tests.support.running_community import Processes
+
+from gridpact.community import clock
+from gridpact.community.office import Office
+from gridpact.community.periods.market_days import list_unbilled_days
+from gridpact.node.rpc import door_path
+from gridpact.node.rpc.server import is_listening
+
+FIRST_DAY, LAST_DAY = date(2024, 10, 30), date(2024, 10, 31)
+
+
+@pytest.mark.slow
+def test_a_released_community_bills_its_next_month_on_validators(tmp_path, monkeypatch):
+    monkeypatch.setenv("GRIDPACT_PASSPHRASE", PASSPHRASE)
+    parent = copy_private(RELEASED, tmp_path / "c")
+    folder = parent / "moved"
+    market = (
+        "--market",
+        "auction",
+        "--start",
+        FIRST_DAY,
+        "--slot-minutes",
+        60,
+        "--term",
+        "wait=1h",
+    )
+    move = ("community", "move", "sonnfeld", *market, "--local-validators", 4)
+    move += ("--rehearsal", 2400, "--copy", folder)
+    assert "once the validators run" in run(parent, *move)
+    fellows = sorted(parent.glob("moved-validators/*"))
+    with closing(Processes(tmp_path)) as processes:
+        for home in (folder, *fellows):
+            processes.start(home.name, "node", home)
+        processes.wait_until(lambda: is_listening(door_path(folder)))
+        assert "the move is finished" in run(parent, *move)
+        processes.wait_until(lambda: LAST_DAY in list_unbilled_days(Office.open(folder)))
+        assert clock.today(Office.open(folder)) > LAST_DAY
+        run(parent, "community", "import", folder, "corrected.csv", "october.csv")
+        run(parent, "community", "close", folder, "2024-10")
+    check_october(folder, FIRST_DAY)
+    run(parent, "audit", folder, "--root", EXPECTED["check_code"])
+    report = json.loads(run(parent, "audit", fellows[0], "--json"))
+    assert report["predecessors"][0]["height"] is None
