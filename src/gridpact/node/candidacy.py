@@ -18,6 +18,7 @@ from gridpact.consensus.engines import NETWORK_ENGINES
 from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import read_text, write_atomically
+from gridpact.ledger.governance.types import Admission
 from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.node.cometbft.config import COMETBFT, derive_node_id, write_node_key
 from gridpact.node.cometbft.folders import write_cometbft_home
@@ -55,6 +56,10 @@ class Candidate(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         key = bytes.fromhex(self.consensus_key)
         certificate = ssl.PEM_cert_to_DER_cert(self.certificate)
         return Seat(self.name, key, certificate, self.host, self.port, self.node_id, self.node_port)
+
+    def to_admission(self) -> Admission:
+        """Return the part of a proposal that admits this candidate."""
+        return Admission(self.to_seat(), bytes.fromhex(self.duty_key))
 
 
 @dataclass(frozen=True, slots=True)

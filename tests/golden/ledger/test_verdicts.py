@@ -56,6 +56,7 @@ from tests.support.ledger_harness import (
     Signed,
     genesis_with,
     verify_once,
+    with_one_seat,
 )
 from tests.support.reading_cases import batches, reports
 from tests.support.request_cases import request_table, request_world
@@ -190,6 +191,13 @@ def world(make: Callable[[Genesis, SimulatedKeys], Bench] = Bench) -> Bench:
     bilateral_cases.open_deals(bench, ("ann", "dan", "fay", "gus", "max", "ned", "sun"))
     bench.accept(bench.write(OPERATOR, Kind.RAISE_RULES, RaiseRules(6, 0)))
     trace_cases.open_traces(bench, pass_barrier)
+    return bench
+
+
+def world_with_one_seat() -> Bench:
+    """Return `world` for a `fork` on which the operator needs no proposals."""
+    bench = fork(world())
+    bench.genesis = with_one_seat(bench.genesis)
     return bench
 
 
@@ -756,7 +764,7 @@ WORLDS = {kind.name.lower(): part.world for part in BY_KIND for kind in part.ROW
 WORLDS |= dict.fromkeys(("request", "supply_offer"), request_world)
 WORLDS |= dict.fromkeys(("slot_quotes", "block_order", "block_proposal"), block_world)
 WORLDS["participation"] = participation_cases.world
-WORLDS |= dict.fromkeys(("grant_role", "raise_rules", "market_terms"), lifecycle_cases.world)
+WORLDS |= dict.fromkeys(("grant_role", "raise_rules", "market_terms"), world_with_one_seat)
 WORLDS["barrier"] = community_cases.world
 """Setups for the blocks that do not start from the default chain."""
 

@@ -46,6 +46,7 @@ PANELS = {
         "report-fork": "gridpact.apps.cli.validators.anchor:report_fork",
         "doctor": "gridpact.apps.cli.validators.doctor:doctor",
         "alerts": "gridpact.apps.cli.validators.node:alerts",
+        "proposal": "gridpact.apps.cli.validators.proposals:proposal",
         "join": "gridpact.apps.cli.validators.membership:join",
         "admit": "gridpact.apps.cli.validators.membership:admit",
         "signer": "gridpact.apps.cli.validators.node:signer",

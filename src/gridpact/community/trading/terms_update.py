@@ -7,50 +7,75 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from gridpact.community.office import MARKET, Task
+from gridpact.community.office import Task
 from gridpact.community.trading.terms import change_terms, format_terms
 from gridpact.core.errors import InputError, Problem
-from gridpact.energy.tables.calendar import midnight_s
+from gridpact.energy.tables.calendar import midnight_s, parse_zone
+from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, terms_key
 from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
 from gridpact.ledger.rules.transactions import Kind
+from gridpact.operations.view import EntriesView, LedgerView
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from gridpact.community.office import Office
+    from gridpact.ledger.rules.genesis import Market
 
 
-def find_first_unopened_day(office: Office) -> date:
+def find_changeable_day(view: LedgerView, market: Market) -> date:
     """Return the first day whose terms can still change, because nobody has traded under them."""
-    schedule = office.value(schedule_key(MARKET), Schedule)
+    schedule = view.get(schedule_key(market.market), Schedule)
     if schedule is None or not schedule.last_day:
-        return date.fromisoformat(office.terms.terms[0].first_day)
+        return date.fromisoformat(_get_history(view, market).terms[0].first_day)
     return date.fromisoformat(schedule.last_day) + timedelta(days=1)
 
 
-def plan_terms(office: Office, changes: Mapping[str, str], first_day: date | None) -> list[Task]:
-    """Return the transactions that change terms from a day, by default the earliest possible.
+def find_first_unopened_day(office: Office) -> date:
+    """Return `find_changeable_day` for a community's market."""
+    return find_changeable_day(EntriesView(office.genesis, office.entries), office.market)
+
+
+def revise_terms(
+    view: LedgerView,
+    market: Market,
+    changes: Mapping[str, str],
+    first_day: date | None,
+    max_price_cents: float,
+) -> list[MarketTerms]:
+    """Return all terms from a day on, by default the earliest possible, with changed values.
 
     Later terms that are already on the ledger keep the values that they change themselves.
 
     Raises:
         InputError: the day has already opened, or a value is wrong.
     """
-    earliest = find_first_unopened_day(office)
+    earliest, history = find_changeable_day(view, market), _get_history(view, market)
     day = first_day or earliest
     if day < earliest:
         text = f"{day} has already opened or precedes the market; choose {earliest} or a later day"
         raise InputError([Problem("--from", text)])
-    start_s = midnight_s(day, office.settings.zone)
-    before = office.terms.at(start_s)
-    later = [terms for terms in office.terms.terms if terms.start_s > start_s]
-    max_price = office.settings.general_profile.max_price
-    tasks = []
+    start_s = midnight_s(day, parse_zone(history.terms[0].time_zone))
+    before = history.at(start_s)
+    later = [terms for terms in history.terms if terms.start_s > start_s]
+    revised = []
     # The ledger drops all terms from the day of new ones, so the later ones are sent again.
     for terms in (replace(before, first_day=day.isoformat(), start_s=start_s), *later):
         old, own = format_terms(before), format_terms(terms)
         changes = {key: text for key, text in changes.items() if own.get(key) == old.get(key)}
-        body = SetTerms(change_terms(terms, changes, office.market, max_price), 0)
-        tasks.append(Task(Kind.MARKET_TERMS, body, None, f"terms from {terms.first_day}"))
-    return tasks
+        revised.append(change_terms(terms, changes, market, max_price_cents))
+    return revised
+
+
+def plan_terms(office: Office, changes: Mapping[str, str], first_day: date | None) -> list[Task]:
+    """Return the office's transactions for `revise_terms`, on a ledger with a single validator."""
+    view, limit = EntriesView(office.genesis, office.entries), office.settings.general_profile
+    return [
+        Task(Kind.MARKET_TERMS, SetTerms(terms, 0), None, f"terms from {terms.first_day}")
+        for terms in revise_terms(view, office.market, changes, first_day, limit.max_price)
+    ]
+
+
+def _get_history(view: LedgerView, market: Market) -> TermsHistory:
+    return view.get(terms_key(market.market), TermsHistory) or TermsHistory(view.genesis.terms)

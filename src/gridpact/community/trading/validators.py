@@ -68,7 +68,7 @@ def create_candidate(
     except msgspec.ValidationError as error:
         text = f"{name!r} is not allowed; use up to 48 lower-case letters, digits and hyphens"
         raise InputError([Problem("--name", text)]) from error
-    if problems := list(_check_names([name])):
+    if problems := list(check_names([name])):
         raise InputError(problems)
     keys = ValidatorKeys.generate(name, engine, host, port)
     if replace:
@@ -176,7 +176,7 @@ class Consortium:
         elif self.engine not in NETWORK_ENGINES:
             known = ", ".join(NETWORK_ENGINES)
             yield Problem("--engine", f"{self.engine!r} is not one of: {known}")
-        yield from _check_names([candidate.name for candidate in self.candidates])
+        yield from check_names([candidate.name for candidate in self.candidates])
 
     def _list_founders(self) -> list[Candidate]:
         return [*(keys.candidate for keys in self._keys), *self.candidates]
@@ -228,7 +228,8 @@ def _is_loopback(host: str) -> bool:
     return host in {"localhost", "::1"} or host.startswith("127.")
 
 
-def _check_names(names: Sequence[str]) -> Iterator[Problem]:
+def check_names(names: Sequence[str]) -> Iterator[Problem]:
+    """Yield the names of new validators that another party has or could get."""
     for index, name in enumerate(names):
         is_member_id = name.partition("-")[0].removeprefix("m").isdigit() and name[0] == "m"
         if name in {OFFICE, OPERATOR, *names[:index]} or is_member_id:

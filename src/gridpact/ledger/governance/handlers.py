@@ -134,6 +134,9 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
     if changes.rules:
         draft.put(RULES, RulesInForce(changes.rules))
     _store(draft, replace(proposal, outcome=Outcome.ENACTED))
+    for other in list_proposals(draft) if changes.terms else ():
+        if other.is_open(call.time_s) and other.request.changes.terms:
+            _store(draft, replace(other, outcome=Outcome.SUPERSEDED))
     return Verdict.ACCEPTED
 
 

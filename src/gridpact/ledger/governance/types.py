@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Wire
+from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Wire, encode, sha256
 from gridpact.ledger.rules.genesis import Seat
 from gridpact.ledger.rules.terms import MarketTerms, StateReader
 
@@ -35,6 +35,11 @@ class Admission(Wire, frozen=True):
     seat: Seat
     public_key: PublicKey
     """The key of its party, which signs its votes and duties."""
+
+    def compute_fingerprint(self) -> str:
+        """Return a short hash of all keys and the address, which people compare by telephone."""
+        digits = sha256(encode(self)).hex()
+        return " ".join(digits[start : start + 4] for start in range(0, 24, 4))
 
 
 class Changes(Wire, frozen=True):
@@ -99,6 +104,8 @@ class Outcome(IntEnum):
     ENACTED = 1
     REJECTED = 2
     WITHDRAWN = 3
+    SUPERSEDED = 4
+    """Other terms were enacted first, which these terms would silently undo."""
 
 
 class ChangeProposal(Wire, frozen=True):

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Mapping, Sequence
+from math import inf
 from pathlib import Path
 
 from nacl.bindings import crypto_sign
@@ -72,17 +74,19 @@ def runs_by_itself(ledger: Path) -> bool:
 
 
 @starts_a_loop
-def send(ledger: Path, written: Sequence[Written]) -> list[Verdict]:
+def send(ledger: Path, written: Sequence[Written], timeout_s: float = inf) -> list[Verdict]:
     """Submit transactions and wait until each is durable or rejected.
 
     Args:
         ledger: the ledger of a running node, or an idle one of the embedded engine.
         written: the transactions, in nonce order for each author.
+        timeout_s: how long to wait for a network that commits nothing.
 
     Raises:
         InputError: the validator is not running, or the ledger is a copy of a replicated one.
-        StoreError: another program has the ledger open.
+        StoreError: another program has the ledger open, or the time has run out.
     """
+    deadline = time.monotonic() + timeout_s
 
     async def deliver() -> list[Verdict]:
         engine = await _engine_of(ledger)
@@ -93,6 +97,11 @@ def send(ledger: Path, written: Sequence[Written]) -> list[Verdict]:
             while not (await asyncio.wait({sending}, timeout=PROBE_S))[0]:
                 if must_listen and not is_listening(door_path(ledger.parent)):
                     raise StoreError(f"{ledger.parent}: its node has stopped; repeat the command")
+                if time.monotonic() > deadline:
+                    raise StoreError(
+                        f"{ledger.parent}: nothing was committed in {timeout_s:g} s, but it may "
+                        f"be later; `gridpact doctor {ledger.parent}` shows what is wrong"
+                    )
             return [outcome.verdict for outcome in sending.result()]
         finally:
             sending.cancel()

@@ -35,17 +35,32 @@ def terms(
 ) -> None:
     """Show the market terms of a trading community, or change them from a future day.
 
+    With several validators, a change becomes a proposal that they must approve.
+
     Example: `gridpact community terms sonnfeld retail=29 --from 2027-01-01`
     """
+    from gridpact.apps.cli.validators.proposals import print_proposals
+    from gridpact.community.governance.drafts import ProposalDraft
+    from gridpact.community.governance.voting import submit_proposal
     from gridpact.community.tariffs.prices import cents_text
     from gridpact.community.trading.terms import format_terms, warn_of_low_prices
     from gridpact.community.trading.terms_update import plan_terms
+    from gridpact.ledger.rules.seats import get_seats
+    from gridpact.node.duty_key import DUTY_KEY
+    from gridpact.node.signer.keyfile import unlock_with
+    from gridpact.operations.view import EntriesView
 
     if first_day is not None and not changes:
         raise InputError([Problem("--from", "needs a change, such as retail=29")])
     office = open_office(folder, command if changes else None)
     office.require_trading()
-    if changes:
+    view = EntriesView(office.genesis, office.entries)
+    if changes and len(get_seats(office.genesis, view).active) > 1:
+        limit, values = office.settings.general_profile.max_price, parse_assignments(changes)
+        draft = ProposalDraft(terms=values, start=first_day, max_price_cents=limit)
+        print_proposals([submit_proposal(folder, unlock_with(folder / DUTY_KEY), draft)])
+        typer.echo("until it is enacted, the terms remain:")
+    elif changes:
         values, key = parse_assignments(changes), open_key(office, passphrase_file)
         office.finish(key)
         office.write(plan_terms(office, values, first_day.date() if first_day else None), key)

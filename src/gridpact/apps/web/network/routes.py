@@ -8,13 +8,15 @@ from typing import Any
 from litestar import Response, get
 from litestar.concurrency import sync_to_thread
 
-from gridpact.apps.web.network import audit, lookup
+from gridpact.apps.web.network import audit, lookup, proposals
 from gridpact.apps.web.network.contents import list_blocks, summarize_block
 from gridpact.apps.web.network.validators import read_validators
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
 from gridpact.apps.web.site import Part
+from gridpact.community.governance.summaries import summarize_proposals
 from gridpact.consensus.engines import ENGINES
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.duty_key import has_duties
 from gridpact.node.rpc.messages import PeerStatus
 from gridpact.operations.overdue import read_overdue_work
@@ -38,6 +40,8 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         blocks = list_blocks(view.store, height, LATEST_BLOCKS, zone)
         # Bills are proved under the last block that has transactions.
         latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
+        summaries, voter = summarize_proposals(view), proposals.find_voter(request, view)
+        joining = get_seats(view.genesis, view).joining
     is_auditor, is_replicated = context.role in audit.AUDITORS, ENGINES[validators.engine].network
     overdue = None
     if is_auditor and has_duties(folder.path):  # The details can name members and files.
@@ -56,6 +60,9 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         is_auditor=is_auditor,
         audited_at=audit.get_audit_time(context),
         overdue=overdue,
+        proposals=summaries,
+        voter=voter,
+        joining=joining,
     )
 
 
@@ -66,6 +73,10 @@ NETWORK = Part(
         lookup.show_block,
         lookup.show_transaction,
         lookup.search,
+        proposals.show_proposals,
+        proposals.show_form,
+        proposals.propose,
+        proposals.vote,
         audit.show_audit,
         audit.start_audit,
         audit.download_ledger,

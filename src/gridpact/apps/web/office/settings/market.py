@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import date
+from datetime import date, datetime, time
 from typing import Any, NamedTuple
 
 from litestar import Response, get, post
@@ -23,6 +23,8 @@ from gridpact.apps.web.office.settings.market_fields import (
 )
 from gridpact.apps.web.office.settings.steps import StepRow, format_value
 from gridpact.apps.web.request_context import WebRequest, get_context
+from gridpact.community.governance.drafts import ProposalDraft
+from gridpact.community.governance.voting import submit_proposal
 from gridpact.community.office import Office, Task
 from gridpact.community.settings_file import CONFLICT
 from gridpact.community.trading.terms import format_terms, warn_of_low_prices
@@ -30,7 +32,10 @@ from gridpact.community.trading.terms_update import find_first_unopened_day, pla
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Translator
-from gridpact.node.signer.keyfile import SigningKey
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.signer.keyfile import SigningKey, unlock_with
+from gridpact.operations.view import EntriesView
 
 
 class _Change(NamedTuple):
@@ -40,12 +45,27 @@ class _Change(NamedTuple):
     first_day: date | None
     version: str
 
-    def plan(self, office: Office) -> list[Task]:
+    def list_changes(self, office: Office) -> dict[str, str]:
         if self.version != _get_version(office):
             raise InputError([Problem("", CONFLICT)])
         shown = format_terms(office.terms.terms[-1])
-        changes = {key: text for key, text in self.values.items() if text != shown[key]}
+        return {key: text for key, text in self.values.items() if text != shown[key]}
+
+    def plan(self, office: Office) -> list[Task]:
+        changes = self.list_changes(office)
         return plan_terms(office, changes, self.first_day) if changes else []
+
+    def propose(self, office: Office, _key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
+        if not (changes := self.list_changes(office)):
+            return JobResult(Message("Nothing was changed."))
+        start = self.first_day and datetime.combine(self.first_day, time())
+        draft = ProposalDraft(terms=changes, start=start)
+        summary = submit_proposal(office.folder, unlock_with(office.folder / DUTY_KEY), draft)
+        text = Message(
+            "The validators must now approve proposal {number} on the Network page.",
+            number=summary.number,
+        )
+        return JobResult(text)
 
     def write(self, office: Office, key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
         office.finish(key)
@@ -76,10 +96,13 @@ def save_terms(request: WebRequest) -> Response[Any]:
     change = _Change(values, Day().read(form, SINCE), form.values.get(VERSION, ""))
     if (change.first_day or earliest) < earliest:
         form.reject(SINCE, Message("Choose {day} or a later day.", day=earliest))
+    needs_proposal = _needs_proposal(office)
+    if needs_proposal and change.first_day is None:
+        form.reject(SINCE, Message("Choose a day that leaves the validators time to approve."))
     if form.is_valid:
         try:
             change.plan(office)
-            begin_job(request, f"{PATH}/market", change.write)
+            begin_job(request, f"{PATH}/market", change.propose if needs_proposal else change.write)
             return to_job()
         except InputError as error:
             reject_terms(form, error)
@@ -91,6 +114,10 @@ def _open_office(request: WebRequest) -> Office:
     if not office.is_trading:
         raise NotFoundException
     return office
+
+
+def _needs_proposal(office: Office) -> bool:
+    return len(get_seats(office.genesis, EntriesView(office.genesis, office.entries)).active) > 1
 
 
 def _get_version(office: Office) -> str:
@@ -124,6 +151,7 @@ def _render(request: WebRequest, form: Form) -> Response[Any]:
         "market",
         form,
         groups=_build_groups(office),
+        needs_proposal=_needs_proposal(office),
         earliest=find_first_unopened_day(office),
         first_day=date.fromisoformat(office.terms.terms[0].first_day),
         steps=_list_changes(office, get_context(request).translator),

@@ -1,0 +1,181 @@
+"""`proposal`: change terms, roles, rules and validators with the validators' joint approval."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.output import print_json
+from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from gridpact.community.governance.summaries import ProposalSummary
+    from gridpact.node.signer.keyfile import SigningKey
+
+proposal = typer.Typer(
+    name="proposal", help="Propose, list and approve changes of terms, roles, rules and validators."
+)
+_TIMES = ["%Y-%m-%d", "%Y-%m-%dT%H:%M"]
+Folder = Annotated[Path, typer.Argument(help="Folder of a validator or a community.")]
+Number = Annotated[int, typer.Argument(help="Number of the proposal, as `list` shows it.")]
+Key = Annotated[
+    Path | None,
+    typer.Option(help="Key file of the validator's party. Default: the folder's duty-key.json."),
+]
+Texts = list[str] | None
+
+
+@proposal.command()
+def new(
+    folder: Folder,
+    term: Annotated[
+        Texts, typer.Option(metavar="KEY=VALUE", help="A market term, such as network_fee=4.")
+    ] = None,
+    admit: Annotated[
+        list[Path] | None, typer.Option(metavar="FILE", help="Candidate file of a new validator.")
+    ] = None,
+    remove: Annotated[Texts, typer.Option(metavar="NAME", help="A validator to remove.")] = None,
+    grant: Annotated[
+        Texts, typer.Option(metavar="PARTY=ROLE", help="Grant a role, such as coop=operator.")
+    ] = None,
+    revoke: Annotated[Texts, typer.Option(metavar="PARTY=ROLE", help="Revoke a role.")] = None,
+    replace_key: Annotated[
+        Texts, typer.Option(metavar="PARTY=KEY", help="A party's new public key, in hexadecimal.")
+    ] = None,
+    rules: Annotated[int, typer.Option(min=0, help="The next version of the rules.")] = 0,
+    start: Annotated[
+        datetime | None,
+        typer.Option(
+            "--from",
+            formats=_TIMES,
+            metavar="TIME",
+            help="First day of new terms. Other changes wait until this day or time, such as "
+            "2027-04-01T06:00; by default they take effect once approved.",
+        ),
+    ] = None,
+    expires: Annotated[
+        datetime | None,
+        typer.Option(formats=_TIMES, metavar="TIME", help="Default: after 14 days."),
+    ] = None,
+    reason: Annotated[str, typer.Option(help="A public explanation for the voters.")] = "",
+    key: Key = None,
+    as_json: Json = False,
+) -> None:
+    """Make a proposal, which counts as this validator's approval.
+
+    It takes effect once more than two thirds of the validators have approved it. Repeat or combine
+    options for changes that must happen together.
+
+    Example: `gridpact proposal new sonnfeld --term network_fee=4 --from 2027-04-01`
+    """
+    from gridpact.apps.cli.office.init import parse_assignments
+    from gridpact.community.governance.drafts import ProposalDraft
+    from gridpact.community.governance.voting import submit_proposal
+    from gridpact.node.candidacy import read_candidate
+
+    draft = ProposalDraft(
+        terms=parse_assignments(term or []),
+        grant=_split_pairs("--grant", grant, "coop=operator"),
+        revoke=_split_pairs("--revoke", revoke, "coop=operator"),
+        keys=_split_pairs("--replace-key", replace_key, "office=3f9a..."),
+        admit=[read_candidate(path) for path in admit or ()],
+        remove=remove or (),
+        rules=rules,
+        start=start,
+        expiry=expires,
+        reason=reason,
+    )
+    print_proposals([submit_proposal(folder, _open_key(folder, key), draft)], as_json=as_json)
+
+
+@proposal.command("list")
+def list_(folder: Folder, as_json: Json = False) -> None:
+    """Show the open and the recent proposals with their votes.
+
+    Example: `gridpact proposal list sonnfeld`
+    """
+    from gridpact.community.governance.summaries import summarize_proposals
+    from gridpact.node.replica.folders import LEDGER
+    from gridpact.operations.view import read_ledger
+
+    with read_ledger(folder / LEDGER) as view:
+        print_proposals(summarize_proposals(view), as_json=as_json)
+
+
+@proposal.command()
+def approve(folder: Folder, number: Number, key: Key = None, as_json: Json = False) -> None:
+    """Approve a proposal. Read it first with `list`.
+
+    Example: `gridpact proposal approve stadtwerk 1`
+    """
+    from gridpact.community.governance.voting import cast_vote
+
+    summary = cast_vote(folder, _open_key(folder, key), number, approves=True)
+    print_proposals([summary], as_json=as_json)
+
+
+@proposal.command()
+def reject(folder: Folder, number: Number, key: Key = None, as_json: Json = False) -> None:
+    """Reject a proposal, take an approval back, or withdraw your own proposal.
+
+    Example: `gridpact proposal reject stadtwerk 1`
+    """
+    from gridpact.community.governance.voting import cast_vote
+
+    summary = cast_vote(folder, _open_key(folder, key), number, approves=False)
+    print_proposals([summary], as_json=as_json)
+
+
+def print_proposals(summaries: list[ProposalSummary], *, as_json: bool = False) -> None:
+    """Print proposals for people, or as one JSON object."""
+    from gridpact.core.text.amounts import counted
+
+    if as_json:
+        print_json({"proposals": [_to_json(summary) for summary in summaries]})
+        return
+    if not summaries:
+        typer.echo("no proposals")
+    for item in summaries:
+        needs = f", needs {counted(item.missing, 'more approval')}" if item.missing else ""
+        typer.echo(f"proposal {item.number} by {item.proposer}: {item.state}{needs}")
+        facts = {
+            "reason": item.reason,
+            "approved": ", ".join(item.approvals),
+            "rejected": ", ".join(item.rejections),
+            "not voted": ", ".join(item.undecided),
+            "not before": f"{item.effective:%Y-%m-%d %H:%M}" if item.effective else "",
+            "expires": f"{item.expires:%Y-%m-%d %H:%M}" if item.is_open else "",
+            "blocked": item.obstacle,
+        }
+        lines = [f"{name}: {text}" for name, text in facts.items() if text]
+        for line in (*item.changes, *lines):
+            typer.echo(f"  {line}")
+
+
+def _to_json(item: ProposalSummary) -> dict[str, object]:
+    return {name: getattr(item, name) for name in item.__dataclass_fields__} | {
+        "changes": [str(change) for change in item.changes],
+        "effective": item.effective and item.effective.isoformat(),
+        "expires": item.expires.isoformat(),
+    }
+
+
+def _split_pairs(option: str, texts: Texts, example: str) -> list[tuple[str, str]]:
+    if wrong := [text for text in texts or () if "=" not in text]:
+        raise InputError([Problem(option, f"{wrong[0]!r} has no '='; write it like {example}")])
+    return [(name, value) for name, _, value in (text.partition("=") for text in texts or ())]
+
+
+def _open_key(folder: Path, path: Path | None) -> SigningKey:
+    from gridpact.apps.cli.office.commands import ask
+    from gridpact.node.duty_key import DUTY_KEY
+    from gridpact.node.signer.keyfile import unlock_with
+
+    if path is None and not (folder / DUTY_KEY).is_file():
+        text = f"has no {DUTY_KEY}; name a validator's folder, or its party's key with --key"
+        raise InputError([Problem(str(folder), text)])
+    return unlock_with(path or folder / DUTY_KEY, prompt=ask)

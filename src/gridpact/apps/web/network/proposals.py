@@ -1,0 +1,214 @@
+"""Proposals in the web app: this validator makes them and votes on them."""
+
+from __future__ import annotations
+
+from datetime import datetime, time
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+from litestar import Response, get, post
+from litestar.concurrency import sync_to_thread
+from litestar.datastructures import UploadFile
+from litestar.exceptions import NotFoundException
+
+from gridpact.apps.web.accounts import Role
+from gridpact.apps.web.forms import Form, build_form, get_form
+from gridpact.apps.web.rendering import redirect, render
+from gridpact.apps.web.request_context import WebRequest, get_context, only
+from gridpact.community.governance.drafts import REASON_MAX, ROLES, ProposalDraft
+from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
+from gridpact.community.governance.voting import cast_vote, find_seat, submit_proposal
+from gridpact.community.trading.terms import format_terms
+from gridpact.consensus.engines import ENGINES
+from gridpact.core.errors import InputError, Problem, StoreError
+from gridpact.core.model import Party
+from gridpact.core.model import Role as PartyRole
+from gridpact.core.text.translation import Message
+from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.rules.interfaces import RULES_VERSION, rules_version
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.node.candidacy import Candidate, read_candidate
+from gridpact.node.duty_key import DUTY_KEY
+from gridpact.node.engine.identity import stored_engine
+from gridpact.node.signer.keyfile import SigningKey, public_key, unlock_with
+from gridpact.operations.view import StoreView
+
+PATH = "/network/proposals"
+_GUARDS = [only(Role.OPERATOR)]
+_PRICES = ("retail", "feed_in", "network_fee")
+_UPLOAD_BYTES_MAX = 2**16
+
+
+def find_voter(request: WebRequest, view: StoreView) -> str | None:
+    """Return the validator for which the signed-in user may vote, or None."""
+    context = get_context(request)
+    path = context.folder.path / DUTY_KEY
+    if context.role != Role.OPERATOR or not path.is_file():
+        return None
+    return find_seat(view, public_key(path))
+
+
+@get(PATH, sync_to_thread=True)
+def show_proposals(request: WebRequest) -> Response[Any]:
+    """Show the open and the recent proposals, the latest first."""
+    return _render_list(request, Form())
+
+
+@post(f"{PATH}/{{number:int}}", guards=_GUARDS, sync_to_thread=True)
+def vote(request: WebRequest, number: int) -> Response[Any]:
+    """Approve or reject a proposal in the name of this validator."""
+    form = get_form(request)
+    approves = form.read_choice("vote", ("approve", "reject")) == "approve"
+    if not form.is_valid:
+        form.problems.append(form.errors["vote"])
+        return _render_list(request, form)
+    folder = get_context(request).folder.path
+    try:
+        summary = cast_vote(folder, _open_key(request), number, approves=approves)
+    except (InputError, StoreError) as error:
+        _report(form, error)
+        return _render_list(request, form)
+    return redirect(request, PATH, _confirm(summary, Message("Your vote is recorded.")))
+
+
+@get(f"{PATH}/new", guards=_GUARDS, sync_to_thread=True)
+def show_form(request: WebRequest) -> Response[Any]:
+    """Show the form for one kind of proposal."""
+    return _render_form(request, Form({"kind": request.query_params.get("kind", "")}))
+
+
+@post(f"{PATH}/new", guards=_GUARDS, request_max_body_size=_UPLOAD_BYTES_MAX)
+async def propose(request: WebRequest) -> Response[Any]:
+    """Make a proposal in the name of this validator."""
+    fields = await request.form()
+    upload = fields.get("candidate")
+    content = await upload.read() if isinstance(upload, UploadFile) else b""
+    return await sync_to_thread(_propose, request, build_form(fields.multi_items()), content)
+
+
+def _propose(request: WebRequest, form: Form, candidate: bytes) -> Response[Any]:
+    folder = get_context(request).folder
+    try:
+        key = _open_key(request)
+        with folder.read_ledger() as view:
+            draft = _read_draft(form, view, candidate)
+        if form.is_valid:
+            summary = submit_proposal(folder.path, key, draft)
+            return redirect(request, PATH, _confirm(summary, Message("The proposal is open.")))
+    except (InputError, StoreError) as error:
+        _report(form, error)
+    return _render_form(request, form)
+
+
+def _read_draft(form: Form, view: StoreView, candidate: bytes) -> ProposalDraft:
+    kind = form.read_choice("kind", _list_kinds(view))
+    day = form.read_date("start", required=kind == "terms")
+    choices: dict[str, Any] = {}
+    if kind == "terms":
+        prices = {name: form.read_text(name) for name in _PRICES}
+        choices["terms"] = {name: text for name, text in prices.items() if text}
+    elif kind == "admit":
+        choices["admit"] = _read_candidate(form, candidate)
+    elif kind == "remove":
+        choices["remove"] = [form.read_text("validator", required=True)]
+        if successor := form.read_text("successor"):
+            choices["grant"] = _list_inherited_roles(view, choices["remove"][0], successor)
+    elif kind == "role":
+        pair = form.read_text("party", required=True), form.read_choice("role", ROLES)
+        choices[form.read_choice("change", ("grant", "revoke"))] = [pair]
+    elif kind == "rules":
+        choices["rules"] = rules_version(rules_of(view.genesis), view) + 1
+    reason = form.read_text("reason", max_length=REASON_MAX)
+    start = day and datetime.combine(day, time())
+    return ProposalDraft(**(choices if form.is_valid else {}), start=start, reason=reason)
+
+
+def _list_inherited_roles(view: StoreView, leaving: str, successor: str) -> list[tuple[str, str]]:
+    old, new = (party.roles if (party := view.party(name)) else 0 for name in (leaving, successor))
+    return [(successor, role) for role, bit in ROLES.items() if bit & old & ~new]
+
+
+def _read_candidate(form: Form, content: bytes) -> list[Candidate]:
+    with TemporaryDirectory(prefix="gridpact-") as temporary:
+        path = Path(temporary) / "candidate"
+        path.write_bytes(content)
+        try:
+            return [read_candidate(path)]
+        except InputError:
+            text = Message("Choose the candidate file that the organisation has sent you.")
+            form.problems.append(text)
+            return []
+
+
+def _list_kinds(view: StoreView) -> list[str]:
+    """Return the kinds of proposal that this ledger and this software allow."""
+    changes_seats = ENGINES[stored_engine(view.store)].changes_seats
+    possible = {
+        "terms": view.value(terms_key(view.genesis.markets[0].market)) is not None,
+        "admit": changes_seats,
+        "remove": changes_seats,
+        "role": True,
+        "rules": rules_version(rules_of(view.genesis), view) < RULES_VERSION,
+    }
+    return [kind for kind, is_possible in possible.items() if is_possible]
+
+
+def _render_form(request: WebRequest, form: Form) -> Response[Any]:
+    with get_context(request).folder.read_ledger() as view:
+        if find_voter(request, view) is None:
+            raise NotFoundException
+        kinds, seats = _list_kinds(view), get_seats(view.genesis, view)
+        history = view.get(terms_key(view.genesis.markets[0].market), TermsHistory)
+        personal, former = PartyRole.MEMBER | PartyRole.METER, {seat.name for seat in seats.former}
+        parties = [
+            name
+            for key, party in view.scan("party/", Party).items()
+            if (name := key.partition("/")[2]) not in former
+            and party.roles
+            and not party.roles & personal
+        ]
+    kind = form.values.get("kind", "")
+    return render(
+        request,
+        "network/new_proposal.html",
+        form=form,
+        kind=kind if kind in kinds else kinds[0],
+        kinds=kinds,
+        prices=format_terms(history.terms[-1]) if history else {},
+        validators=[(name, name) for name in seats.list_connected()],
+        successors=[(name, name) for name in seats.list_active()],
+        parties=[(name, name) for name in parties],
+        roles=[(name, name) for name in ROLES],
+    )
+
+
+def _render_list(request: WebRequest, form: Form) -> Response[Any]:
+    with get_context(request).folder.read_ledger() as view:
+        proposals, voter = summarize_proposals(view)[::-1], find_voter(request, view)
+    return render(request, "network/proposals.html", form=form, proposals=proposals, voter=voter)
+
+
+def _open_key(request: WebRequest) -> SigningKey:
+    path = get_context(request).folder.path / DUTY_KEY
+    if not path.is_file():
+        raise NotFoundException
+    return unlock_with(path)
+
+
+def _report(form: Form, error: InputError | StoreError) -> None:
+    if isinstance(error, StoreError):
+        text = Message("The validators have not confirmed this yet. Look at the list again later.")
+        form.problems.append(text)
+        return
+    for problem in error.problems:
+        if problem.where == "--from":
+            form.reject("start", Problem("", problem.message_source))
+        else:  # The other places are command options or paths, which mean nothing on a page.
+            is_named = "=" in problem.where or problem.where.startswith("proposal ")
+            form.problems.append(problem if is_named else Problem("", problem.message_source))
+
+
+def _confirm(summary: ProposalSummary, otherwise: Message) -> Message:
+    return Message("The proposal has taken effect.") if summary.state == "enacted" else otherwise

@@ -1,0 +1,1 @@
+"""Making, reading and deciding proposals from a validator's folder."""

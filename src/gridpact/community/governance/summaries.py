@@ -1,0 +1,158 @@
+"""What voters must know about a proposal: each of its changes, its votes and its state."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import date, datetime, tzinfo
+from typing import TYPE_CHECKING, Literal
+
+from msgspec.structs import asdict
+
+from gridpact.community.governance.drafts import ROLES, find_zone
+from gridpact.community.trading.terms import format_terms
+from gridpact.core.text.translation import Message
+from gridpact.energy.tables.calendar import midnight_s
+from gridpact.ledger.governance.types import ChangeProposal, Changes, Outcome, list_proposals
+from gridpact.ledger.governance.validation import count_missing_approvals
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, terms_key
+from gridpact.operations.governance import check_changes
+from gridpact.operations.overdue import read_market_time_s
+
+if TYPE_CHECKING:
+    from gridpact.operations.view import StoreView
+
+State = Literal[
+    "open", "approved", "blocked", "expired", "enacted", "rejected", "withdrawn", "superseded"
+]
+_STATES: dict[Outcome, State] = {
+    Outcome.OPEN: "expired",
+    Outcome.ENACTED: "enacted",
+    Outcome.REJECTED: "rejected",
+    Outcome.WITHDRAWN: "withdrawn",
+    Outcome.SUPERSEDED: "superseded",
+}
+"""The state of a proposal that is no longer open."""
+_ROLE_NAMES = {value: name for name, value in ROLES.items()}
+
+
+@dataclass(frozen=True, slots=True)
+class ProposalSummary:
+    """A proposal in words."""
+
+    number: int
+    proposer: str
+    state: State
+    changes: list[Message]
+    reason: str
+    approvals: list[str]
+    rejections: list[str]
+    undecided: list[str]
+    """The active validators that have not voted on an open proposal."""
+    missing: int
+    """Number of further approvals that an open proposal needs."""
+    obstacle: str
+    """Why an open proposal cannot take effect now; empty if it can."""
+    effective: datetime | None
+    """None if it takes effect as soon as it is approved."""
+    expires: datetime
+
+    @property
+    def is_open(self) -> bool:
+        """Whether validators can still vote."""
+        return self.state in {"open", "approved", "blocked"}
+
+
+def summarize_proposals(view: StoreView) -> list[ProposalSummary]:
+    """Return the open and the recent proposals, oldest first."""
+    now_s = read_market_time_s(view)
+    return [_summarize(view, proposal, now_s) for proposal in list_proposals(view)]
+
+
+def _summarize(view: StoreView, proposal: ChangeProposal, now_s: int) -> ProposalSummary:
+    request, seats, zone = proposal.request, get_seats(view.genesis, view), find_zone(view)
+    votes, is_open = (proposal.approvals, proposal.rejections), proposal.is_open(now_s)
+    state, missing, obstacle, undecided = _STATES[proposal.outcome], 0, None, []
+    if is_open:
+        missing = count_missing_approvals(seats, proposal)
+        obstacle = check_changes(view, request.changes)
+        state = "blocked" if obstacle else "open" if missing else "approved"
+        active = seats.list_active()
+        undecided = [name for name in active if not any(name in names for names in votes)]
+        votes = ([n for n in votes[0] if n in active], [n for n in votes[1] if n in active])
+    return ProposalSummary(
+        proposal.number,
+        proposal.proposer,
+        state,
+        [*_describe_terms(view, request.changes, is_open=is_open), *_describe(request.changes)],
+        # Another validator wrote this text, and a terminal would obey its control characters.
+        "".join(sign if sign.isprintable() else " " for sign in request.reason),
+        *votes,
+        undecided,
+        missing,
+        obstacle.text if obstacle else "",
+        datetime.fromtimestamp(request.effective_s, zone) if request.effective_s else None,
+        datetime.fromtimestamp(request.expires_s, zone),
+    )
+
+
+def _describe(changes: Changes) -> Iterator[Message]:
+    for admission in changes.admit:
+        seat = admission.seat
+        yield Message(
+            "Admit {name} as a validator at {address}, with the fingerprint {fingerprint}",
+            name=seat.name,
+            address=f"{seat.host}:{seat.port}",
+            fingerprint=admission.compute_fingerprint(),
+        )
+    for name in changes.remove:
+        yield Message("Remove the validator {name}", name=name)
+    for change in changes.roles:
+        name, role = change.party, _ROLE_NAMES[change.role]
+        if change.granted:
+            yield Message("Give {name} the role {role}", name=name, role=role)
+        else:
+            yield Message("Take the role {role} from {name}", name=name, role=role)
+    for item in changes.keys:
+        yield Message("Give {name} the new key {key}", name=item.party, key=item.public_key.hex())
+    if changes.rules:
+        yield Message("Upgrade the rules to version {version}", version=changes.rules)
+
+
+def _describe_terms(view: StoreView, changes: Changes, *, is_open: bool) -> Iterator[Message]:
+    """Compare each of the proposed terms with those that would otherwise be in force."""
+    if not changes.terms:
+        return
+    history = view.get(terms_key(changes.terms[0].market), TermsHistory)
+    zone = find_zone(view)
+    for terms in changes.terms:
+        # The history may already contain enacted terms, so those are compared with the day before.
+        before = history and history.at(terms.start_s if is_open else terms.start_s - 1)
+        old, day = _list_values(before, zone) if before else {}, date.fromisoformat(terms.first_day)
+        for name, text in _list_values(terms, zone).items():
+            if text != old.get(name):
+                yield Message(
+                    "Change {term} from {old} to {new}, starting on {day}",
+                    term=name,
+                    old=old.get(name, "-"),
+                    new=text,
+                    day=day,
+                )
+    kept = {terms.start_s for terms in changes.terms}
+    for terms in history.terms if history and is_open else ():
+        if terms.start_s > changes.terms[0].start_s and terms.start_s not in kept:
+            day = date.fromisoformat(terms.first_day)
+            yield Message("Cancel the terms that would start on {day}", day=day)
+
+
+def _list_values(terms: MarketTerms, zone: tzinfo) -> dict[str, str]:
+    """Return every value, also those that no command changes, so that none is approved unseen."""
+    values = format_terms(terms)
+    values |= {name: f"{values[name]} ct/kWh" for name in ("retail", "feed_in", "network_fee")}
+    fields = asdict(terms) | (asdict(terms.timetable) if terms.timetable else {})
+    values["start_offset_s"] = str(
+        terms.start_s - midnight_s(date.fromisoformat(terms.first_day), zone)
+    )
+    hidden = ("time_zone", "region", "own_supplier", "day_ahead", "grace_s")
+    return values | {name: str(fields[name]) for name in hidden if name in fields}

@@ -1,0 +1,125 @@
+"""Sending a validator's proposals and votes to the ledger of its folder."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
+from gridpact.core.errors import InputError, Problem
+from gridpact.core.model import Verdict
+from gridpact.ledger.app.transaction_types import rules_of
+from gridpact.ledger.governance.handlers import OPEN_MAX
+from gridpact.ledger.governance.types import Vote, list_proposals
+from gridpact.ledger.rules.interfaces import rules_version
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Author, Written
+from gridpact.node.replica.folders import LEDGER
+from gridpact.operations.duty import Context, Request
+from gridpact.operations.governance import enact_proposals
+from gridpact.operations.overdue import read_market_time_s
+from gridpact.operations.view import StoreView, read_ledger
+
+if TYPE_CHECKING:
+    from gridpact.community.governance.drafts import ProposalDraft
+    from gridpact.core.codec import Wire
+    from gridpact.node.signer.keyfile import SigningKey
+
+COMMIT_S = 60
+"""Time after which a command stops waiting for a network that commits nothing."""
+_ATTEMPTS = 8
+_RACES = (Verdict.NONCE_USED, Verdict.NONCE_AHEAD)
+_EXPLANATIONS = {
+    Verdict.TOO_MANY_PROPOSALS: f"this validator has {OPEN_MAX} open proposals; reject one first",
+    Verdict.PROPOSAL_CLOSED: "it has just ended; see `gridpact proposal list`",
+}
+
+
+def find_seat(view: StoreView, public_key: bytes) -> str | None:
+    """Return the active validator that has this key, or None."""
+    for name in get_seats(view.genesis, view).list_active():
+        if (party := view.party(name)) is not None and party.public_key == public_key:
+            return name
+    return None
+
+
+def submit_proposal(folder: Path, key: SigningKey, draft: ProposalDraft) -> ProposalSummary:
+    """Open a proposal with this validator's approval, and enact it if that suffices.
+
+    Raises:
+        InputError: the key has no seat, the node does not run, or the proposal is not possible.
+        StoreError: no block was committed in time.
+    """
+    with read_ledger(folder / LEDGER) as view:
+        author, request = _open_author(folder, view, key), draft.build(view)
+        now_s = read_market_time_s(view)
+        for other in list_proposals(view):
+            # A command that is repeated after a timeout must not split the votes.
+            times = other.request.effective_s, request.effective_s
+            if (
+                other.is_open(now_s)
+                and other.request.changes == request.changes
+                and times[0] == times[1]
+            ):
+                text = f"proposal {other.number} has the same changes; approve that one"
+                raise InputError([Problem("proposal", text)])
+    _send(folder, author, Kind.PROPOSE, request)
+    with read_ledger(folder / LEDGER) as view:
+        number = max(item.number for item in list_proposals(view) if item.request == request)
+    return _conclude(folder, author, number)
+
+
+def cast_vote(folder: Path, key: SigningKey, number: int, *, approves: bool) -> ProposalSummary:
+    """Approve or reject a proposal, and enact it if it is now due; raises as `submit_proposal`."""
+    with read_ledger(folder / LEDGER) as view:
+        author, summaries = _open_author(folder, view, key), summarize_proposals(view)
+    summary = next((item for item in summaries if item.number == number), None)
+    if summary is None:
+        numbers = ", ".join(str(item.number) for item in summaries if item.is_open) or "none"
+        raise InputError([Problem(f"proposal {number}", f"does not exist; open are: {numbers}")])
+    if approves and summary.state == "enacted":
+        return summary  # the others were enough, which is no fault of this validator
+    if not summary.is_open:
+        text = f"is {summary.state}, so it takes no more votes; make a new proposal"
+        raise InputError([Problem(f"proposal {number}", text)])
+    _send(folder, author, Kind.VOTE, Vote(number, 1 if approves else 0))
+    return _conclude(folder, author, number)
+
+
+def _open_author(folder: Path, view: StoreView, key: SigningKey) -> Author:
+    if (version := rules_version(rules_of(view.genesis), view)) < GOVERNANCE_SINCE:
+        text = f"its ledger has rules {version}, and proposals need rules {GOVERNANCE_SINCE}"
+        raise InputError([Problem(str(folder), f"{text}; see `gridpact manual governance`")])
+    if (name := find_seat(view, key.public)) is None:
+        names = ", ".join(get_seats(view.genesis, view).list_active())
+        text = f"its key {key.public.hex()} has no vote; the validators that vote are {names}"
+        raise InputError([Problem(str(folder), text)])
+    return Author(name, key.sign)
+
+
+def _submit(folder: Path, author: Author, kind: Kind, body: Wire) -> Verdict:
+    """Send a transaction, again if the node's duties, which share the key, took its nonce."""
+    for _ in range(_ATTEMPTS):
+        [verdict] = send(folder / LEDGER, [Written(author, kind, body, None)], COMMIT_S)
+        if verdict not in _RACES:
+            break
+    return verdict
+
+
+def _send(folder: Path, author: Author, kind: Kind, body: Wire) -> None:
+    if (verdict := _submit(folder, author, kind, body)) != Verdict.ACCEPTED:
+        text = _EXPLANATIONS.get(verdict, f"the ledger rejected it with {verdict.name}; try again")
+        raise InputError([Problem("proposal", text)])
+
+
+def _conclude(folder: Path, author: Author, number: int) -> ProposalSummary:
+    """Enact a due proposal without waiting for the duties, and return the state of this one."""
+    with read_ledger(folder / LEDGER) as view:
+        context = Context(view, view.genesis.markets[0], author.party, read_market_time_s(view))
+        due = [step for step in enact_proposals(context) if isinstance(step, Request)]
+    for request in due:
+        _submit(folder, author, request.kind, request.body)  # a duty may have been faster
+    with read_ledger(folder / LEDGER) as view:
+        return next(item for item in summarize_proposals(view) if item.number == number)

@@ -1,0 +1,18 @@
+"""A trading community with four seats, whose ledger the embedded engine runs to save time."""
+
+from tests.support.trading_community import init
+
+from gridpact.community.trading.validators import locate_local_validators
+from gridpact.node.duty_key import DUTY_KEY
+
+
+def found_consortium(parent):
+    """Return the community's folder; the seats are `operator` and `validator-2` to `-4`."""
+    folder = init(parent, "auction", "--local-validators", 4, "--rehearsal", 1)
+    (folder / "node.json").unlink()
+    return folder
+
+
+def key_of(folder, number):
+    """Return the key file of a fellow validator."""
+    return locate_local_validators(folder) / f"validator-{number}" / DUTY_KEY

@@ -1,0 +1,117 @@
+"""`gridpact proposal` on a community's folder."""
+
+import json
+
+import pytest
+from tests.support.consortium import found_consortium, key_of
+from tests.support.governance import changes
+from tests.support.trading_community import day, init, run
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.community.office import Office
+from gridpact.core.model import Party, Role
+from gridpact.ledger.governance.types import Propose
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Author, Written
+from gridpact.node.signer.keyfile import unlock_with
+
+
+def vote(folder, word, number, validator):
+    return run("proposal", word, folder, number, "--key", key_of(folder, validator))
+
+
+def list_states(folder):
+    proposals = json.loads(run("proposal", "list", folder, "--json"))["proposals"]
+    return [item["state"] for item in proposals]
+
+
+def test_a_fee_changes_with_the_third_approval(tmp_path):
+    folder = found_consortium(tmp_path)
+    out = run("community", "terms", folder, "network_fee=4", "--from", day(9))
+    assert "proposal 1 by operator: open, needs 2 more approvals" in out
+    assert (
+        "Change network_fee from 5 ct/kWh to 4 ct/kWh, starting on 9 November 2026"
+        in out.replace("\xa0", " ")
+    )
+    assert "expires: 2026-11-08 12:00" in out  # when that day opens
+    again = call("proposal", "new", folder, "--term", "network_fee=4", "--from", day(9))
+    assert "proposal 1 has the same changes" in again.err
+    assert "not voted: validator-3, validator-4" in vote(folder, "approve", 1, 2)
+    assert "network_fee=4" not in run("community", "terms", folder)
+    assert "proposal 1 by operator: enacted" in vote(folder, "approve", 1, 3)
+    assert f"from {day(9)}: network_fee=4\n" in run("community", "terms", folder)
+    assert "enacted" in vote(folder, "approve", 1, 4)
+    late = call("proposal", "reject", folder, 1)
+    assert (late.code, "is enacted, so it takes no more votes" in late.err) == (2, True)
+
+
+def test_two_rejections_end_a_proposal(tmp_path):
+    folder = found_consortium(tmp_path)
+    run("proposal", "new", folder, "--grant", "validator-3=operator", "--reason", "A third one.")
+    assert "reason: A third one." in vote(folder, "reject", 1, 2)
+    vote(folder, "reject", 1, 4)
+    assert list_states(folder) == ["rejected"]
+
+
+def test_a_single_validator_needs_no_votes_and_the_node_enacts_on_time(tmp_path):
+    folder = init(tmp_path)
+    assert "enacted" in run("proposal", "new", folder, "--term", "retail=30")
+    run("proposal", "new", folder, "--grant", "office=auditor", "--from", f"{day(1)}T01:00")
+    run("community", "advance", folder, f"{day(1)}T00:30")
+    assert list_states(folder) == ["enacted", "approved"]
+    run("community", "advance", folder, f"{day(1)}T01:30")
+    assert Office.open(folder).value("party/office", Party).roles & Role.AUDITOR
+    assert "audit ok" in run("audit", folder / "ledger")
+
+
+def test_another_validators_text_cannot_control_the_terminal(tmp_path):
+    folder = found_consortium(tmp_path)
+    run("proposal", "new", folder, "--grant", "office=auditor")
+    office = Office.open(folder)
+    roles = office.entries["proposals"].value.proposals[0].request.changes.roles
+    body = Propose(changes(roles=roles), 0, office.now_s() + 3600, "\x1b[2J\nproposal 9")
+    author = Author("validator-2", unlock_with(key_of(folder, 2)).sign)
+    send(folder / "ledger", [Written(author, Kind.PROPOSE, body, None)])
+    assert "  reason:  [2J proposal 9\n" in run("proposal", "list", folder)
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    return found_consortium(tmp_path_factory.mktemp("consortium"))
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("", "the proposal changes nothing"),
+        ("--term network_fee=4", "--from: give the first day"),
+        ("--term network_fee=5 --from 2026-11-09", "already hold on 2026-11-09"),
+        ("--term network_fee=4 --from 2026-11-09T06:00", "terms start at midnight"),
+        ("--term network_fee=40 --from 2026-11-09", "so nobody could trade"),
+        ("--term retail=30 --grant office=auditor", "propose the other changes separately"),
+        ("--grant office", "has no '='"),
+        ("--grant office=validator", "'validator' is not one of: operator"),
+        ("--grant office=operator", "office already has the role operator"),
+        ("--grant nobody=operator", "nobody is not a party"),
+        ("--grant Ünknown/x=operator", "is not a party"),
+        ("--revoke operator=operator --revoke validator-2=operator", "nobody would perform"),
+        ("--grant office=auditor --from 2020-01-01", "has passed"),
+        ("--grant office=auditor --expires 2030-01-01", "must expire after"),
+        ("--replace-key office=12", "64 hexadecimal digits"),
+        ("--remove validator-4", "only pbft and cometbft can"),
+        ("--rules 7", "has rules up to 6, not 7"),
+        ("--rules 6", "only rules 7 can follow"),
+    ],
+)
+def test_a_wrong_proposal_is_explained_and_not_sent(folder, options, message):
+    done = call("proposal", "new", folder, *options.split())
+    assert done.code == 2
+    assert message in done.err
+    assert list_states(folder) == []
+
+
+def test_a_key_without_a_seat_and_an_unknown_number_are_explained(folder):
+    assert "does not exist; open are: none" in call("proposal", "approve", folder, 3).err
+    done = call("proposal", "approve", folder, 1, "--key", folder / "office-key.json")
+    assert "has no vote; the validators that vote are operator, validator-2" in done.err
