@@ -34,7 +34,6 @@ from tests.support.ledger_harness import (
     genesis_with,
     settled_by,
     verify_once,
-    with_one_seat,
 )
 
 from gridpact.core.codec import Wire, decode, sha256
@@ -84,7 +83,7 @@ PARTIES = [
     *((name, Role.VALIDATOR) for name in DECIDING[len(VALIDATORS) :]),
     (SECOND, Role.OPERATOR),
     (OTHER_PRICES, Role.PRICE_AUTHORITY),
-    (READER, Role.AUDITOR),
+    (READER, Role.AUDITOR | Role.METERING_OPERATOR),
 ]
 DEPOSIT = UNIT // 50
 GENESIS = {
@@ -92,19 +91,18 @@ GENESIS = {
         settled_by(
             settlement,
             with_carbon(
-                with_one_seat(
-                    genesis_with(
-                        SimulatedKeys(7),
-                        tie=tie,
-                        orders_per_slot=2,
-                        parties=PARTIES,
-                        sealed_deposit_nano=DEPOSIT * sealed,
-                    )
+                genesis_with(
+                    SimulatedKeys(7),
+                    tie=tie,
+                    orders_per_slot=2,
+                    parties=PARTIES,
+                    sealed_deposit_nano=DEPOSIT * sealed,
                 )
             ),
         ),
         validators=[Validator(name, 1) for name in DECIDING],
         voting="elected",
+        app_version=5 if sealed else 6,  # with several validators, only rules 5 have `grant_role`
     )
     for tie in TieRule
     for sealed in (False, True)

@@ -11,6 +11,7 @@ from litestar import Response, get, post
 from litestar.concurrency import sync_to_thread
 from litestar.datastructures import UploadFile
 from litestar.exceptions import NotFoundException
+from litestar.params import FromPath
 
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.forms import Form, build_form, get_form
@@ -57,7 +58,7 @@ def show_proposals(request: WebRequest) -> Response[Any]:
 
 
 @post(f"{PATH}/{{number:int}}", guards=_GUARDS, sync_to_thread=True)
-def vote(request: WebRequest, number: int) -> Response[Any]:
+def vote(request: WebRequest, number: FromPath[int]) -> Response[Any]:
     """Approve or reject a proposal in the name of this validator."""
     form = get_form(request)
     approves = form.read_choice("vote", ("approve", "reject")) == "approve"
