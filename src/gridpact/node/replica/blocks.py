@@ -101,6 +101,19 @@ class RecordsSent(Wire, frozen=True):
     records: list[Record]
 
 
+class ProofsAsked(Wire, frozen=True):
+    """Request for the commit proofs of consecutive blocks."""
+
+    first: Natural
+    count: Natural
+
+
+class ProofsSent(Wire, frozen=True):
+    """One commit proof per block, empty if it is not stored. The first one is self-contained."""
+
+    proofs: list[bytes]
+
+
 _KINDS: tuple[type[Wire], ...] = (
     Offered,
     ReadAsked,
@@ -112,6 +125,8 @@ _KINDS: tuple[type[Wire], ...] = (
     PartAsked,
     RecordsAsked,
     RecordsSent,
+    ProofsAsked,
+    ProofsSent,
 )
 
 

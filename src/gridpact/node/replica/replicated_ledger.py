@@ -11,7 +11,6 @@ import shutil
 from pathlib import Path
 from typing import cast
 
-from gridpact.consensus.engines import protocol_of
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.files import sync_folder
 from gridpact.core.model import Verdict
@@ -26,6 +25,7 @@ from gridpact.node.engine.local import LiveLedger
 from gridpact.node.replica.blocks import Block, Point, proposal_of
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.storage.tables import store_errors
+from gridpact.node.verification.commit_proofs import complete_from
 
 
 class ReplicatedLedger(LiveLedger):
@@ -130,11 +130,7 @@ class ReplicatedLedger(LiveLedger):
         if not proof or not self._skipped_proofs:
             return proof
         proofs, self._skipped_proofs = self._skipped_proofs | {height: proof}, {}
-
-        def find_next(lowest: int) -> bytes:
-            return proofs[min(at for at in proofs if at >= lowest)]
-
-        return protocol_of(self.engine).completed(height, find_next) or proof
+        return complete_from(self.engine, proofs, height) or proof
 
     def closing_block(self, time_s: int) -> Block | None:
         """Return an empty block whose commit proves the last record, or None if none is needed.

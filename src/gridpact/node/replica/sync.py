@@ -19,6 +19,7 @@ from gridpact.consensus.state_machine import Decide, Restore
 from gridpact.core.codec import Wire, decode
 from gridpact.core.errors import StoreError
 from gridpact.ledger.app.application import BlockResult
+from gridpact.ledger.kernel.blocks import header_of
 from gridpact.node.replica import sync_server
 from gridpact.node.replica.blocks import (
     Block,
@@ -26,14 +27,18 @@ from gridpact.node.replica.blocks import (
     BlocksSent,
     PartAsked,
     Point,
+    ProofsAsked,
+    ProofsSent,
     RecordsAsked,
     RecordsSent,
     SnapshotBegun,
     SnapshotSent,
+    proposal_of,
 )
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.signed_hashes import SignedHashes
 from gridpact.node.storage.snapshot import restore_ledger
+from gridpact.node.verification.commit_proofs import TrustAnchor, select_valid_proofs
 
 PARTS_MAX = 8_192
 PARTS_BELIEVED = 512
@@ -46,7 +51,7 @@ SNAPSHOT_WAITS_S = 30.0
 RETRY_S = 0.1
 """Delay before all peers are tried again, after none of them helped."""
 
-_Response = BlocksSent | RecordsSent | SnapshotSent
+_Response = BlocksSent | RecordsSent | ProofsSent | SnapshotSent
 _log = structlog.get_logger(__name__)
 
 
@@ -63,8 +68,7 @@ class LedgerSync:
         peers: list[str],
         send: Callable[[str, Wire], None],
         executed: Callable[[BlockResult], None],
-        *,
-        peers_lie: bool = False,
+        trusted: TrustAnchor | None = None,
     ) -> None:
         """Start with no request in progress.
 
@@ -72,11 +76,12 @@ class LedgerSync:
             peers: the other validators; the caller may change the list at any time.
             send: sends a message to a peer, without a delivery guarantee.
             executed: called with the result of every executed block.
-            peers_lie: whether the engine tolerates Byzantine validators.
+            trusted: verifies commit proofs; None if the engine tolerates only crashes.
         """
         self._ledger, self._peers = ledger, peers
         self._send, self._executed = send, executed
-        self._signed = SignedHashes() if peers_lie else None
+        self._trusted = trusted
+        self._signed = None if trusted is None else SignedHashes()
         self.server = sync_server.SyncServer(ledger, send)
         self._asked = ""
         """The peer whose response is awaited."""
@@ -156,8 +161,8 @@ class LedgerSync:
                     break
         return self._ledger.application.height > before
 
-    async def _execute(self, block: Block) -> bool:
-        result = self._ledger.execute(block)
+    async def _execute(self, block: Block, proof: bytes = b"") -> bool:
+        result = self._ledger.execute(block, proof)
         if result is not None:
             self._executed(result)
             await asyncio.sleep(0)
@@ -172,16 +177,29 @@ class LedgerSync:
             return False  # the peer is behind, or this is a late response to an earlier request
         if not await self._fetch_records(peer, first, point, signed):
             return False
-        # Later blocks come from the log, with their commit proofs.
-        for height, block in zip(range(first, point.height + 1), blocks, strict=False):
+        blocks = blocks[: point.height - first + 1]  # later ones come from the log
+        for height, block in enumerate(blocks, first):
             if block.height != height or not signed.is_authentic(block):
                 raise _BadResponseError(f"block {height} is not the one that was committed")
+        proofs = await self._fetch_proofs(peer, blocks)
+        for block in blocks:
             self._require_tip(block.parent)
-            if not await self._execute(block):
-                raise _BadResponseError(f"block {height} has a wrong or missing payload")
+            if not await self._execute(block, proofs.get(block.height, b"")):
+                raise _BadResponseError(f"block {block.height} has a wrong or missing payload")
         # A peer that sends one block at a time must not hold up the others.
         size = sum(len(raw) + len(sealed) for block in blocks for raw, sealed in block.items)
         return len(blocks) >= sync_server.BLOCKS_MOST or 2 * size >= sync_server.BLOCKS_BYTES
+
+    async def _fetch_proofs(self, peer: str, blocks: list[Block]) -> dict[int, bytes]:
+        """Return valid commit proofs by height. Only `prove` needs them, so any may be missing."""
+        answer = await self._ask(peer, ProofsAsked(blocks[0].height, len(blocks)))
+        if not isinstance(answer, ProofsSent) or self._trusted is None:
+            return {}
+        headers = (header_of(proposal_of(block)) for block in blocks)
+        proofs = select_valid_proofs(zip(headers, answer.proofs, strict=False), self._trusted)
+        if len(proofs) < sum(map(bool, answer.proofs)):
+            _log.warning("peer's data rejected", peer=peer, reason="a commit proof is invalid")
+        return proofs
 
     async def _fetch_records(
         self, peer: str, first: int, point: Point, signed: SignedHashes
@@ -274,6 +292,8 @@ class LedgerSync:
             self.server.serve_blocks(peer, message.first)
         elif isinstance(message, RecordsAsked):
             self.server.serve_records(peer, message.first, message.count)
+        elif isinstance(message, ProofsAsked):
+            self.server.serve_proofs(peer, message.first, message.count)
         elif isinstance(message, PartAsked):
             self.server.serve_chunk(peer, message.height, message.part)
         elif self._answer is None or self._answer.done() or peer != self._asked:

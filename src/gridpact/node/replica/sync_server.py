@@ -1,4 +1,4 @@
-"""Responses to validators that catch up: blocks, records and snapshots."""
+"""Responses to validators that catch up: blocks, records, commit proofs and snapshots."""
 
 from __future__ import annotations
 
@@ -7,9 +7,16 @@ from collections.abc import Callable
 
 import structlog
 
+from gridpact.consensus.engines import protocol_of
 from gridpact.core.codec import Wire
 from gridpact.core.errors import StoreError
-from gridpact.node.replica.blocks import BlocksSent, RecordsSent, SnapshotBegun, SnapshotSent
+from gridpact.node.replica.blocks import (
+    BlocksSent,
+    ProofsSent,
+    RecordsSent,
+    SnapshotBegun,
+    SnapshotSent,
+)
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.storage.snapshot import snapshot_ledger
 
@@ -61,6 +68,17 @@ class SyncServer:
             store.record_bytes(height) for height in heights
         )
         self._send(peer, RecordsSent([store.record(at) for at in heights] if is_stored else []))
+
+    def serve_proofs(self, peer: str, first: int, count: int) -> None:
+        """Send the commit proofs of consecutive blocks."""
+        store, tip = self._ledger.store, self._ledger.application.height
+        proofs: list[bytes] = []
+        for height in range(first, min(first + min(count, BLOCKS_MOST), tip + 1)):
+            proof = store.decision_proof(height)
+            if proof and not any(proofs):
+                proof = protocol_of(self._ledger.engine).completed(height, store.next_proof)
+            proofs.append(proof)
+        self._send(peer, ProofsSent(proofs))
 
     def serve_chunk(self, peer: str, height: int, part: int) -> None:
         """Send one chunk of a peer's snapshot, and release the snapshot after the last one."""

@@ -19,7 +19,14 @@ from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.privacy.eraser import ERASED
 from gridpact.node.replica.blocks import encode_message
 from gridpact.node.replica.engine import ReplicaEngine
-from gridpact.node.replica.folders import GENESIS, LEDGER, check_voting, read_genesis, wal_path
+from gridpact.node.replica.folders import (
+    GENESIS,
+    LEDGER,
+    check_voting,
+    read_genesis,
+    trusted_by,
+    wal_path,
+)
 from gridpact.node.replica.host import ReplicaOutput
 from gridpact.node.replica.log_purge import purge_log
 from gridpact.node.replica.network import make_network
@@ -93,9 +100,10 @@ class ReplicaValidator(Validator):
         self.engine.advanced = lambda: self.roster.follow(
             self.ledger.application, dict(self.engine.leadership.weights)
         )
-        peers_lie = protocol_of(self.settings.engine).finality is not Finality.CRASH
+        is_byzantine = protocol_of(self.settings.engine).finality is not Finality.CRASH
+        trusted = trusted_by(home) if is_byzantine else None
         self.engine.catch_up = LedgerSync(
-            self.ledger, others, self._send_message, self.engine.after_block, peers_lie=peers_lie
+            self.ledger, others, self._send_message, self.engine.after_block, trusted
         )
         super().__init__(self.settings.name, self.engine, self.engine.led_rounds.waited_for)
         self._home, self._genesis = home, genesis

@@ -7,6 +7,7 @@ against which all other proofs can be checked.
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Literal
 
@@ -63,6 +64,9 @@ def prove_decision(store: LedgerStore, height: int) -> DecisionFile:
     if not 0 < height < tip:
         text = f"{height} is not in 1..{tip - 1}: the decision of the next block proves a record"
         raise InputError([Problem("--decision", text)])
+    if store.record_bytes(height) is None:
+        text = f"this ledger began with a later snapshot; ask a validator that has block {height}"
+        raise InputError([Problem("--decision", text)])
     record, following = store.record(height), store.record(height + 1)
     proof = store.decision_proof(height + 1)
     if proof:
@@ -71,6 +75,38 @@ def prove_decision(store: LedgerStore, height: int) -> DecisionFile:
         text = f"{_why_unproved(following.engine)}, so there is no proof of block {height}"
         raise InputError([Problem("--decision", text)])
     return DecisionFile("gridpact-decision", 1, encode(record), encode(header_of(following)), proof)
+
+
+def complete_from(engine: str, proofs: Mapping[int, bytes], height: int) -> bytes:
+    """Return a self-contained commit proof from proofs by height, or b"" if one is missing."""
+
+    def find_next(lowest: int) -> bytes:
+        return proofs[min(at for at in proofs if at >= lowest)]
+
+    return protocol_of(engine).completed(height, find_next)
+
+
+def select_valid_proofs(
+    offered: Iterable[tuple[Header, bytes]], trusted: TrustAnchor
+) -> dict[int, bytes]:
+    """Return a peer's proofs by height, up to the first that is invalid. Empty ones are skipped.
+
+    Args:
+        offered: ascending headers with their proofs, which may rely on the proofs before them.
+    """
+    protocol, valid = protocol_of(trusted.engine), dict[int, bytes]()
+    for header, proof in offered:
+        if not proof:
+            continue
+        try:
+            complete = complete_from(trusted.engine, valid | {header.height: proof}, header.height)
+        except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+            break
+        subject = header_hash(header)
+        if not protocol.proves(complete, subject, trusted.chain, trusted.members, trusted.keys):
+            break
+        valid[header.height] = proof
+    return valid
 
 
 def _why_unproved(engine: str) -> str:

@@ -83,6 +83,8 @@ class Rig:
         if self.there is not None:
             raise self.there
 
+    def observe(self, output: object) -> None: ...
+
     def on_message(self, peer: str, message: Wire) -> None:
         self.words.append((peer, message))
 

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 
 import msgspec
 import pytest
 from structlog.testing import capture_logs
+from tests.support import governance
 from tests.support.ledger_harness import SLOT, Bench, Signed
 from tests.unit.node.replica.engine_rig import ME, OTHER, THIRD, Rig, Run, turn
 from tests.unit.node.replica.ledgers import block_of, execute_block, new_ledger
@@ -39,6 +41,8 @@ from gridpact.node.replica.blocks import (
     ReadAsked,
     proposal_of,
 )
+from gridpact.node.replica.proposal_checks import ProposalChecks
+from gridpact.node.replica.proposals import STALLED_TICKS
 
 # Admission and commit
 
@@ -679,5 +683,36 @@ def test_proposal_validation_waits_during_catch_up(run: Run) -> None:
         assert rig.fed == []
         rig.caught_up.set()
         await rig.until(lambda: rig.fed == [Judged(1, subject_of(block))])
+
+    run(work)
+
+
+@pytest.mark.parametrize(
+    ("keys", "subject"),
+    [
+        ((("coop", governance.seat_of("coop").consensus_key),), b"\x00"),
+        ((("coop", bytes(32)),), b""),
+        ((), b""),
+    ],
+)
+def test_a_change_must_certify_the_ledgers_key_of_a_newcomer(keys, subject) -> None:
+    bench = Bench(engine="pbft")
+    governance.adopt(bench, governance.changes(admit=[governance.admission(bench, "coop")]))
+    bench.accept(governance.take_seat(bench, "coop"))
+    weights, fed = tuple(bench.application.engine_state.validators), []
+    ProposalChecks(bench, SimpleNamespace(feed=fed.append), lambda: weights).ask(
+        Judge(1, b"", weights, keys)
+    )
+    assert fed == [Judged(1, subject)]
+
+
+def test_a_leader_that_stalls_a_reconfiguration_is_reported(run: Run) -> None:
+    async def work(rig: Rig) -> None:
+        rig.distrust()
+        rig.engine.on_output(Leadership(1, OTHER, ready=False, weights=((ME, 1), (OTHER, 1))))
+        for _ in range(STALLED_TICKS):
+            assert Overdue() not in rig.fed
+            rig.engine._proposals.propose(idle=True)
+        assert Overdue() in rig.fed
 
     run(work)

@@ -38,6 +38,7 @@ from gridpact.node.replica.blocks import (
 )
 from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.sync import LedgerSync
+from gridpact.node.verification.commit_proofs import TrustAnchor
 
 HERE, NEAR, FAR = "val-1", "val-2", "val-3"
 
@@ -45,8 +46,8 @@ HERE, NEAR, FAR = "val-1", "val-2", "val-3"
 class World:
     """Ledgers that exchange messages on the event loop, with optional message loss."""
 
-    def __init__(self, folder: Path, bench: Bench) -> None:
-        self.folder, self.bench = folder, bench
+    def __init__(self, folder: Path, bench: Bench, trusted: TrustAnchor | None = None) -> None:
+        self.folder, self.bench, self._trusted = folder, bench, trusted
         self.said: list[tuple[str, str, Wire]] = []
         """(sender, receiver, message) in order."""
         self.lost: Callable[[str, str, Wire], bool] = lambda _sender, _receiver, _message: False
@@ -70,7 +71,7 @@ class World:
                 )
 
         self.ledgers[name] = ledger
-        self.syncs[name] = LedgerSync(ledger, others, send, self.executed.append)
+        self.syncs[name] = LedgerSync(ledger, others, send, self.executed.append, self._trusted)
 
     def _arrives(self, sender: str, receiver: str, data: bytes) -> None:
         self.syncs[receiver].on_message(sender, decode_message(data))

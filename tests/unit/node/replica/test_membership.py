@@ -1,0 +1,157 @@
+"""Real PBFT validators in this process, whose founders are all replaced by newcomers."""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+from tests.support import governance
+from tests.support.ledger_harness import Bench, decided_by, genesis_with
+from tests.support.waiting import HANG_S
+from tests.unit.apps.cli.small_run import call
+from tests.unit.node.replica.test_validator import Network, until
+
+from gridpact.consensus.pbft.certificates import certifies_keys
+from gridpact.core.model import Role, Verdict
+from gridpact.ledger.anchoring.transactions import chain_key
+from gridpact.ledger.anchoring.types import SlaveChain
+from gridpact.ledger.governance.types import Admission, Changes
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.node import LedgerStore, SimulatedKeys
+from gridpact.node.candidacy import ValidatorKeys
+from gridpact.node.replica import retained_blocks, sync, sync_server
+from gridpact.node.replica.folders import GENESIS, LEDGER
+from gridpact.node.replica.newcomers import write_seated_home
+from gridpact.node.runtime.ports import free_ports
+from gridpact.node.verification.anchoring import next_anchors
+from gridpact.node.verification.audit import audit_ledger
+from gridpact.simulation.outsourcing.parent_chain import registration_of
+
+pytestmark = pytest.mark.slow
+
+FOUNDERS = ["f1", "f2", "f3", "f4"]
+NEWCOMERS = ["n1", "n2", "n3", "n4"]
+
+
+class Consortium(Network):
+    """A network whose genesis has seats, and the candidates that will join it."""
+
+    def __init__(self, folder: Path) -> None:
+        names = FOUNDERS + NEWCOMERS
+        self.homes = {name: folder / name for name in names}
+        self.running, self.seats, self.proposals = {}, {}, 0
+        for name, port in zip(names, free_ports("127.0.0.1", len(names)), strict=True):
+            keys = ValidatorKeys.generate(name, "pbft", "127.0.0.1", port)
+            keys.write(self.homes[name])
+            self.seats[name] = keys.candidate.to_seat()
+        seats = [self.seats[name] for name in FOUNDERS]
+        self.bench = Bench(replace(decided_by(FOUNDERS, SimulatedKeys(7)), version=5, seats=seats))
+
+    async def join(self, *names: str, like: str = "") -> None:
+        for name in names:
+            home, seat = self.homes[name], self.seats[name]
+            write_seated_home(home, self.bench.genesis, "pbft", seat, self.homes.get(like))
+        await self.start(*names)
+
+    async def adopt(self, changes: Changes, voters: list[str]) -> None:
+        self.proposals += 1
+        bench, number, (first, *others) = self.bench, self.proposals, voters
+        now_s = self.running[first].engine.read_time_s()
+        await self.decide(governance.propose(bench, first, changes, 0, now_s + 3600), at=first)
+        await self.decide(*(governance.vote(bench, name, number) for name in others), at=first)
+        await self.decide(governance.enact(bench, first, number, changes), at=first)
+
+    async def wait_for_voters(self, voters: list[str]) -> None:
+        engines = [self.running[name].engine for name in voters]
+        await until(lambda: all(list(dict(e.leadership.weights)) == voters for e in engines))
+
+    async def wait_until_idle(self) -> None:
+        ledgers = [validator.ledger for validator in self.running.values()]
+        await until(lambda: all(ledger.closing_block(0) is None for ledger in ledgers))
+
+    async def replace_founder(self, founder: str, newcomer: str, voters: list[str]) -> list[str]:
+        admission = Admission(self.seats[newcomer], self.bench.keys.pair(newcomer)[0])
+        await self.adopt(governance.changes(admit=[admission]), voters)
+        await self.wait_until_idle()
+        await self.join(newcomer, like=voters[-1])
+        await self.decide(governance.take_seat(self.bench, newcomer), at=newcomer)
+        await self.wait_for_voters([*voters, newcomer])
+        voters = [*voters[1:], newcomer]
+        await self.adopt(governance.changes(remove=[founder]), voters)
+        await self.wait_for_voters(voters)
+        await self.stop(founder)
+        return voters
+
+
+@pytest.fixture(scope="module")
+def network(tmp_path_factory) -> Consortium:
+    """The folders after each founder was removed as the primary. n3 and n4 got snapshots."""
+    network = Consortium(tmp_path_factory.mktemp("net"))
+
+    async def work() -> None:
+        await network.join(*FOUNDERS)
+        voters = FOUNDERS
+        for founder, newcomer in zip(FOUNDERS, NEWCOMERS, strict=True):
+            voters = await network.replace_founder(founder, newcomer, voters)
+        await network.stop(*NEWCOMERS)
+        await network.start(*NEWCOMERS[1:])  # every block now needs the last newcomer's vote
+        await network.decide(network.bench.register("ann"), at="n4")
+        await network.agreed()
+        await network.wait_until_idle()
+
+    async def guarded() -> None:
+        try:
+            async with asyncio.timeout(HANG_S):
+                await work()
+        finally:
+            await network.stop(*network.running)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(retained_blocks, "PART_BLOCKS", 3)
+        patch.setattr(sync_server, "GAP_MAX", 16)
+        patch.setattr(sync, "ANSWER_WAITS_S", 1.0)
+        asyncio.run(guarded())
+    return network
+
+
+def open_store(network: Consortium, name: str) -> closing[LedgerStore]:
+    return closing(LedgerStore.open(network.homes[name] / LEDGER, writable=False))
+
+
+@pytest.mark.parametrize(("name", "is_restored"), [("f4", False), ("n2", False), ("n4", True)])
+def test_proofs_verify_from_the_genesis_alone(network, tmp_path, name, is_restored):
+    ledger, proof = network.homes[name] / LEDGER, tmp_path / "proof"
+    genesis = shutil.copy(network.homes["f1"] / GENESIS, tmp_path)
+    assert audit_ledger(ledger).violations == []
+    with open_store(network, name) as store:
+        assert (store.base() is not None) == is_restored
+        heights = range(store.base().height if is_restored else 1, store.height())
+    assert len(heights) > 3
+    assert (
+        "later snapshot" in call("prove", ledger, "--decision", 1, "-o", proof).err
+    ) == is_restored
+    for height in heights:
+        assert call("prove", ledger, "--decision", height, "-o", proof).code == 0
+        assert call("verify", proof, "--validators", genesis).code == 0
+    assert call("verify", proof, "--validators", network.homes["f1"]).code == 0
+
+
+@pytest.mark.parametrize("rules", [5, 6])
+def test_a_master_chain_accepts_the_newcomers_commits_from_rules_6(network, rules):
+    master = Bench(
+        genesis_with(SimulatedKeys(7), parties=[("substation", Role.SUBSTATION)]), rules=rules
+    )
+    registration = registration_of(network.homes["f4"] / LEDGER, 0)
+    master.accept(master.write("substation", Kind.REGISTER_CHAIN, registration))
+    master.open()
+    entry = master.application.state.entries[chain_key(registration.chain)].value
+    assert isinstance(entry, SlaveChain)
+    with open_store(network, "n2") as store:
+        ((body, payload),) = next_anchors(store, entry)
+    assert certifies_keys(payload.proof)
+    verdicts = master.told(master.write("substation", Kind.ANCHOR, body, payload))
+    assert (verdicts == [Verdict.ACCEPTED]) == (rules == 6)
