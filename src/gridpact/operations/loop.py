@@ -45,11 +45,13 @@ _Batch = list[tuple[Assignment, Request]]
 
 
 class Timeouts(NamedTuple):
-    """Real times after which work counts as hung, in seconds."""
+    """Real times after which work counts as hung or is checked again, in seconds."""
 
     duty_s: float = 30.0
     job_s: float = 300.0
     receipt_s: float = 30.0
+    idle_s: float = SLEEP_MAX_S
+    """Longest time between rounds while nothing is due or failing."""
 
 
 class _Flight(NamedTuple):
@@ -163,12 +165,19 @@ class Loop:
         return result
 
     async def _sleep(self, result: _Round, *also_s: int) -> None:
-        pause_s, clock = result.pause_s, self._clock
-        if not isinstance(clock, SteppedClock) and (moments := [*result.wakes, *also_s]):
-            pause_s = min(pause_s, (min(moments) - clock.now_s()) / clock.speed)
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(pause_s):
-                await self._changed.wait()
+        clock, moments = self._clock, [*result.wakes, *also_s]
+        left_s = (
+            self._timeouts.idle_s if result.is_settled and not self.failures else result.pause_s
+        )
+        while True:
+            if not isinstance(clock, SteppedClock) and moments:
+                left_s = min(left_s, (min(moments) - clock.now_s()) / clock.speed)
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(min(left_s, SLEEP_MAX_S)):
+                    await self._changed.wait()
+            left_s -= SLEEP_MAX_S
+            if left_s <= 0 or self._changed.is_set():
+                break
         # Batches of one block end together; let all of them finish before the next round.
         await asyncio.sleep(0)
 

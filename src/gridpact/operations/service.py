@@ -16,6 +16,7 @@ import structlog
 
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Role
+from gridpact.core.registry import MARKETS
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.node.client.submission import open_embedded, runs_by_itself
@@ -26,9 +27,10 @@ from gridpact.node.engine.port import EnginePort
 from gridpact.node.replica.folders import LEDGER
 from gridpact.node.rpc import LocalApi, RemoteEngine, door_path
 from gridpact.node.rpc.server import build_status, is_listening
+from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.clocks import MarketClock, RunningClock, SteppedClock
 from gridpact.operations.duty import Assignment, Overdue
-from gridpact.operations.loop import Loop, log_failure
+from gridpact.operations.loop import Loop, Timeouts, log_failure
 from gridpact.operations.overdue import read_market_time_s, read_overdue_work, save_failures
 from gridpact.operations.planner import Reader, Roster
 from gridpact.operations.roles import assign_duties
@@ -37,6 +39,8 @@ from gridpact.operations.view import LedgerView, StateView, read_ledger
 
 REOPEN_S = 5.0
 """Pause before a ledger is opened again after a failure, such as a full disk."""
+IDLE_ROUND_S = 600.0
+"""Duties announce their next work, so a round without a block or a due moment is a precaution."""
 
 _log = structlog.get_logger(__name__)
 
@@ -168,7 +172,19 @@ class NodeService:
         # Agents come first, so that their orders precede a gate that closes in the same round.
         rosters = (*self._agents, list_duties)
         on_failures = partial(save_failures, self.folder)
-        return Loop(engine, read, clock, *rosters, standby=standby, on_failures=on_failures)
+        mechanisms = {duty.market.mechanism for duty in duties} if self._agents else set()
+        # An agent that polls may depend on the time without announcing it.
+        polls = any(MARKETS[name].agent and load_agent(name).polls for name in mechanisms)
+        timeouts = Timeouts() if polls else Timeouts(idle_s=IDLE_ROUND_S)
+        return Loop(
+            engine,
+            read,
+            clock,
+            *rosters,
+            standby=standby,
+            timeouts=timeouts,
+            on_failures=on_failures,
+        )
 
     async def _run_loop(
         self, loop: Loop, engine: EmbeddedEngine | RemoteEngine, until_s: int | None

@@ -8,6 +8,7 @@ from contextlib import nullcontext
 import pytest
 from tests.support.node_runs import PATIENT, advance, at, count_verdicts, read_phase
 from tests.support.trading_community import found
+from tests.support.waiting import run_on_idle_clock
 
 from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, Office
 from gridpact.core.errors import InvariantError
@@ -167,6 +168,37 @@ def test_an_idle_loop_calls_its_duties_only_when_notified(folder):
 
     extra = roster(folder, duty)
     with_engine(folder, work)
+
+
+@pytest.mark.parametrize(("fails", "rounds"), [(False, 2), (True, 11)])
+def test_idle_rounds_are_rare_but_a_clock_that_was_set_is_noticed(folder, fails, rounds):
+    calls, times_s = [], [0]
+
+    def duty(context):
+        calls.append(context.now_s)
+        yield Wake(10**6)
+        if fails:
+            raise ValueError("broken")
+
+    async def pass_minutes(count):
+        for _ in range(count):
+            asyncio.get_running_loop().advance(61)
+            for _ in range(20):
+                await asyncio.sleep(0)
+
+    async def work(read):
+        clock = RunningClock(lambda: times_s[-1])
+        loop = Loop(None, read, clock, extra, timeouts=PATIENT._replace(idle_s=600))
+        task = asyncio.create_task(loop.run())
+        await pass_minutes(11)
+        assert len(calls) == rounds
+        times_s.append(10**6)
+        await pass_minutes(1)
+        assert calls[rounds:] == [10**6]
+        task.cancel()
+
+    extra = roster(folder, duty)
+    run_on_idle_clock(work(lambda: read_ledger(folder / LEDGER)))
 
 
 def test_the_submitter_repeats_a_barrier_but_nothing_planned_on_an_old_state(folder):

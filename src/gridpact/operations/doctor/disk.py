@@ -32,7 +32,7 @@ def check_disk(folder: Path, ledger: LedgerFacts | None) -> Iterator[Finding]:
         yield Finding("space", "ok", message)
     age_days = 0 if ledger is None else _compute_age_days(ledger)
     if age_days < 1:
-        yield Finding("growth", "ok", "The growth is known once the ledger has run for a day.")
+        yield Finding("growth", "ok", "The growth is unknown until a dated block is a day old.")
         return
     days = free * age_days / size
     duration = "more than ten years" if days > 3653 else f"{days:.0f} days"
@@ -47,7 +47,7 @@ def check_disk(folder: Path, ledger: LedgerFacts | None) -> Iterator[Finding]:
 
 
 def _compute_age_days(ledger: LedgerFacts) -> float:
-    """Return the real time since the oldest stored block."""
+    """Return the real time since the oldest dated block."""
     rehearsal = ledger.genesis.rehearsal
     if ledger.first_block_s is None or clock.is_stepped(ledger.genesis):
         return 0

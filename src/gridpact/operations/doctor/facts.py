@@ -20,8 +20,12 @@ from gridpact.node.cometbft import payload_exchange
 from gridpact.node.p2p import Member
 from gridpact.node.replica.folders import GENESIS, LEDGER, LINK_KEY, read_genesis
 from gridpact.node.replica.network import LINK_VERSION
+from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import read_ledger
+
+UNDATED_S = 1_577_836_800
+"""Header times up to 2020 are placeholders: 0 in version 0.1, and CometBFT's first block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +36,7 @@ class LedgerFacts:
     height: int
     first_block_s: int | None
     last_block_s: int | None
-    """Header times of the oldest stored block and of the newest one."""
+    """Header times of the oldest dated block and of the newest one."""
     rules: int
     writer: str
     """The version of gridpact that wrote last; empty if it is unknown."""
@@ -72,14 +76,12 @@ def read_ledger_facts(folder: Path) -> LedgerFacts:
     with read_ledger(folder / LEDGER) as view:
         genesis, store, now_s = view.genesis, view.store, read_market_time_s(view)
         height, rules = store.height(), view.get(RULES, RulesInForce)
-        # A ledger that was restored from a snapshot lacks its first blocks.
-        first = bisect_left(range(height), True, lo=1, key=lambda h: bool(store.record_bytes(h)))
         voting = view.get(VOTING, VotingWeights)
         parties = view.scan("party/", Party)
         return LedgerFacts(
             genesis,
             height,
-            store.record(first).time_s if height else None,
+            _read_first_time_s(store),
             store.record(height).time_s if height else None,
             genesis.app_version if rules is None else rules.version,
             store.last_writer,
@@ -88,6 +90,15 @@ def read_ledger_facts(folder: Path) -> LedgerFacts:
             dict(voting.weights) if voting else {v.party: v.weight for v in genesis.validators},
             {key.partition("/")[2]: party.public_key for key, party in parties.items()},
         )
+
+
+def _read_first_time_s(store: LedgerStore) -> int | None:
+    def is_dated(height: int) -> bool:
+        # A ledger that was restored from a snapshot lacks its first blocks.
+        return bool(store.record_bytes(height)) and store.record(height).time_s > UNDATED_S
+
+    first = bisect_left(range(store.height() + 1), True, lo=1, key=is_dated)
+    return store.record(first).time_s if first <= store.height() else None
 
 
 def read_validator_facts(folder: Path) -> ValidatorFacts:

@@ -247,6 +247,11 @@ def test_days_left_follow_from_the_growth(net, age_days, level):
     assert matches(examine(net.home, "space", "growth"), "warning: .* An erasure needs", *growth)
 
 
+def test_blocks_without_a_date_give_no_growth(net):
+    net.propose(A_CHANGE, 1)
+    assert "The growth is unknown" in call("doctor", net.home).out
+
+
 def test_too_little_free_space(net, monkeypatch):
     monkeypatch.setattr(disk, "FREE_BYTES_MIN", shutil.disk_usage(net.home).total + 1)
     assert matches(examine(net.home, "space"), "error: .* A full disk stops the node")
