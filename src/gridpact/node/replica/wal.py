@@ -36,7 +36,8 @@ class WriteAheadLog:
         self.path = path
         self._header, self._file, self.size = header, descriptor, size
         """`size` is the length of the file in bytes."""
-        self._rewritten = size
+        self._rewritten = 0
+        """Size after the last compaction; 0 at first, so that restarts never postpone one."""
 
     @classmethod
     def open(cls, path: Path, chain: bytes, name: str) -> tuple[WriteAheadLog, list[bytes]]:
@@ -86,7 +87,7 @@ class WriteAheadLog:
         self.size += len(data)
 
     def shorten(self, shortened: Callable[[Sequence[bytes]], list[bytes]]) -> None:
-        """Compact the file if it has grown by `REWRITE_BYTES` since it was opened or compacted.
+        """Compact the file if it has grown by `REWRITE_BYTES` since it was empty or compacted.
 
         Args:
             shortened: see `ConsensusProtocol.shortened`.

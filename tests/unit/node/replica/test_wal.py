@@ -351,6 +351,16 @@ def test_log_is_compacted_only_after_it_has_grown(long: Long) -> None:
     assert len(stored_in(path).entries) == 4
 
 
+def test_a_restart_does_not_postpone_compaction(long: Long) -> None:
+    wal, path = long
+    wal.close()
+    size = path.stat().st_size
+    again, _ = WriteAheadLog.open(path, CHAIN, NAME)
+    again.shorten(compact_records)
+    again.close()
+    assert path.stat().st_size < size
+
+
 def flip_byte(data: bytes, at: int) -> bytes:
     return data[:at] + bytes([data[at] ^ 0x10]) + data[at + 1 :]
 
