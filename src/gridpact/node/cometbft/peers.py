@@ -34,6 +34,23 @@ def open_roster(home: Path, settings: NodeSettings, genesis: Genesis) -> Roster:
     return Roster(home, shared, genesis)
 
 
+def list_nodes(settings: NodeSettings, roster: Roster) -> dict[str, str]:
+    """Return `ID@HOST:PORT` of the other validators' CometBFT nodes, by name."""
+    details = {peer.name: (peer.node_id, peer.node_port - peer.port) for peer in settings.peers}
+    for seat in roster.list_live():
+        if seat.node_id:
+            details[seat.name] = (seat.node_id, seat.node_port - seat.port)
+    nodes = {}
+    for member in roster.peers.live:
+        # If `addresses` moves a validator to another port, its node's port moves with it.
+        node_id, offset = details.get(member.name, ("", 0))
+        address = f"{node_id}@{join_address(member.host, member.port + offset)}"
+        # One malformed address in a seat would keep every CometBFT from starting.
+        if _NODE_ADDRESS.fullmatch(address) and member.port + offset <= PORT_MAX:
+            nodes[member.name] = address
+    return nodes
+
+
 class SeatFollower:
     """Connects new seats and cuts off removed ones."""
 
@@ -69,7 +86,10 @@ class SeatFollower:
         voters = () if adapter.is_in_transition else dict(application.engine_state.validators)
         self._roster.follow(application, voters)
         removed = {seat.name for seat in adapter.seats.former}
-        ids = {name: address.partition("@")[0] for name, address in self._list_nodes().items()}
+        ids = {
+            name: address.partition("@")[0]
+            for name, address in list_nodes(self._settings, self._roster).items()
+        }
         adapter.peer_filter.seated = {ids[name] for name in ids.keys() - removed}
         adapter.peer_filter.leaving = {ids[name] for name in ids.keys() & removed}
 
@@ -80,7 +100,7 @@ class SeatFollower:
         if peer_filter.admitted - peer_filter.seated - peer_filter.leaving:
             return True
         # Of two validators the later one dials, so an admission restarts none of the others.
-        nodes = self._list_nodes()
+        nodes = list_nodes(self._settings, self._roster)
         for seat in self._roster.list_live():
             if seat.name == self._settings.name:
                 break
@@ -90,31 +110,13 @@ class SeatFollower:
 
     def prepare_start(self) -> dict[str, str]:
         """Return the peer-to-peer settings for a CometBFT that is about to start."""
-        nodes, settings = self._list_nodes(), self._settings
+        nodes, settings = list_nodes(self._settings, self._roster), self._settings
         self._dialled = set(nodes)
         self._adapter.peer_filter.admitted.clear()
         return {
             "p2p.laddr": f"tcp://{join_address(settings.host, settings.node_port)}",
             "p2p.persistent_peers": ",".join(nodes.values()),
         }
-
-    def _list_nodes(self) -> dict[str, str]:
-        """Return `ID@HOST:PORT` of the other validators' CometBFT nodes, by name."""
-        details = {
-            peer.name: (peer.node_id, peer.node_port - peer.port) for peer in self._settings.peers
-        }
-        for seat in self._roster.list_live():
-            if seat.node_id:
-                details[seat.name] = (seat.node_id, seat.node_port - seat.port)
-        nodes = {}
-        for member in self._roster.peers.live:
-            # If `addresses` moves a validator to another port, its node's port moves with it.
-            node_id, offset = details.get(member.name, ("", 0))
-            address = f"{node_id}@{join_address(member.host, member.port + offset)}"
-            # One malformed address in a seat would keep every CometBFT from starting.
-            if _NODE_ADDRESS.fullmatch(address) and member.port + offset <= PORT_MAX:
-                nodes[member.name] = address
-        return nodes
 
     def _update_mesh(self, peers: Peers) -> None:
         for name in set(self._mesh.peers) - {member.name for member in peers.live}:

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import tomllib
 from bisect import bisect_left
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party
 from gridpact.ledger.governance.types import ChangeProposal, list_proposals
 from gridpact.ledger.rules.genesis import Genesis
@@ -17,6 +15,8 @@ from gridpact.ledger.rules.seats import Seats, get_seats
 from gridpact.node import replica
 from gridpact.node.cometbft import folders as cometbft
 from gridpact.node.cometbft import payload_exchange
+from gridpact.node.cometbft.config import COMETBFT, read_founder_keys
+from gridpact.node.cometbft.peers import list_nodes, open_roster
 from gridpact.node.p2p import Member
 from gridpact.node.replica.folders import GENESIS, LEDGER, LINK_KEY, read_genesis
 from gridpact.node.replica.network import LINK_VERSION
@@ -63,7 +63,7 @@ class ValidatorFacts:
     genesis: Genesis
     own: Member
     consensus_key: bytes
-    """The key that the folder's settings expect of the signer."""
+    """The key that the folder's settings expect of the signer; empty if only a seat has it."""
     link_key: Path
     link_version: int
     listeners: list[Endpoint]
@@ -104,7 +104,7 @@ def _read_first_time_s(store: LedgerStore) -> int | None:
 def read_validator_facts(folder: Path) -> ValidatorFacts:
     """Read a validator's settings; raise InputError if they are invalid."""
     genesis = read_genesis(folder / GENESIS)
-    if (folder / cometbft.COMETBFT).is_dir():
+    if (folder / COMETBFT).is_dir():
         return _read_cometbft(folder, genesis)
     settings = replica.read_settings(folder)
     listeners = [
@@ -126,33 +126,27 @@ def read_validator_facts(folder: Path) -> ValidatorFacts:
 
 def _read_cometbft(folder: Path, genesis: Genesis) -> ValidatorFacts:
     settings = cometbft.read_settings(folder)
-    path = folder / cometbft.COMETBFT / "config" / "config.toml"
-    try:
-        p2p = tomllib.loads(path.read_text("utf-8"))["p2p"]
-        own = _parse_endpoint("CometBFT's peers", p2p["laddr"].removeprefix("tcp://"))
-        addresses = [peer.partition("@")[2] for peer in p2p["persistent_peers"].split(",") if peer]
-        peers = [_parse_endpoint("a CometBFT peer", address) for address in addresses]
-    except (OSError, ValueError, KeyError) as error:
-        raise InputError([Problem(str(path), f"has no usable p2p addresses: {error}")]) from error
+    roster = open_roster(folder, settings, genesis)
     listeners = [
         Endpoint("payloads", settings.host, settings.link_port),
-        own,
+        Endpoint("CometBFT's peers", settings.host, settings.node_port),
         Endpoint("CometBFT's RPC", settings.host, settings.rpc_port),
         Endpoint("metrics", settings.metrics_host, settings.metrics_port),
     ]
+    own_key = folder / cometbft.LINK_KEY
     return ValidatorFacts(
-        cometbft.COMETBFT,
+        COMETBFT,
         genesis,
         settings.member(),
-        cometbft.validator_keys(folder).get(settings.name, b""),
-        folder / cometbft.LINK_KEY,
+        read_founder_keys(folder).get(settings.name, b""),
+        own_key if own_key.exists() else folder / LINK_KEY,
         payload_exchange.LINK_VERSION,
         [listener for listener in listeners if listener.port],
-        settings.peers,
-        peers,
+        list(roster.peers.live),
+        [_parse_endpoint(*node) for node in list_nodes(settings, roster).items()],
     )
 
 
 def _parse_endpoint(name: str, address: str) -> Endpoint:
-    host, _, port = address.rpartition(":")
+    host, _, port = address.partition("@")[2].rpartition(":")
     return Endpoint(name, host.strip("[]"), int(port))

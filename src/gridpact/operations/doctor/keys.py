@@ -11,6 +11,7 @@ from gridpact.core.errors import GridpactError
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.seats import Seats
 from gridpact.node import signer
+from gridpact.node.cometbft.config import COMETBFT, NODE_KEY, read_node_id
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.p2p.identity import client_context
 from gridpact.node.replica.folders import GENESIS, SIGNER
@@ -19,7 +20,7 @@ from gridpact.node.signer.keyfile import public_key
 from gridpact.operations.doctor.facts import LedgerFacts, ValidatorFacts
 from gridpact.operations.doctor.findings import Finding
 
-_KEY_FILES = (*KEYS, DUTY_KEY, "office-key.json", "cometbft/config/node_key.json")
+_KEY_FILES = (*KEYS, DUTY_KEY, "office-key.json", NODE_KEY)
 _REPLACE = "Put the original back. If it is lost, replace this validator by a proposal."
 
 
@@ -65,6 +66,8 @@ def _check_validator(
             also = " and the seat" if seat is not None and seat.certificate else ""
             message = f"{validator.link_key.name} matches the certificate{also}."
             yield Finding("certificate", "ok", message)
+    if validator.engine == COMETBFT:
+        yield _check_node_key(folder, "" if seat is None else seat.node_id)
     if seat is not None and seat.consensus_key:
         yield _check_signer(folder, seat.consensus_key, "its seat")
     else:
@@ -84,20 +87,31 @@ def _rate_seat(name: str, seats: Seats) -> Finding:
     return Finding("seat", "warning", f"{name} has no seat on this folder's ledger.", remedy)
 
 
+def _check_node_key(folder: Path, expected: str) -> Finding:
+    try:
+        node_id = read_node_id(folder)
+    except GridpactError as error:
+        return Finding("node-key", "error", str(error), _REPLACE)
+    if expected not in ("", node_id):
+        message = f"CometBFT has the node ID {node_id[:16]}, but the seat has {expected[:16]}."
+        return Finding("node-key", "error", message, _REPLACE)
+    return Finding("node-key", "ok", f"CometBFT has the node ID {node_id[:16]}.")
+
+
 def _check_signer(folder: Path, expected: bytes, source: str) -> Finding:
     try:
         info = signer.show(folder / SIGNER)
     except GridpactError as error:
         return Finding("signer", "error", str(error), _REPLACE)
     message = f"The signer has the key {info.public.hex()[:16]}"
-    if info.public != expected:
+    if expected not in (b"", info.public):
         message += f", but the key in {source} is {expected.hex()[:16]}."
         return Finding("signer", "error", message, _REPLACE)
     if info.behind is not None and info.allowed is None:
         message = "The signer stays silent, because the log is older than its last signature."
         command = f"gridpact signer allow {shlex.quote(str(folder))}"
         return Finding("signer", "error", message, f"If no other copy runs, run `{command}`.")
-    return Finding("signer", "ok", f"{message}, as in {source}.")
+    return Finding("signer", "ok", f"{message}, as in {source}." if expected else f"{message}.")
 
 
 def _check_duty_key(

@@ -156,7 +156,7 @@ def _rate_peer(
 
 
 def _check_cometbft_peer(peer: Endpoint) -> Finding:
-    subject = f"CometBFT at {peer.host}:{peer.port}"
+    subject = f"The CometBFT of {peer.name} at {peer.host}:{peer.port}"
     try:
         socket.create_connection((peer.host, peer.port), TIMEOUT_S).close()
     except (OSError, UnicodeError) as error:

@@ -37,13 +37,13 @@ OWN, B, C, D = "own", "b", "c", "operator"
 """The doctor examines `OWN`."""
 
 
-def found(parent: Path) -> None:
+def found(parent: Path, engine: str = "pbft") -> None:
     """Write the folders of a consortium on the real clock, each named after its validator."""
     *ports, office_port = free_ports("127.0.0.1", 4)
-    options = ["--host", "127.0.0.1", "--port", office_port]
+    options = ["--engine", engine, "--host", "127.0.0.1", "--port", office_port]
     for name, port in zip((OWN, B, C), ports, strict=True):
         candidate = parent / f"{name}.candidate"
-        address = ("--host", "127.0.0.1", "--port", port)
+        address = ("--engine", engine, "--host", "127.0.0.1", "--port", port)
         run("community", "candidate", parent / name, "--name", name, *address, "-o", candidate)
         options += ["--validator", candidate]
     run(
@@ -60,7 +60,7 @@ def found(parent: Path) -> None:
     for name in (OWN, B, C):
         run("join", parent / name, "--genesis", parent / D / GENESIS)
     store = LedgerStore.create(parent / OWN / LEDGER, read_genesis(parent / OWN / GENESIS))
-    ReplicatedLedger(store, "pbft").close()
+    ReplicatedLedger(store, engine).close()
 
 
 class AlteredStatus(StatusExchange):

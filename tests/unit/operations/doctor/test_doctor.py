@@ -10,6 +10,7 @@ import socket
 import sqlite3
 import time
 from contextlib import closing
+from unittest.mock import Mock
 
 import pytest
 from msgspec.structs import replace
@@ -33,6 +34,7 @@ from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.core.version import __version__
 from gridpact.ledger.governance.types import Admission, RoleChange
 from gridpact.ledger.rules.interfaces import RULES_VERSION
+from gridpact.node.cometbft.config import NODE_KEY
 from gridpact.node.p2p import probe
 from gridpact.node.replica import read_peers, read_settings
 from gridpact.node.replica.settings import write_settings
@@ -285,6 +287,19 @@ def test_the_genesis_file_of_another_chain(net):
     (net.parent / "other").mkdir()
     shutil.copy(init(net.parent / "other") / "ledger" / "genesis.json", net.home)
     assert matches(examine(net.home, "genesis"), "error: genesis.json is not that of the ledger")
+
+
+def test_a_cometbft_validator_with_another_node_key(tmp_path, monkeypatch):
+    # The peers' second ports were never reserved, so they are not contacted.
+    monkeypatch.setattr(socket, "create_connection", Mock(side_effect=TimeoutError))
+    found(tmp_path, "cometbft")
+    assert examine(tmp_path / OWN, "seat", "certificate", "signer", "node-key", "settings") == []
+    shutil.copy(tmp_path / B / NODE_KEY, tmp_path / OWN / NODE_KEY)
+    assert matches(
+        examine(tmp_path / OWN, "cometbft-peer", "node-key"),
+        *(f"error: The CometBFT of {name} at .*: no answer" for name in (D, B, C)),
+        "error: CometBFT has the node ID .* but the seat has",
+    )
 
 
 def test_an_embedded_community_and_a_wrong_folder(tmp_path, monkeypatch):
