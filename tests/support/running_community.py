@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 
 from tests.support.node_runs import wait_until
 from tests.support.trading_community import run
+from tests.support.waiting import HANG_S
 
 METER_SETTINGS = """
 device = "device.toml"
@@ -48,6 +49,10 @@ class Processes:
         process = self._running.pop(name)
         process.send_signal(number)
         process.wait()
+
+    def wait(self, name):
+        """Wait until a command ends by itself, and return its exit code."""
+        return self._running.pop(name).wait(HANG_S)
 
     def wait_until(self, condition):
         """Wait for a condition, and fail as soon as a command ends by itself."""

@@ -1,0 +1,155 @@
+"""Organisations replace every founder of a running network, with the commands of the manual."""
+
+import json
+import shutil
+from contextlib import closing
+
+import pytest
+from tests.support.node_runs import read_phase
+from tests.support.running_community import Processes
+from tests.support.trading_community import TABLE, admit, init, run
+
+from gridpact.community.office import LEDGER, MARKET
+from gridpact.core.errors import GridpactError
+from gridpact.core.model import Phase
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.node.runtime.ports import free_ports
+from gridpact.operations.view import read_ledger
+
+pytestmark = [pytest.mark.service, pytest.mark.slow]
+ROLES = ("operator", "price-authority", "metering-operator")
+
+
+class Consortium:
+    """The folders and processes of the validators, by name."""
+
+    def __init__(self, folder, processes):
+        self.folder, self.processes, self.homes = folder, processes, {}
+        self.ports = iter(free_ports("127.0.0.1", 8))
+
+    def apply(self, name, *options, home=None):
+        self.homes[name], path = home or self.folder / name, self.folder / f"{name}.candidate"
+        options += ("--name", name, "--port", next(self.ports), "-o", path)
+        run("community", "candidate", self.homes[name], *options)
+        return path
+
+    def start(self, name, *options):
+        run("join", self.homes[name], "--genesis", self.folder / "c/genesis.json", *options)
+        self.processes.start(name, "node", self.homes[name])
+
+    def read_log(self, name):
+        return (self.folder / f"{name}.log").read_text()
+
+    def read(self, name, reader):
+        """Read a validator's ledger; None while it has none."""
+        try:
+            with read_ledger(self.homes[name] / LEDGER) as view:
+                return reader(view)
+        except GridpactError:
+            return None
+
+    def wait_for_voters(self, *names):
+        """Wait until the ledger and the replica of each of these validators have them as voters."""
+
+        def is_done(name):
+            active = self.read(name, lambda view: get_seats(view.genesis, view).list_active())
+            lines = [line for line in self.read_log(name).splitlines() if '"weights"' in line]
+            voters = json.loads(lines[-1])["weights"] if lines else ()
+            return set(active or ()) == set(voters) == set(names)
+
+        self.processes.wait_until(lambda: all(map(is_done, names)))
+
+    def wait_for_progress(self, *names):
+        """Wait until these validators have the next slot that the first one delivers."""
+        start_s = self.read(names[0], lambda view: view.get(terms_key(MARKET), TermsHistory))
+        start_s = start_s.terms[0].start_s
+        while read_phase(self.homes[names[0]], start_s) >= Phase.DELIVERED:
+            start_s += 3600
+        for name in names:
+            self.processes.wait_until(
+                lambda name=name: (
+                    self.read(name, lambda view: view.store.height())
+                    and read_phase(self.homes[name], start_s) >= Phase.DELIVERED
+                )
+            )
+
+    def decide(self, voters, *options):
+        made = run("proposal", "new", self.homes[voters[0]], *options, "--json")
+        number = json.loads(made)["proposals"][0]["number"]
+        for name in voters[1:]:
+            home = self.homes[name]
+            self.processes.wait_until(
+                lambda home=home: f"proposal {number} " in run("proposal", "list", home)
+            )
+            run("proposal", "approve", home, number)
+
+
+@pytest.fixture
+def consortium(tmp_path):
+    with closing(Processes(tmp_path)) as processes:
+        yield Consortium(tmp_path, processes)
+
+
+def test_every_founder_is_replaced_while_the_market_runs(consortium, tmp_path):
+    processes, homes = consortium.processes, consortium.homes
+    options = ["--validator", consortium.apply("werk"), "--port", next(consortium.ports)]
+    shutil.copytree(homes["werk"], tmp_path / "safe")
+    options += ["--rehearsal", 1200, "--term", "opening=2h", "--term", "gate=1h"]
+    homes["operator"] = office = init(tmp_path, "auction", *options)
+    processes.start("operator", "node", office)
+    consortium.start("werk")
+    admit(office)
+    consortium.wait_for_progress("operator", "werk")
+
+    # One of two is lost. No proposal can pass, so it returns from the copy of its keys.
+    processes.kill("werk")
+    shutil.rmtree(homes["werk"])
+    shutil.copytree(tmp_path / "safe", homes["werk"])
+    consortium.start("werk")
+    consortium.wait_for_progress("operator", "werk")
+
+    # Two newcomers start before they are admitted.
+    files = [f"--admit={consortium.apply(name)}" for name in ("coop", "town")]
+    for name in ("coop", "town"):
+        consortium.start(name)
+    processes.wait_until(lambda: "waiting for admission" in consortium.read_log("coop"))
+    assert consortium.read("coop", lambda view: view.store.height()) == 0
+    consortium.decide(["operator", "werk"], *files)
+    consortium.wait_for_voters("operator", "werk", "coop", "town")
+
+    # The office loses its machine, and continues from a backup under a new name.
+    run("community", "backup", office, tmp_path / "backups")
+    processes.kill("operator")
+    shutil.rmtree(office)
+    shutil.copytree(*(tmp_path / "backups").iterdir(), office)
+    file = consortium.apply("operator-2", "--replace", home=office)
+    consortium.start("operator-2")
+    grants = [f"--grant=operator-2={role}" for role in ROLES]
+    consortium.decide(["werk", "coop", "town"], "--admit", file, "--remove", "operator", *grants)
+    consortium.wait_for_voters("werk", "coop", "town", "operator-2")
+
+    # The last founder is removed while it is down, and learns it from the others.
+    processes.stop("werk")
+    consortium.decide(["coop", "town", "operator-2"], "--remove", "werk")
+    consortium.wait_for_voters("coop", "town", "operator-2")
+    processes.start("werk")
+    assert processes.wait("werk") == 2
+    assert "werk was removed from the network" in consortium.read_log("werk").splitlines()[-1]
+    assert "werk" in consortium.read("werk", lambda v: get_seats(v.genesis, v).list_active())
+
+    # Nobody in the genesis is left to ask, so this newcomer needs a validator's public files.
+    consortium.decide(["coop", "town", "operator-2"], "--admit", consortium.apply("farm"))
+    consortium.start("farm", "--like", homes["coop"])
+    consortium.wait_for_voters("coop", "town", "operator-2", "farm")
+
+    # A validator fetches its whole ledger again. Without `town`, it and `farm` must both vote.
+    processes.stop("coop")
+    shutil.rmtree(homes["coop"] / LEDGER)
+    processes.start("coop")
+    consortium.wait_for_voters("coop", "town", "operator-2", "farm")
+    processes.kill("town")
+    assert "joins: Dora" in admit(office, f"{TABLE}Dora Lenz;AT{4:031};Verbrauch;;;\n")
+    consortium.wait_for_progress("operator-2", "coop", "farm")
+    processes.close()
+    run("audit", homes["farm"] / LEDGER)
