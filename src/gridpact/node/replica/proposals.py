@@ -93,6 +93,8 @@ class Proposals:
         if leadership.weights != before.weights:
             voters = dict(leadership.weights)
             _log.info("others vote", weights=voters, this_one=self._name in voters)
+            if self._name in voters and self._name not in dict(before.weights):
+                _log.info("validator has a vote")
         if leadership.ready and (not before.ready or leadership.weights != before.weights):
             self._proposed = 0  # any proposal in flight has been resolved
         if (leadership.term, leadership.leader) == (before.term, before.leader):
