@@ -1,0 +1,60 @@
+"""Making and deciding proposals in the web app."""
+
+import re
+from html import unescape
+
+import pytest
+from tests.support.consortium import found_consortium, key_of
+from tests.support.trading_community import day, run
+from tests.unit.apps.web.office_client import clicking, ended, press, words_of
+
+NEW = "/network/proposals/new"
+
+
+@pytest.fixture
+def folder(tmp_path):
+    return found_consortium(tmp_path)
+
+
+def test_the_office_casts_the_deciding_vote_on_the_network_page(folder):
+    options = ("--term", "network_fee=4", "--from", day(9), "--reason", "<b>Cheaper</b>")
+    run("proposal", "new", folder, *options, "--key", key_of(folder, 2))
+    run("proposal", "approve", folder, 1, "--key", key_of(folder, 3))
+    with clicking(folder) as client:
+        page = client.get("/network")
+        assert "Needs your vote Change network_fee from 5 ct/kWh to 4 ct/kWh" in words_of(page)
+        assert "&lt;b&gt;Cheaper" in page.text
+        session = client.cookies.pop("session")
+        assert ">Approve</b" not in client.get("/network/proposals").text
+        client.cookies["session"] = session
+        assert "Proposal 1 In effect" in words_of(press(client, page, "Approve"))
+        assert "takes no more votes" in words_of(press(client, page, "Reject"))
+    assert "network_fee=4" in run("community", "terms", folder)
+
+
+def test_a_form_keeps_wrong_input_and_a_proposer_can_withdraw(folder):
+    form = {"kind": "terms", "retail": "30,5", "start": "2020-01-01", "reason": "Lower"}
+    with clicking(folder) as client:
+        assert "Admit a validator" not in client.get(NEW).text  # this engine cannot
+        page = client.post(NEW, data=form)
+        assert "has already opened or precedes the market" in words_of(page)
+        assert 'value="30,5"' in page.text
+        page = client.post(NEW, data=form | {"start": str(day(9))})
+        assert "Change retail from 32 ct/kWh to 30.5 ct/kWh" in words_of(page)
+        assert "Proposal 1 Withdrawn" in words_of(press(client, page, "Withdraw"))
+        role = {"kind": "role", "party": "validator-3", "role": "issuer", "change": "grant"}
+        assert "Give validator-3 the role issuer" in words_of(client.post(NEW, data=role))
+
+
+def test_saving_the_market_terms_makes_a_proposal(folder):
+    path = "/office/settings/market"
+    with clicking(folder) as client:
+        fields = re.findall(
+            r'<input[^>]* name="([^"]*)"[^>]* value="([^"]*)"', client.get(path).text
+        )
+        form = {name: unescape(text) for name, text in fields} | {"readings": "files"}
+        form["retail"] = "31"
+        assert "leaves the validators time" in words_of(client.post(path, data=form))
+        page = ended(client, client.post(path, data=form | {"since": str(day(9))}))
+        assert "must now approve proposal 1" in page.text
+    assert "Change retail from 32 ct/kWh to 31 ct/kWh" in run("proposal", "list", folder)
