@@ -9,7 +9,6 @@ takes over that responsibility from another.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import itertools
 from collections import Counter, deque
 from collections.abc import Callable
@@ -49,17 +48,12 @@ from gridpact.node.replica.retained_blocks import RetainedBlocks
 from gridpact.node.replica.rounds import LedRounds
 from gridpact.node.replica.sync import LedgerSync
 from gridpact.node.replica.thread import NetworkThread
+from gridpact.node.replica.ticks import Ticks
 
 YIELD_EVERY = 256
 """Number of consecutive submissions after which other tasks may run."""
-LOOK_S = 0.5
-"""Interval at which pending transactions are rechecked and forwarded again."""
 PATIENT_LOOKS = 10
 """Every so many ticks, transactions pending since the previous such tick are forwarded again."""
-LEADERLESS_LOOKS = 20
-"""Number of ticks without a leader after which a warning is logged."""
-IDLE_LOOK_S = 60.0
-"""Interval of the ticks while there is no work; they then only check the clock."""
 _PARTY = party_key("")
 
 _log = structlog.get_logger(__name__)
@@ -127,12 +121,7 @@ class ReplicaEngine(LocalEngine):
         """Whether the engine has failed or was closed."""
         self.transactions: Counter[str] = Counter()
         """Number of committed transactions, by verdict."""
-        self._tick_height = -1
-        """Height at the previous tick."""
-        self._leaderless = 0
-        """Number of ticks since a leader was last known."""
-        self._has_clock_problem = False
-        self._work_arrived = asyncio.Event()
+        self._ticks = Ticks(self, self._proposals, network.wake)
         self.statuses = self._proposals.clocks.statuses
         self._ticker = asyncio.create_task(self._run_ticks())
 
@@ -204,7 +193,7 @@ class ReplicaEngine(LocalEngine):
             highest_nonce = self._highest.get(admission.envelope.sender, 0)
             self._highest[admission.envelope.sender] = max(highest_nonce, admission.envelope.nonce)
             self._proposals.offer(candidate)
-            self._work_arrived.set()
+            self._ticks.notify()
         if len(self._intake) % YIELD_EVERY == 0:
             await asyncio.sleep(0)  # a continuous submitter must not starve the node
         return Verdict.ACCEPTED
@@ -230,7 +219,7 @@ class ReplicaEngine(LocalEngine):
         if self._ended:
             return
         self._outputs.append(output)
-        self._work_arrived.set()
+        self._ticks.notify()
         if self._catching_up is None:
             self._drain_outputs()
         elif self.catch_up is not None and isinstance(output, Decide | Restore):
@@ -247,7 +236,7 @@ class ReplicaEngine(LocalEngine):
             return
         if isinstance(message, Offered):
             self._proposals.take(message.items)
-            self._work_arrived.set()
+            self._ticks.notify()
         elif isinstance(message, ReadAsked):
             self._reads.on_request(peer, message.token)
         elif isinstance(message, ReadAnswered):
@@ -289,7 +278,7 @@ class ReplicaEngine(LocalEngine):
             self.failed(error)
             return
         self._catching_up = None
-        self._work_arrived.set()
+        self._ticks.notify()
         for waiting in self._intake:
             party = self.application.party(waiting.sender)
             if party is not None and waiting.transaction.envelope.nonce <= party.nonce:
@@ -379,12 +368,8 @@ class ReplicaEngine(LocalEngine):
         """
         before: set[bytes] = set()
         for tick in itertools.count(1):
-            await self._wait_for_work()
-            await asyncio.sleep(LOOK_S)
-            self._warn_if_leaderless()
-            self._check_clock()
-            height = self.application.height
-            if (len(self._intake) or len(self._proposals.pool)) and height == self._tick_height:
+            idle = await self._ticks.wait()
+            if idle and (len(self._intake) or len(self._proposals.pool)):
                 self._recheck(lambda _sender: True)
                 self._offer_all()
                 if self._is_overdue():
@@ -396,26 +381,8 @@ class ReplicaEngine(LocalEngine):
                     if pending.transaction.id in before:
                         self._proposals.offer(self._candidate(pending))
                 before = {pending.transaction.id for pending in waiting}
-            idle = height == self._tick_height
-            self._tick_height = height
             self._proposals.pool.after_block()
             self._proposals.propose(idle=idle)
-
-    async def _wait_for_work(self) -> None:
-        """Return when a tick has something to do, and keep the replica's timers running for it."""
-        while not self._has_work():
-            self._work_arrived.clear()
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(IDLE_LOOK_S):
-                    await self._work_arrived.wait()
-            self._check_clock()
-        self._network.wake()
-
-    def _has_work(self) -> bool:
-        if not self.leadership.leader:
-            return bool(self._intake) or self._leaderless < LEADERLESS_LOOKS
-        is_new = self._leaderless or self.application.height != self._tick_height
-        return bool(is_new or self._intake or self._proposals.has_work)
 
     def _is_overdue(self) -> bool:
         """Return whether a pending transaction should have been committed by now.
@@ -442,20 +409,6 @@ class ReplicaEngine(LocalEngine):
         for name in self._others:
             if name != self.leadership.leader:
                 self._proposals.send(name, waiting)
-
-    def _check_clock(self) -> None:
-        """Report a clock that was set to the other validators, and warn once if it is wrong."""
-        self.statuses.report_clock_jump()
-        problem = self.describe_clock_problem()
-        if problem and not self._has_clock_problem:
-            _log.warning("clock is wrong", reason=problem)
-        self._has_clock_problem = bool(problem)
-
-    def _warn_if_leaderless(self) -> None:
-        """Warn once when there has been no leader for longer than an election takes."""
-        self._leaderless = 0 if self.leadership.leader else self._leaderless + 1
-        if self._leaderless == LEADERLESS_LOOKS:
-            _log.warning("no leader is known", height=self.application.height)
 
     # Linearizable reads
 

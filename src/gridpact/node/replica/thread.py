@@ -102,7 +102,7 @@ class NetworkThread:
 
     def wake(self) -> None:
         """Tell the host that there is work, so that it notices a dead leader."""
-        self._call_thread(lambda: self._host and self._host.wake())
+        self._call_thread(self._wake)
 
     def send(self, peer: str, channel: int, data: bytes) -> None:
         """Schedule a frame for a peer, without a delivery guarantee."""
@@ -146,6 +146,10 @@ class NetworkThread:
     def _call_failed(self, error: Exception) -> None:
         if self._home is not None:
             self._home.put(partial(self._failed_to, error), always=True)
+
+    def _wake(self) -> None:
+        if self._host is not None:
+            self._host.wake()
 
     def _feed(self, event: Event) -> None:
         if self._host is not None:

@@ -176,7 +176,7 @@ def _serve(server: WSGIServer, stopped: socket.socket) -> None:
     """Serve until the other end of `stopped` closes; `serve_forever` would wake twice a second."""
     with server, stopped:
         server.timeout = 0
-        while stopped not in select([server, stopped], [], [])[0]:
+        while stopped not in select([server.socket, stopped], [], [])[0]:
             server.handle_request()
 
 

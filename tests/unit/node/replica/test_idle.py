@@ -15,7 +15,7 @@ from tests.unit.node.replica.ledgers import block_of
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.state_machine import Decide, Overdue, Propose
-from gridpact.node.replica import engine, host, idle_timers
+from gridpact.node.replica import host, idle_timers, ticks
 from gridpact.node.replica.idle_timers import IdleTimers
 
 
@@ -123,14 +123,14 @@ def test_an_idle_engine_does_not_tick_until_a_transaction_arrives(run):
     async def work(rig):
         rig.follow()
         rig.decide(block_of(rig.ledger, rig.bench.register("ann")))
-        await advance(5, step_s=engine.LOOK_S)
-        ticks = rig.wakes
-        await advance(3 * engine.IDLE_LOOK_S, step_s=engine.LOOK_S)
-        assert (rig.wakes, rig.fed, rig.sent) == (ticks, [], [])
+        await advance(5, step_s=ticks.LOOK_S)
+        wakes = rig.wakes
+        await advance(3 * ticks.IDLE_LOOK_S, step_s=ticks.LOOK_S)
+        assert (rig.wakes, rig.fed, rig.sent) == (wakes, [], [])
         bob = rig.bench.register("bob")
         await rig.submit(bob)
-        assert (rig.wakes, rig.offers()) == (ticks + 1, [(OTHER, [bob])])
-        await advance(engine.LOOK_S, step_s=engine.LOOK_S)
+        assert (rig.wakes, rig.offers()) == (wakes + 1, [(OTHER, [bob])])
+        await advance(ticks.LOOK_S, step_s=ticks.LOOK_S)
         assert rig.fed == [Overdue()]
 
     run(work)
