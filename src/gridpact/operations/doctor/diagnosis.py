@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 from pathlib import Path
 
@@ -25,8 +26,12 @@ def diagnose(folder: Path) -> dict[str, list[Finding]]:
     """Return the findings by area.
 
     Raises:
-        InputError: the folder holds neither a ledger nor a validator.
+        InputError: the folder holds neither a ledger nor a validator, or is another user's.
     """
+    # Another user cannot open the node's socket or keys, and would get false findings.
+    if os.access(folder, os.F_OK) and not os.access(folder, os.R_OK | os.W_OK):
+        text = "this user lacks access to it; run the command as the user who runs the node"
+        raise InputError([Problem(str(folder), text)])
     is_validator = (folder / NODE).is_file()
     if not is_validator and not (folder / LEDGER).is_dir():
         text = f"has neither {NODE} nor {LEDGER}/; give the folder of a community or a validator"
