@@ -41,7 +41,7 @@ kill: .venv/.run          ## a writer killed at random moments, then audited
 chaos: .venv/.run         ## faults on real validators; ARGS="--engine weighted-raft --rounds 20"
 	$(BIN)/gridpact chaos --rounds 200 $(ARGS)
 sim: .venv/.run           ## all protocols under faults; SEEDS=0:2000 for more
-	for kind in raft weighted-raft flexible-raft pbft improved-pbft sdbft score-dpos ea-dpos dpos chains; do $(BIN)/gridpact simulate $$kind --seeds $(SEEDS) || exit 1; done
+	for kind in raft weighted-raft flexible-raft pbft improved-pbft sdbft score-dpos ea-dpos dpos chains seats; do $(BIN)/gridpact simulate $$kind --seeds $(SEEDS) || exit 1; done
 golden: .venv/.test       ## rewrite the golden files; read the diff before committing it
 	$(BIN)/python -m pytest tests/golden --update-golden $(ARGS)
 pictures: .venv/.test     ## redraw docs/pictures from the code and the running product; needs chromium

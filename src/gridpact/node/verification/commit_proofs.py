@@ -144,5 +144,5 @@ def check_decision(data: bytes, trusted: TrustAnchor) -> Record:
     subject = header_hash(header)
     if not protocol.proves(file.proof, subject, trusted.chain, trusted.members, trusted.keys):
         text = f"the signatures are not those of a deciding share of {trusted.engine}"
-        raise ProofError(f"{text}, as far as the given `node.json` knows the validators")
+        raise ProofError(f"{text}, as far as the given files know the validators")
     return record
