@@ -83,6 +83,7 @@ class Consortium:
                 lambda home=home: f"proposal {number} " in run("proposal", "list", home)
             )
             run("proposal", "approve", home, number)
+        return number
 
 
 @pytest.fixture
@@ -151,5 +152,14 @@ def test_every_founder_is_replaced_while_the_market_runs(consortium, tmp_path):
     processes.kill("town")
     assert "joins: Dora" in admit(office, f"{TABLE}Dora Lenz;AT{4:031};Verbrauch;;;\n")
     consortium.wait_for_progress("operator-2", "coop", "farm")
+
+    # One of three is lost. A copy of its duty key supplies the third approval.
+    consortium.decide(["coop", "operator-2", "farm"], "--remove", "town")
+    consortium.wait_for_voters("coop", "operator-2", "farm")
+    processes.kill("farm")
+    number = consortium.decide(["coop", "operator-2"], "--remove", "farm")
+    run("proposal", "approve", office, number, "--key", homes["farm"] / "duty-key.json")
+    consortium.wait_for_voters("coop", "operator-2")
+    consortium.wait_for_progress("coop", "operator-2")
     processes.close()
     run("audit", homes["farm"] / LEDGER)

@@ -25,6 +25,7 @@ from gridpact.node.cometbft.folders import write_cometbft_home
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.p2p import make_identity, write_key
 from gridpact.node.replica.folders import GENESIS, LINK_KEY, SIGNER, read_genesis
+from gridpact.node.replica.known_seats import KNOWN_SEATS
 from gridpact.node.replica.newcomers import write_seated_home
 from gridpact.node.replica.settings import PORT_MAX, is_host
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey, key_path, new_key
@@ -165,6 +166,9 @@ def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bo
     if (home / GENESIS).is_file() and read_genesis(home / GENESIS) != genesis:
         text = f"has joined another network than that of {genesis_path}; use a new folder"
         raise InputError([Problem(str(home), text)])
+    if like is not None and not any((like / name).is_file() for name in (KNOWN_SEATS, GENESIS)):
+        text = f"has no {KNOWN_SEATS}; name a folder with a copy of a running validator's"
+        raise InputError([Problem(str(like), text)])
     is_founder = _check_founder(candidate, genesis, genesis_path)
     if (candidate.engine == COMETBFT) != any(seat.node_id for seat in genesis.seats):
         text = (

@@ -14,11 +14,14 @@ from dataclasses import dataclass
 
 from gridpact.core.codec import CodecError, Hash, Name, Natural, Wire, decode, encode
 from gridpact.core.errors import InvariantError
+from gridpact.ledger.kernel.versions import protocol_problem
 from gridpact.node.p2p.rejections import LinkError, Reason
 from gridpact.node.runtime.frames import LENGTH_BYTES, FrameError, FrameReader, frame
 
 GREETING = 0
 """Channel of the first frame; all other channels belong to the application."""
+DISMISSAL = b"removed"
+"""Second frame on that channel, which tells a removed validator why it is refused."""
 PROBE_VERSION = 0
 """A peer that greets with this version only asks for a status, and replaces no connection."""
 HELLO_BYTES_MAX = 256
@@ -46,6 +49,24 @@ class Hello(Wire, frozen=True):
     """Hash of the genesis."""
     name: Name
     """Name of the sender, which must match its certificate."""
+
+
+def check_greeting(hello: Hello, ours: Hello, peer: str) -> None:
+    """Raise LinkError unless a greeting has our version and chain, and the peer's name."""
+    if hello.version != ours.version:
+        raise LinkError(Reason.VERSION, protocol_problem(hello.version, ours.version))
+    if hello.chain != ours.chain:
+        text = f"chain {hello.chain.hex()[:16]}; ours is {ours.chain.hex()[:16]}"
+        raise LinkError(Reason.CHAIN, text)
+    if hello.name != peer:
+        raise LinkError(Reason.NAME, f"greets as {hello.name}")
+
+
+def reject_frame(channel: int, data: bytes) -> None:
+    """Reject a frame on an outbound connection; peers send only on connections that they dial."""
+    if (channel, data) == (GREETING, DISMISSAL):
+        raise LinkError(Reason.REMOVED, "it reports that this validator was removed")
+    raise LinkError(Reason.MALFORMED, f"a frame on channel {channel} the wrong way")
 
 
 def frame_on(channel: int, data: bytes) -> bytes:

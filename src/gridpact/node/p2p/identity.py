@@ -112,6 +112,8 @@ def _configure_context(
 ) -> ssl.SSLContext:
     context.minimum_version = context.maximum_version = ssl.TLSVersion.TLSv1_3
     context.verify_mode = ssl.CERT_REQUIRED
+    # Match pinned certificates exactly. By subject, one would hide another with the same name.
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     own.fingerprint()
     if peers:
         pin(context, peers)

@@ -20,8 +20,8 @@ import structlog
 
 from gridpact.core.codec import Hash
 from gridpact.core.errors import InputError, Problem, invariant
-from gridpact.ledger.kernel.versions import protocol_problem
 from gridpact.node.p2p.connection import (
+    DISMISSAL,
     FRAME_BYTES_MOST,
     GREETING,
     HEAD_BYTES,
@@ -29,7 +29,9 @@ from gridpact.node.p2p.connection import (
     Connection,
     Hello,
     Limits,
+    check_greeting,
     frame_on,
+    reject_frame,
 )
 from gridpact.node.p2p.counts import Counts
 from gridpact.node.p2p.identity import Member, client_context, pin, server_context
@@ -42,8 +44,6 @@ UNKNOWN = "unknown"
 CHANNEL_MAX = 255
 _ACCEPT_AGAIN_S = 0.5
 """Delay before accepting again when the operating system is out of sockets."""
-_DISMISSAL = b"removed"
-"""Frame on the greeting's channel that tells a removed validator why it is refused."""
 
 _log = structlog.get_logger(__name__)
 
@@ -160,7 +160,7 @@ class Mesh:
         self.drop(peer.name)
 
     def drop(self, name: str) -> None:
-        """Stop exchanging frames with a peer for good, and tell it so whenever it connects."""
+        """Stop exchanging frames with a peer, and tell it so whenever it connects."""
         self._peers.pop(name, None)
         self.counts.missing.pop(name, None)
         self._outbound.pop(name, None)
@@ -170,12 +170,14 @@ class Mesh:
             inbound.abort()
 
     def _pin(self, peer: Member) -> None:
-        names = {self._own.fingerprint(): self._own.name, **self._names}
-        if peer.name in names.values() or peer.fingerprint() in names:
+        # A follower that was dropped may return under its name, with the keys of a seat.
+        names = {pinned: name for pinned, name in self._names.items() if name != peer.name}
+        is_known = peer.fingerprint() in (self._own.fingerprint(), *names)
+        if is_known or peer.name in (self._own.name, *self._peers):
             raise InputError([Problem(peer.name, "there is a member of this name or certificate")])
         for context in (self._as_server, self._as_client):
             pin(context, [peer])
-        self._names[peer.fingerprint()] = peer.name
+        self._names = names | {peer.fingerprint(): peer.name}
 
     async def close(self) -> None:
         """Stop listening, flush for at most `Limits.close_s` and close all connections.
@@ -278,7 +280,7 @@ class Mesh:
             await self._wait_for_greeting(connection)
             # Nothing suspends between this check and the registration, so `drop` misses nothing.
             if peer not in self._peers:
-                await self._send_last(connection, frame_on(GREETING, _DISMISSAL))
+                await self._send_last(connection, frame_on(GREETING, DISMISSAL))
                 raise LinkError(Reason.REMOVED, "it was removed from the network")
             if await self._answer_probe(connection, peer):
                 return
@@ -369,7 +371,7 @@ class Mesh:
             if (presented := self._name_of(connection)) != peer.name:
                 raise LinkError(Reason.CERTIFICATE, f"the certificate there is that of {presented}")
             await self._greet(connection, peer.name)
-            connection.begin(_reject_frame)
+            connection.begin(reject_frame)
             self._outbound[peer.name] = connection
             self._mark_reachable(peer.name)
             self.counts.connected += 1
@@ -445,24 +447,10 @@ class Mesh:
 
     async def _greet(self, connection: Connection, peer: str) -> None:
         """Wait for the peer's greeting and check it."""
-        hello, ours = await self._wait_for_greeting(connection), self._hello
-        if hello.version != ours.version:
-            raise LinkError(Reason.VERSION, protocol_problem(hello.version, ours.version))
-        if hello.chain != ours.chain:
-            text = f"chain {hello.chain.hex()[:16]}; ours is {ours.chain.hex()[:16]}"
-            raise LinkError(Reason.CHAIN, text)
-        if hello.name != peer:
-            raise LinkError(Reason.NAME, f"greets as {hello.name}")
+        check_greeting(await self._wait_for_greeting(connection), self._hello, peer)
 
     def _refuse(self, peer: str, error: LinkError) -> None:
         """Count a rejection and log only the first per peer and reason, to prevent log flooding."""
         self.counts.refusals[peer, error.reason] += 1
         if self.counts.refusals[peer, error.reason] == 1:
             _log.warning("link refused", peer=peer, reason=error.reason.value, detail=error.detail)
-
-
-def _reject_frame(channel: int, data: bytes) -> None:
-    """Reject a frame on an outbound connection; peers send only on connections that they dial."""
-    if (channel, data) == (GREETING, _DISMISSAL):
-        raise LinkError(Reason.REMOVED, "it reports that this validator was removed")
-    raise LinkError(Reason.MALFORMED, f"a frame on channel {channel} the wrong way")

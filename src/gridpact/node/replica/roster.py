@@ -123,11 +123,13 @@ class Roster:
             raise InputError([Problem(str(self._home), text)])
 
     def log_start(self) -> None:
-        """Log what a newcomer waits for, and the members of `node.json` that have no seat."""
+        """Log what a newcomer waits for, and the names in `node.json` that have no seat."""
         if self.is_waiting:
             _log.warning("waiting for admission", reason=self.describe_wait())
         for member in self._settings.others:
             self._warn_of(member.name)
+        for name in self._settings.addresses.keys() - set(self.others):
+            _log.warning("address is not used", peer=name, reason="no peer has this name")
 
     def describe_wait(self) -> str:
         """Return what a validator without a seat waits for."""

@@ -108,6 +108,8 @@ def test_a_newcomer_is_told_that_it_needs_a_proposal(network):
     output = run("join", network / "coop", "--genesis", network / "c/genesis.json")
     assert "once a proposal has admitted it" in output
     assert len(read_peers(network / "coop")) == 3
+    arguments = "--genesis", network / "c/genesis.json", "--like", network / "typo"
+    assert_refused(network, "has no seats.json", "join", network / "coop", *arguments)
 
 
 def test_an_engine_with_fixed_seats_has_no_newcomers(network):

@@ -23,7 +23,7 @@ from tests.unit.node.p2p.stations import (
 )
 
 from gridpact.core.errors import InputError, InvariantError
-from gridpact.node.p2p import UNKNOWN, Limits, LinkError, Member, Reason
+from gridpact.node.p2p import UNKNOWN, Limits, LinkError, Member, Reason, make_identity
 from gridpact.node.p2p.connection import frame_on
 
 PIECE = bytes(2**16)
@@ -348,6 +348,19 @@ def test_removed_member_is_cut_off_and_told_why_also_after_a_restart(tmp_path: P
             assert dismissed_by == {"a", "b"}
             assert b"late" not in from_peer(a, "c")
             assert (a.mesh.counts.reached, a.mesh.counts.missing) == ({"b"}, {})
+
+    run_on_idle_clock(run())
+
+
+def test_dropped_name_returns_with_another_certificate_of_the_same_subject(tmp_path: Path) -> None:
+    async def run() -> None:
+        async with place(tmp_path) as here:
+            a = await here.station("a", knows="ab")
+            a.mesh.drop("b")
+            key, here.certificates["b"] = make_identity("b")
+            here.key("b").write_bytes(key)
+            a.mesh.meet(here.member("b"))
+            await exchange(a, await here.station("b", knows="ab"))
 
     run_on_idle_clock(run())
 
