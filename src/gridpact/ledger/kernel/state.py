@@ -29,7 +29,7 @@ from gridpact.core.codec import (
 )
 from gridpact.core.errors import InvariantError
 from gridpact.core.units import INT64_MAX, INT64_MIN
-from gridpact.ledger.kernel.archive import ArchivedEntry
+from gridpact.ledger.kernel.archive import ArchivedEntry, archive_leaf
 from gridpact.ledger.kernel.trees import Frontier, leaf_hash, merkle_root
 
 
@@ -401,7 +401,7 @@ class Draft:
         for key in keys:
             entry = self.entry(key)
             if entry is not None:
-                leaves.append(leaf_hash(key.encode() + b"\x00" + entry.content()))
+                leaves.append(archive_leaf(key, entry.content()))
             self.delete(key)
         return merkle_root(leaves)
 
