@@ -7,11 +7,9 @@ Apart from accounts and secrets, the kernel does not interpret values.
 
 from __future__ import annotations
 
-import hashlib
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
-from functools import lru_cache
 from typing import ClassVar
 
 import msgspec
@@ -30,6 +28,7 @@ from gridpact.core.codec import (
 from gridpact.core.errors import InvariantError
 from gridpact.core.units import INT64_MAX, INT64_MIN
 from gridpact.ledger.kernel.archive import ArchivedEntry, archive_leaf
+from gridpact.ledger.kernel.salts import hmac_of
 from gridpact.ledger.kernel.trees import Frontier, leaf_hash, merkle_root
 
 
@@ -429,22 +428,6 @@ class Draft:
         self.state.apply(self.writes, self._listed)
         if self._deleted_secrets:
             hmac_of.cache_clear()  # an erased member's secret must not stay in memory
-
-
-@lru_cache(maxsize=2**14)
-def hmac_of(secret: bytes) -> Callable[[bytes], bytes]:
-    """Return an HMAC-SHA256 function with precomputed pads for a key of at most 64 bytes."""
-    padded = secret.ljust(64, b"\x00")
-    inner = hashlib.sha256(bytes(byte ^ 0x36 for byte in padded))
-    outer = hashlib.sha256(bytes(byte ^ 0x5C for byte in padded))
-
-    def digest(data: bytes) -> bytes:
-        hashed, keyed = inner.copy(), outer.copy()
-        hashed.update(data)
-        keyed.update(hashed.digest())
-        return keyed.digest()
-
-    return digest
 
 
 def check_range(value: Wire) -> bytes:

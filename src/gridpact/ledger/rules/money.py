@@ -15,7 +15,7 @@ from gridpact.ledger.kernel import (
     secret_key,
     system_key,
 )
-from gridpact.ledger.kernel.state import hmac_of
+from gridpact.ledger.kernel.salts import hmac_of
 from gridpact.ledger.rules.interfaces import Call, Claimed, rules_version
 from gridpact.ledger.rules.keys import Leaf
 from gridpact.ledger.rules.transactions import Deposit, MoneyPayload, Withdraw

@@ -32,7 +32,7 @@ from gridpact.ledger.kernel import (
     secret_key,
     system_key,
 )
-from gridpact.ledger.kernel.state import hmac_of
+from gridpact.ledger.kernel.salts import hmac_of
 
 NO_LIMIT = Account.NO_LIMIT
 

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from gridpact.ledger.kernel.proofs import ProofFile
     from gridpact.node import LedgerStore
     from gridpact.node.signer.keyfile import SigningKey
-    from gridpact.node.verification.audit import AuditReport, PredecessorAudit
+    from gridpact.node.verification.audit_report import AuditReport, PredecessorAudit
     from gridpact.simulation.runner.carbon_audit import CarbonAudit
 
 LedgerArgument = Annotated[
