@@ -52,7 +52,7 @@ from gridpact.ledger.succession.types import (
 )
 from gridpact.node.client.submission import author_of, runs_by_itself, send
 from gridpact.node.client.submitter import Author, Written
-from gridpact.node.duty_key import SEALED_DUTY_KEY
+from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
 from gridpact.node.engine.local import LiveLedger
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
@@ -171,7 +171,10 @@ def install_files(folder: Path) -> None:
 
 def _install_fellows(prepared: Path, target: Path) -> None:
     """Copy the local validators' folders, which may lie on another file system."""
-    if not (target.exists() and any(target.iterdir())):
+    keys = {path.read_bytes() for path in target.glob(f"*/{DUTY_KEY}")}
+    # A killed run may have copied the folders already, and have deleted some of the originals.
+    if any(path.read_bytes() not in keys for path in prepared.glob(f"*/{DUTY_KEY}")):
+        require_empty(target)
         with written_aside(target) as aside:
             shutil.copytree(prepared, aside, dirs_exist_ok=True)
     shutil.rmtree(prepared)
