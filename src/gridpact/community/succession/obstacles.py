@@ -35,13 +35,17 @@ def explain_obstacles(office: Office, keys: Sequence[str]) -> Iterator[Problem]:
         yield Problem(where, text)
         return
     open_days = [slot.tariff.billing_day for key in keys if (slot := office.value(key, SlotState))]
-    if open_days or "clearing" in by_name:
+    if open_days:
         yield Problem(where, _explain_open_slots(office, open_days))
         return  # the other entries may belong to these slots
     for name, own in by_name.items():
         if name == "party":
             text = "has roles that a successor does not grant; revoke them with `gridpact proposal`"
             yield from (Problem(key.partition("/")[2], text) for key in own)
+        elif name == "clearing":
+            yield Problem(
+                where, "has a slot that is being cleared; run its node until that is done"
+            )
         else:
             text = (
                 f"has {len(own)} entries of the type {LEAVES[name].wire_type.__name__}, such as "
@@ -55,5 +59,6 @@ def _explain_open_slots(office: Office, days: Sequence[str]) -> str:
     remedy = f"run `{node}` until they are final, and move then"
     if not (office.folder / STOPPED).exists():
         remedy = f"run `{command_line('move', office.folder, '--stop-trading')}`, {remedy}"
-    until = f" up to {max(days)}" if days else ""
-    return f"has open slots{until}, whose orders and contracts cannot be carried; {remedy}"
+    return (
+        f"has open slots up to {max(days)}, whose orders and contracts cannot be carried; {remedy}"
+    )

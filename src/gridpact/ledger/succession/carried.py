@@ -36,8 +36,10 @@ _OF_THE_COMMUNITY = PARTIES | {
     *("slot-carbon", "carbon", "carbon-store", "score", "rounds", "archive", "archived-days"),
 }
 """Namespaces that mean the same in every market."""
-_OF_THE_MARKET = frozenset({"terms", "schedule", "calendar", "tariff", "recent"})
-"""Prices and the timetable, which another market replaces with its own."""
+_OF_THE_MARKET = frozenset(
+    {"terms", "schedule", "calendar", "tariff", "recent", "call", "proposal", "outcome"}
+)
+"""Prices, the timetable and public results of clearing, which another market has no use for."""
 _MEMBER_ROLES = int(Role.MEMBER | Role.METER)
 
 

@@ -123,7 +123,7 @@ def test_an_audit_finds_balances_that_differ_from_the_old_ledger(folder, monkeyp
     assert "differ from its final state" in violation
 
 
-@pytest.mark.parametrize("is_archived", [False, True])
+@pytest.mark.parametrize("is_archived", [pytest.param(False, marks=pytest.mark.slow), True])
 def test_earlier_days_stay_in_the_history_and_erasure_reaches_both_ledgers(
     folder, tmp_path, is_archived
 ):
@@ -161,7 +161,7 @@ def test_earlier_days_stay_in_the_history_and_erasure_reaches_both_ledgers(
         assert read_history()[0] == before[0]
 
 
-@pytest.mark.parametrize("every", [9, pytest.param(1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("every", [13, pytest.param(1, marks=pytest.mark.slow)])
 def test_a_move_that_is_killed_anywhere_works_or_is_completed(folder, tmp_path, monkeypatch, every):
     """Each copy is what a kill just before a change of the folder would leave."""
     balances, copies, calls = read_balances(folder), [], []
@@ -194,14 +194,8 @@ def test_a_move_that_is_killed_anywhere_works_or_is_completed(folder, tmp_path, 
         assert audit_ledger(copy / LEDGER).violations == []
 
 
-SLOW_MARKETS = [
-    pytest.param(name, marks=pytest.mark.slow)
-    for name in MARKETS
-    if name not in {"sharing", "uniform"}
-]
-
-
-@pytest.mark.parametrize("market", ["uniform", *SLOW_MARKETS])
+@pytest.mark.slow
+@pytest.mark.parametrize("market", [name for name in MARKETS if name != "sharing"])
 def test_a_market_is_left_once_its_slots_are_final(tmp_path, market):
     options = ("--term", "wait=1h", "--term", "retail=30", "--carbon", "200")
     folder = trading_community.found(tmp_path, market, *options).folder
