@@ -61,7 +61,8 @@ def select_entries(
 ) -> Selection:
     """Choose the entries that a chain hands over."""
     founders = {party_key(party.party) for party in genesis.parties}  # the successor has its own
-    carried, obstacles = [], []
+    carried: list[str] = []
+    obstacles: list[str] = []
     for key, entry in entries.items():
         name = key.partition("/")[0]
         if key in founders or name in _OF_THE_CHAIN:

@@ -73,7 +73,7 @@ def import_state(call: Call, body: ImportState, payload: CarriedEntries) -> Verd
     """
     draft, owner = call.draft, body.participant
     pending = draft.get(IMPORT, PendingImport)
-    items = [*body.parties, *payload.entries, *payload.archived]
+    items: list[CarriedEntry | CarriedRow] = [*body.parties, *payload.entries, *payload.archived]
     if pending is None or compute_root([*map(commit_to, items)], body.rest) != pending.root:
         return Verdict.IMPORT_WRONG
     try:
