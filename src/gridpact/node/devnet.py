@@ -18,10 +18,12 @@ from gridpact.core.errors import GridpactError, InputError, Problem
 from gridpact.core.files import written_aside
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node import cometbft, replica
-from gridpact.node.engine.identity import COMETBFT
+from gridpact.node.engine.identity import COMETBFT, stored_engine
+from gridpact.node.replica.settings import NODE
 from gridpact.node.rpc import NodeStatus, RemoteEngine, door_path
 from gridpact.node.runtime.metrics import Address, OverdueWork
 from gridpact.node.runtime.private_files import check_private_files
+from gridpact.node.storage.store import LedgerStore
 
 LOG = "validator.log"
 LEDGER = "ledger"
@@ -52,6 +54,14 @@ async def serve_home(
         await cometbft.serve(home, overdue, metrics)
     else:
         await replica.serve(home, overdue, metrics)
+
+
+def find_engine(store: LedgerStore) -> str:
+    """Return the engine of a node's ledger, which before its first block only the folder knows."""
+    home = store.folder.parent
+    if store.height() or not (home / NODE).is_file():
+        return stored_engine(store)
+    return COMETBFT if (home / COMETBFT).is_dir() else replica.read_settings(home).engine
 
 
 class Devnet:

@@ -23,7 +23,7 @@ from gridpact.ledger.governance.types import Changes, KeyChange, Propose, RoleCh
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, get_terms
-from gridpact.node.engine.identity import stored_engine
+from gridpact.node.devnet import find_engine
 from gridpact.operations.governance import check_changes
 from gridpact.operations.overdue import read_market_time_s
 
@@ -76,7 +76,7 @@ class ProposalDraft:
         Raises:
             InputError: a choice is wrong, or the ledger would reject the proposal.
         """
-        self._check_support(stored_engine(view.store))
+        self._check_support(find_engine(view.store))
         if len(self.reason) > REASON_MAX or not self.reason.isprintable():
             text = f"give one line of at most {REASON_MAX} characters"
             raise InputError([Problem("--reason", text)])

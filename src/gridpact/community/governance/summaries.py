@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import date, datetime, tzinfo
+from decimal import Decimal
 from typing import TYPE_CHECKING, Literal
 
 from msgspec.structs import asdict
@@ -35,6 +36,11 @@ _STATES: dict[Outcome, State] = {
 }
 """The state of a proposal that is no longer open."""
 _ROLE_NAMES = {value: name for name, value in ROLES.items()}
+_PRICES = {
+    "retail": Message("the retail price"),
+    "feed_in": Message("the feed-in price"),
+    "network_fee": Message("the network fee"),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,7 +140,7 @@ def _describe_terms(view: StoreView, changes: Changes, *, is_open: bool) -> Iter
             if text != old.get(name):
                 yield Message(
                     "Change {term} from {old} to {new}, starting on {day}",
-                    term=name,
+                    term=_PRICES.get(name, name),
                     old=old.get(name, "-"),
                     new=text,
                     day=day,
@@ -146,10 +152,11 @@ def _describe_terms(view: StoreView, changes: Changes, *, is_open: bool) -> Iter
             yield Message("Cancel the terms that would start on {day}", day=day)
 
 
-def _list_values(terms: MarketTerms, zone: tzinfo) -> dict[str, str]:
+def _list_values(terms: MarketTerms, zone: tzinfo) -> dict[str, str | Message]:
     """Return every value, also those that no command changes, so that none is approved unseen."""
-    values = format_terms(terms)
-    values |= {name: f"{values[name]} ct/kWh" for name in ("retail", "feed_in", "network_fee")}
+    texts = format_terms(terms)
+    values: dict[str, str | Message] = dict(texts)
+    values |= {name: Message("{price} ct/kWh", price=Decimal(texts[name])) for name in _PRICES}
     fields = asdict(terms) | (asdict(terms.timetable) if terms.timetable else {})
     values["start_offset_s"] = str(
         terms.start_s - midnight_s(date.fromisoformat(terms.first_day), zone)

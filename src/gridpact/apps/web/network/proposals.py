@@ -31,8 +31,8 @@ from gridpact.ledger.rules.interfaces import RULES_VERSION, rules_version
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.candidacy import Candidate, read_candidate
+from gridpact.node.devnet import find_engine
 from gridpact.node.duty_key import DUTY_KEY
-from gridpact.node.engine.identity import stored_engine
 from gridpact.node.signer.keyfile import SigningKey, public_key, unlock_with
 from gridpact.operations.view import StoreView
 
@@ -145,7 +145,7 @@ def _read_candidate(form: Form, content: bytes) -> list[Candidate]:
 
 def _list_kinds(view: StoreView) -> list[str]:
     """Return the kinds of proposal that this ledger and this software allow."""
-    changes_seats = ENGINES[stored_engine(view.store)].changes_seats
+    changes_seats = ENGINES[find_engine(view.store)].changes_seats
     possible = {
         "terms": view.value(terms_key(view.genesis.markets[0].market)) is not None,
         "admit": changes_seats,

@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.state_machine import Finality
 from gridpact.ledger.rules.keys import VOTING, VotingWeights
-from gridpact.node.engine.identity import stored_engine
+from gridpact.node.devnet import find_engine
 from gridpact.node.rpc.messages import PeerStatus
 from gridpact.operations.view import StoreView
 
@@ -69,7 +69,7 @@ def read_validators(view: StoreView, peers: PeerStatus | None) -> ValidatorSet:
             for name, weight in weights.items()
         ]
     members.sort(key=lambda member: (member.state != "online", member.name))
-    engine = stored_engine(view.store)
+    engine = find_engine(view.store)
     return ValidatorSet(engine, members, _find_quorum(engine))
 
 

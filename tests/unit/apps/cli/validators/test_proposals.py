@@ -8,6 +8,7 @@ from tests.support.governance import changes
 from tests.support.trading_community import day, init, run
 from tests.unit.apps.cli.small_run import call
 
+from gridpact.community.governance.drafts import ProposalDraft
 from gridpact.community.office import Office
 from gridpact.core.model import Party, Role
 from gridpact.ledger.governance.types import Propose
@@ -15,6 +16,7 @@ from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written
 from gridpact.node.signer.keyfile import unlock_with
+from gridpact.operations.view import read_ledger
 
 
 def vote(folder, word, number, validator):
@@ -31,7 +33,7 @@ def test_a_fee_changes_with_the_third_approval(tmp_path):
     out = run("community", "terms", folder, "network_fee=4", "--from", day(9))
     assert "proposal 1 by operator: open, needs 2 more approvals" in out
     assert (
-        "Change network_fee from 5 ct/kWh to 4 ct/kWh, starting on 9 November 2026"
+        "Change the network fee from 5 ct/kWh to 4 ct/kWh, starting on 9 November 2026"
         in out.replace("\xa0", " ")
     )
     assert "expires: 2026-11-08 12:00" in out  # when that day opens
@@ -63,6 +65,12 @@ def test_a_single_validator_needs_no_votes_and_the_node_enacts_on_time(tmp_path)
     run("community", "advance", folder, f"{day(1)}T01:30")
     assert Office.open(folder).value("party/office", Party).roles & Role.AUDITOR
     assert "audit ok" in run("audit", folder / "ledger")
+
+
+def test_a_network_without_blocks_can_propose_a_change_of_validators(tmp_path):
+    folder = init(tmp_path, "auction", "--local-validators", 4, "--rehearsal", 1)
+    with read_ledger(folder / "ledger") as view:
+        assert ProposalDraft(remove=["validator-4"]).build(view).changes.remove == ["validator-4"]
 
 
 def test_another_validators_text_cannot_control_the_terminal(tmp_path):

@@ -22,7 +22,7 @@ def test_the_office_casts_the_deciding_vote_on_the_network_page(folder):
     run("proposal", "approve", folder, 1, "--key", key_of(folder, 3))
     with clicking(folder) as client:
         page = client.get("/network")
-        assert "Needs your vote Change network_fee from 5 ct/kWh to 4 ct/kWh" in words_of(page)
+        assert "Needs your vote Change the network fee from 5 ct/kWh to 4 ct/kWh" in words_of(page)
         assert "&lt;b&gt;Cheaper" in page.text
         session = client.cookies.pop("session")
         assert ">Approve</b" not in client.get("/network/proposals").text
@@ -40,7 +40,7 @@ def test_a_form_keeps_wrong_input_and_a_proposer_can_withdraw(folder):
         assert "has already opened or precedes the market" in words_of(page)
         assert 'value="30,5"' in page.text
         page = client.post(NEW, data=form | {"start": str(day(9))})
-        assert "Change retail from 32 ct/kWh to 30.5 ct/kWh" in words_of(page)
+        assert "Change the retail price from 32 ct/kWh to 30.5 ct/kWh" in words_of(page)
         assert "Proposal 1 Withdrawn" in words_of(press(client, page, "Withdraw"))
         role = {"kind": "role", "party": "validator-3", "role": "issuer", "change": "grant"}
         assert "Give validator-3 the role issuer" in words_of(client.post(NEW, data=role))
@@ -57,4 +57,4 @@ def test_saving_the_market_terms_makes_a_proposal(folder):
         assert "leaves the validators time" in words_of(client.post(path, data=form))
         page = ended(client, client.post(path, data=form | {"since": str(day(9))}))
         assert "must now approve proposal 1" in page.text
-    assert "Change retail from 32 ct/kWh to 31 ct/kWh" in run("proposal", "list", folder)
+    assert "Change the retail price from 32 ct/kWh to 31 ct/kWh" in run("proposal", "list", folder)
