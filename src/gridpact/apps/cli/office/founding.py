@@ -54,7 +54,7 @@ Rules = Annotated[
     list[str] | None,
     typer.Option(
         metavar="KEY=VALUE",
-        help="A permanent rule of the market design, such as fine_permille=500.",
+        help="A rule of the market design, such as fine_permille=500.",
         rich_help_panel=_TRADING,
     ),
 ]

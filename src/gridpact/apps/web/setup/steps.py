@@ -66,7 +66,7 @@ _MODEL = Field(
             ),
         },
     ),
-    Message("This cannot change later."),
+    Message("A community that shares energy can move to a market later, but not back."),
 )
 _CLOCK = Field(
     "rehearsal",
@@ -130,7 +130,7 @@ def _build_market_groups(profile: TaxProfile) -> list[Group]:
         for name, label in market.DESIGNS.items()
         if all(map(find_spec, MARKETS[name].solver_packages))
     }
-    hint = Message("If in doubt, keep the double auction. It cannot change later.")
+    hint = Message("If in doubt, keep the double auction. Changing it later takes a new ledger.")
     design = Field("market", Message("Market design"), Choice(designs), hint)
     return [
         Group(Message("Market"), (design, _CLOCK, _START, market.SHARING_FROM, market.READINGS)),

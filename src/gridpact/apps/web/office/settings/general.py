@@ -75,7 +75,7 @@ def build_general_groups(office: Office, translator: Translator) -> list[Group]:
         Group(
             Message("Fixed settings"),
             [replace(field, is_fixed=True) for field in fixed],
-            Message("The ledger depends on these, so they cannot change."),
+            Message("The ledger depends on these, so they cannot be changed here."),
         ),
     ]
 
