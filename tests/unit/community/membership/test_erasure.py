@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import pytest
-from tests.support.community_folder import BEN, TABLE, join
+from tests.support.community_folder import ADA, BEN, FIRST, TABLE, day_file, join
 
 from gridpact.community.database.connection import DATABASE
 from gridpact.community.database.migration import ARCHIVE, MEMBERS
 from gridpact.community.json_lists import write_list
 from gridpact.community.membership.directory import read_people
-from gridpact.community.membership.erasure import forget
+from gridpact.community.membership.erasure import describe_erasures, forget
 from gridpact.community.office import KEY
+from gridpact.community.readings.inbox import reject_file
+from gridpact.community.readings.operator_points import OperatorPoints, keep_points, latest_points
 from gridpact.core.errors import InputError
 from gridpact.node.signer.keyfile import unlock
 
@@ -41,3 +43,39 @@ def test_namesakes_are_erased_by_number_only(office):
     with pytest.raises(InputError, match=r"m1 \(member number 1\), m3 \(member number 3\)"):
         forget(office, "Ada Moser", unlock(office.folder / KEY))
     assert not any(person.is_forgotten for person in read_people(office.folder))
+
+
+def test_the_members_own_files_are_deleted_and_shared_ones_are_listed(office):
+    join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;\n")
+    inbox = office.folder / "inbox"
+    (archive := inbox / "imported").mkdir(parents=True)
+    day_file(archive, FIRST, ben=True).rename(archive / "all.csv")
+    day_file(archive, FIRST).rename(archive / "others.csv")
+    rows = "".join(f"01.11.2026 {hour:02}:00;1,000\n" for hour in range(24))
+    for path in (archive / "ben.csv", inbox / "waiting.csv"):
+        path.write_text(f"Zeit;{BEN} Verbrauch (kWh)\n{rows}")
+    (inbox / "unreadable.txt").write_text(f"about {BEN}", "utf-16")
+    (inbox / "unrelated.txt").write_text("a note")
+    forget(office, "Ben Kern", unlock(office.folder / KEY))
+
+    def list_named():
+        return [str(line).partition(" ")[0] for line in describe_erasures(office)]
+
+    assert sorted(path.name for path in archive.iterdir()) == ["all.csv", "others.csv"]
+    assert list_named() == ["inbox/imported/all.csv", "inbox/unreadable.txt", "inbox/waiting.csv"]
+    day_file(archive, FIRST).replace(archive / "all.csv")
+    (inbox / "unreadable.txt").unlink()
+    reject_file(office.folder, "waiting.csv")
+    forget(office, "m3", unlock(office.folder / KEY))
+    assert list_named() == ["inbox/rejected/waiting.csv"]
+
+
+def test_comparisons_with_the_grid_operator_lose_only_the_members_rows(office):
+    join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;\n")
+    keep_points(office.folder, OperatorPoints(FIRST, FIRST, dict.fromkeys((ADA, BEN))))
+    (path := office.folder / "differences/2026-11-01.csv").parent.mkdir()
+    rows = ["start,point,operator_wh,computed_wh", f"2026-11-01 08:00,{ADA},5,9"]
+    path.write_text("\n".join([*rows, f"2026-11-01 08:00,{BEN},7,2"]))
+    forget(office, "Ben Kern", unlock(office.folder / KEY))
+    assert path.read_text("utf-8-sig").splitlines() == rows
+    assert list(latest_points(office.folder).energy) == [ADA]
