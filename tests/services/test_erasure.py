@@ -9,31 +9,29 @@ from contextlib import closing
 from datetime import date
 
 import pytest
-from tests.support.community_folder import ADA, BEN, SUN, SUNNY, statement
+from tests.support.community_folder import ADA, BEN, SUN, SUNNY
 from tests.support.erasure_cases import find_files
 from tests.support.node_runs import HOUR_S, read_phase, read_value
 from tests.support.running_community import Processes
 from tests.support.trading_community import admit, init, run
 
-from gridpact.community.office import KEY, LEDGER, MARKET, Office
-from gridpact.community.periods.close import close
+from gridpact.community.office import LEDGER, MARKET, Office
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.community.trading.validators import locate_local_validators
-from gridpact.core.codec import decode
 from gridpact.core.model import Phase, SlotState
-from gridpact.ledger.kernel.envelope import SALT_BYTES, Envelope
+from gridpact.ledger.governance.types import list_proposals
+from gridpact.ledger.kernel.envelope import SALT_BYTES
 from gridpact.ledger.rules.erasures import ErasureRequest, erasure_key
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.privacy.personal_data import transactions_about
 from gridpact.node.runtime.ports import free_ports
-from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
 
 pytestmark = [pytest.mark.service, pytest.mark.slow]
-DAY, PERIOD, LATER = date(2026, 6, 30), "2026-06", date(2026, 12, 1)
+DAY, PERIOD = date(2026, 6, 30), "2026-06"
 SPEED, OPENING_S, GATE_S = 1500, 55, 8
 """Market seconds per second, and real time for the start of all processes and for orders."""
 TABLE = (
@@ -49,7 +47,8 @@ def write_day(path, day):
     """Write a grid operator's file in which no two of Ada's and Ben's readings are equal."""
     rows = [f"Zeit;{ADA};{SUN};{BEN}"]
     for hour in range(24):
-        values = (1.103 + 0.017 * hour, 3 * (hour in SUNNY), 0.701 + 0.013 * hour)
+        step = hour * 7 % 24  # steadily rising values would be read as a register
+        values = (1.103 + 0.017 * step, 3 * (hour in SUNNY), 0.701 + 0.013 * step)
         cells = (f"{value:.3f}".replace(".", ",") for value in values)
         rows.append(";".join([f"{day:%d.%m.%Y} {hour:02}:00", *cells]))
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -79,6 +78,16 @@ def list_confirmed(folder):
     return [] if request is None else request.confirmed
 
 
+def count_proposals(folder):
+    with read_ledger(folder / LEDGER) as view:
+        return len(list_proposals(view))
+
+
+def list_voters(folder):
+    with read_ledger(folder / LEDGER) as view:
+        return get_seats(view.genesis, view).list_active()
+
+
 @pytest.fixture
 def processes(tmp_path):
     with closing(Processes(tmp_path)) as started:
@@ -91,7 +100,8 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
         request.getfixturevalue("cometbft")
     options = ["--start", DAY, "--rehearsal", SPEED, "--local-validators", 4, "--engine", engine]
     options += ["--term", f"opening={OPENING_S * SPEED}s", "--term", f"gate={GATE_S * SPEED}s"]
-    office = init(tmp_path, "auction", *options, "--term", "wait=12h")
+    options += ["--term", "wait=12h", "--term", "correction_days=1"]
+    office = init(tmp_path, "auction", *options)
     nodes = {path.name: path for path in sorted(locate_local_validators(office).iterdir())}
     nodes["operator"] = office
     for name, folder in nodes.items():
@@ -108,10 +118,13 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
     processes.wait_until(lambda: all(read_phase(office, s) == Phase.FINAL for s in slots))
     assert any(read_value(office, slot_key(MARKET, s), SlotState).trades for s in slots)
     (ben, bens_bills), (ada, _) = collect_needles(office, "m3"), collect_needles(office, "m1")
-    close(Office.open(office), PERIOD, unlock(office / KEY), LATER)
+    processes.wait_until(lambda: read_phase(office, start_s + 48 * HOUR_S) >= Phase.DELIVERED)
+    run("community", "close", office, PERIOD)  # This also ends the day's correction period.
     invoices = {item.member: item.document for item in issued_documents(Office.open(office))}
     amount = f"{invoices['m3'].total_cents / 100:.2f}".replace(".", ",")
-    run("community", "pay", office, statement(tmp_path, (invoices["m3"].reference, amount)))
+    payment = f"02.07.2026;{invoices['m3'].reference};+{amount};EUR"
+    (tmp_path / "bank.csv").write_text(f"Buchungsdatum;Text;Betrag;Währung\n{payment}\n", "utf-8")
+    run("community", "pay", office, tmp_path / "bank.csv")
 
     processes.kill("validator-4")
     for folder in nodes.values():
@@ -130,7 +143,18 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
     processes.start("validator-4")
     processes.wait_until(lambda: len(list_confirmed(office)) == 4)
     assert "rasure" not in run("community", "status", office)
-    #JOIN
+
+    nodes["coop"], candidate = tmp_path / "coop", tmp_path / "coop.candidate"
+    options = ["--name", "coop", "--engine", engine, "--port", *free_ports("127.0.0.1", 1)]
+    run("community", "candidate", nodes["coop"], *options, "-o", candidate)
+    run("proposal", "new", office, "--admit", candidate)
+    for name in ("validator-2", "validator-4"):
+        processes.wait_until(lambda name=name: count_proposals(nodes[name]))
+        run("proposal", "approve", nodes[name], 1)
+    run("join", nodes["coop"], "--genesis", office / LEDGER / "genesis.json")
+    processes.start("coop", "node", nodes["coop"])
+    processes.wait_until(lambda: "coop" in list_voters(office) and "coop" in list_confirmed(office))
+
     for name in nodes:
         processes.kill(name)  # so that SQLite's logs stay as they are
     for folder in nodes.values():

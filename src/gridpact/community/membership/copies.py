@@ -103,8 +103,9 @@ def _read_inbox(
             with store_errors(path):
                 data = path.read_bytes()
             text = key_of(path.name + data.decode("latin-1"))
-            # A workbook or an archive is compressed, so a search cannot rule it out.
-            if data.startswith((b"PK", b"\x1f\x8b")) or any(point in text for point in points):
+            # A search cannot rule out a compressed file, nor one that was imported by name.
+            is_opaque = data.startswith((b"PK", b"\x1f\x8b")) or path.parent.name == IMPORTED
+            if is_opaque or any(point in text for point in points):
                 files[path] = [set[str]()]
             continue
         series = [{key_of(h.point) for h in finder.find_holdings(item)} for item in all_series]

@@ -51,7 +51,7 @@ def test_the_members_own_files_are_deleted_and_shared_ones_are_listed(office):
     (archive := inbox / "imported").mkdir(parents=True)
     day_file(archive, FIRST, ben=True).rename(archive / "all.csv")
     day_file(archive, FIRST).rename(archive / "others.csv")
-    rows = "".join(f"01.11.2026 {hour:02}:00;1,000\n" for hour in range(24))
+    rows = "".join(f"01.11.2026 {hour:02}:00;1,25\n" for hour in range(24))
     for path in (archive / "ben.csv", inbox / "waiting.csv"):
         path.write_text(f"Zeit;{BEN} Verbrauch (kWh)\n{rows}")
     (inbox / "unreadable.txt").write_text(f"about {BEN}", "utf-16")
