@@ -19,12 +19,13 @@ from gridpact.community.database.batches import insert_batch
 from gridpact.community.database.connection import write_database
 from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.membership.directory import read_people
-from gridpact.community.office import Task
+from gridpact.community.office import MARKET, Task
 from gridpact.community.payments.balances import batches_of, entries_of
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.model import Bill, Clock
+from gridpact.core.model import Bill, Clock, CreditNote
 from gridpact.core.text.translation import Message
+from gridpact.ledger.days.types import day_key
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.keys import CLOCK
 from gridpact.ledger.rules.transactions import Deposit, Kind, MoneyPayload
@@ -232,14 +233,27 @@ class Reconciliation:
                 target_nano[member] += cents * NANO_PER_CENT
                 note = IN_CASH if entry.is_cash else BY_BANK
                 notes[member] = WRITTEN_OFF if entry.state is State.WRITE_OFF else note
-        for name, record in self.office.entries.items():
-            if isinstance(record.value, Bill) and (member := name.split("/")[1]) in target_nano:
-                target_nano[member] += record.value.total_nano
+        for member, nano in _list_posted_bills(self.office):
+            if member in target_nano:
+                target_nano[member] += nano
         phase = (self.office.value(CLOCK, Clock) or Clock(0, [])).phase
         for member, nano in target_nano.items():
             account = self.office.value(account_key(member), Account)
-            if account is not None and (missing_nano := nano - account.available_nano):
+            if account is None:
+                continue
+            if missing_nano := nano - account.available_nano - account.escrow_nano:
                 kind = Kind.DEPOSIT if missing_nano > 0 else Kind.PAYOUT
                 # The ledger books a reference once, and the phase differs after every booking.
                 payload = MoneyPayload(abs(missing_nano), f"{notes[member]}, phase {phase}")
                 yield Task(kind, Deposit(member, 0), payload, f"payment of {member}")
+
+
+def _list_posted_bills(office: Office) -> Iterator[tuple[str, int]]:
+    """Yield member and total of the bills whose sum is what the market has posted to accounts."""
+    for key, entry in office.entries.items():
+        bill = entry.value.change if isinstance(entry.value, CreditNote) else entry.value
+        if isinstance(bill, Bill):
+            _, member, name = key.split("/")
+            # Slots post to daily bills, and billing a day copies those onto the period's.
+            if not (office.is_trading and day_key(MARKET, name) in office.entries):
+                yield member, bill.total_nano
