@@ -161,6 +161,7 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
         assert find_files(folder, ben) == []
         assert [n for n in find_files(folder, bens_bills) if not n.startswith(INVOICES)] == []
         assert find_files(folder, ada)
+        assert folder == office or find_files(folder, [BEN.lower().encode()]) == []
         report = json.loads(run("audit", folder / LEDGER, "--json"))
         assert report["ok"]
         proof = tmp_path / f"{folder.name}.proof"
