@@ -46,6 +46,7 @@ _NODE_FILES = (
     "signer/*",
     "*.wal",
     "cometbft/data/*",
+    "cometbft/tmp/*",
     "snapshots/*",
     "trace",
     "trace-*",

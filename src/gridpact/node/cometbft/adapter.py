@@ -29,6 +29,7 @@ from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.governance.handlers import GOVERNANCE_KINDS
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt, record_hash
 from gridpact.ledger.kernel.envelope import Transaction
+from gridpact.ledger.rules.erasures import is_about_erased
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.cometbft.config import GENESIS_TIME_S, check_init_chain
 from gridpact.node.cometbft.ledger import CometbftLedger
@@ -153,7 +154,10 @@ class Adapter(CometbftLedger):
         party = self.application.party(transaction.envelope.sender)
         if party is not None and transaction.envelope.nonce <= party.nonce:
             return False
-        if transaction.id not in self._wanted and not self.payloads.has_room(len(sealed)):
+        if transaction.id not in self._wanted and (
+            not self.payloads.has_room(len(sealed))
+            or is_about_erased(self.application.state, transaction)
+        ):
             return False
         self.payloads.take(transaction.id, envelope, sealed)
         return True
@@ -290,6 +294,7 @@ class Adapter(CometbftLedger):
                 request.height == self.height + 1,
                 f"CometBFT is at {request.height}, the ledger at {self.height}",
             )
+            await self._fetch(self._missing(request.txs), DECIDED_WAITS_S)  # usual in catching up
             while missing := self._missing(request.txs):
                 _log.warning("decided block waits", height=request.height, payloads=len(missing))
                 await self._fetch(missing, DECIDED_WAITS_S)

@@ -18,7 +18,7 @@ from pathlib import Path
 from nacl.bindings import crypto_sign_seed_keypair
 
 from gridpact.core.errors import InputError, Problem
-from gridpact.core.files import write_atomically, write_durably
+from gridpact.core.files import write_atomically
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.cometbft import messages as abci
@@ -31,8 +31,6 @@ COMETBFT = "cometbft"
 NODE_KEY = f"{COMETBFT}/config/node_key.json"
 CONFIG = f"{COMETBFT}/config/config.toml"
 DATA = f"{COMETBFT}/data"
-CHUNKS = "chunks"
-"""Folder in CometBFT's home for the parts of a snapshot that is being received."""
 RPC_SOCKET = "rpc.sock"
 BLOCK_BYTES_MAX = 4 * 2**20
 EVIDENCE_BLOCKS = 100_000
@@ -86,7 +84,6 @@ trust_height = {height}
 trust_hash = "{block}"
 trust_period = "168h0m0s"
 discovery_time = "5s"
-temp_dir = "{chunks}"
 """
 
 
@@ -149,16 +146,14 @@ def write_config(home: Path, name: str, rpc_address: str, timing: Timing) -> Non
         propose_ms=timing.propose_ms,
     )
     # The environment overrides only those settings that the file names.
-    text += _STATE_SYNC.format(enable="false", servers="", height=0, block="", chunks=CHUNKS)
+    text += _STATE_SYNC.format(enable="false", servers="", height=0, block="")
     (home / DATA).mkdir(exist_ok=True)
     write_atomically(home / CONFIG, text.encode())
 
 
 def write_state_sync(home: Path, servers: str, height: int, block: str) -> None:
     """Enable state sync in `config.toml`, from these RPC servers and this trusted block."""
-    text = _STATE_SYNC.format(
-        enable="true", servers=servers, height=height, block=block, chunks=CHUNKS
-    )
+    text = _STATE_SYNC.format(enable="true", servers=servers, height=height, block=block)
     kept = (home / CONFIG).read_text(encoding="utf-8").partition("\n[statesync]")[0]
     write_atomically(home / CONFIG, (kept + text).encode())
 
@@ -205,7 +200,7 @@ def write_genesis(home: Path, genesis: Genesis, keys: Mapping[str, bytes]) -> No
         "app_hash": "",
         "app_state": json.loads(app_state(chain)),
     }
-    write_durably(home / _GENESIS, json.dumps(document, indent=2).encode())
+    write_atomically(home / _GENESIS, json.dumps(document, indent=2).encode())
 
 
 def read_founder_keys(home: Path) -> dict[str, bytes]:

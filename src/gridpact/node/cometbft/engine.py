@@ -60,6 +60,9 @@ class CometbftEngine(LocalEngine):
         """Each sender's phase change that is not yet due; it holds back later transactions."""
         self.transactions: Counter[str] = Counter()
         """Number of committed transactions, by verdict."""
+        self.has_joined = asyncio.Event()
+        """Cleared while a newcomer's ledger is too old to know it; reads wait meanwhile."""
+        self.has_joined.set()
         adapter.settled = self._on_commit
         adapter.refused = self._intake.refuse
         self._task = asyncio.create_task(self._send())
@@ -68,6 +71,7 @@ class CometbftEngine(LocalEngine):
         """Stop accepting transactions; every acknowledged one is in the ledger."""
         self._task.cancel()
         await asyncio.gather(self._task, return_exceptions=True)
+        self.has_joined.set()  # waiting reads get the error below
         self.fail(StoreError(f"{self.store.folder}: the engine was stopped"))
 
     def read_time_s(self) -> int:
@@ -97,6 +101,7 @@ class CometbftEngine(LocalEngine):
         return Verdict.ACCEPTED
 
     async def _until_readable(self) -> None:
+        await self.has_joined.wait()
         await super()._until_readable()
         await self._adapter.at_rest.wait()
 

@@ -12,6 +12,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import sync_folder
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.blocks import validators_id
+from gridpact.ledger.rules.erasures import is_about_erased
 from gridpact.ledger.rules.seats import Seats, get_seats
 from gridpact.node.cometbft.payloads import Payloads
 from gridpact.node.cometbft.snapshots import Snapshots
@@ -134,7 +135,8 @@ class CometbftLedger(LiveLedger):
             if isinstance(transaction, Verdict):
                 continue
             party = self.application.party(transaction.envelope.sender)
-            if party is not None and transaction.envelope.nonce <= party.nonce:
+            is_used = party is not None and transaction.envelope.nonce <= party.nonce
+            if is_used or is_about_erased(self.application.state, transaction):
                 stale.append(transaction_id)
         self.payloads.drop(stale)
 

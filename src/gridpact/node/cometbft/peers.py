@@ -108,6 +108,11 @@ class SeatFollower:
                 return True
         return False
 
+    def list_linked(self) -> list[str]:
+        """Return the node IDs of the peers to which a payload link is open."""
+        nodes, reached = list_nodes(self._settings, self._roster), self._mesh.counts.reached
+        return [nodes[name].partition("@")[0] for name in nodes.keys() & reached]
+
     def prepare_start(self) -> dict[str, str]:
         """Return the peer-to-peer settings for a CometBFT that is about to start."""
         nodes, settings = list_nodes(self._settings, self._roster), self._settings

@@ -154,6 +154,11 @@ class CometbftProcess:
 
     async def _spawn(self, log: Path, overrides: Mapping[str, str]) -> asyncio.subprocess.Process:
         settings = {f"CMT_{key.replace('.', '_').upper()}": overrides[key] for key in overrides}
+        # CometBFT ignores its `temp_dir` setting, and would leave the parts of a snapshot, which
+        # are personal data, in the system's folder if it were killed.
+        temporary = self._home.absolute() / "tmp"
+        shutil.rmtree(temporary, ignore_errors=True)
+        temporary.mkdir(mode=0o700)
         # CometBFT cannot bind while the socket file of a killed instance exists.
         self._signer_socket.unlink(missing_ok=True)
         with log.open("ab") as output:
@@ -170,7 +175,7 @@ class CometbftProcess:
                 "--priv_validator_laddr",
                 f"unix://{self._relative_path(self._signer_socket)}",
                 cwd=self._home,
-                env=os.environ | settings,
+                env=os.environ | settings | {"TMPDIR": str(temporary)},
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,

@@ -23,7 +23,7 @@ import structlog
 
 from gridpact.core.files import sync_folder, write_atomically
 from gridpact.node.cometbft.adapter import Adapter
-from gridpact.node.cometbft.config import CHUNKS, COMETBFT, DATA
+from gridpact.node.cometbft.config import COMETBFT, DATA
 from gridpact.node.cometbft.peer_calls import CAN_REPLAY, SNAPSHOT, PeerCalls, RpcRequest
 
 UNFINISHED = f"{COMETBFT}/state-sync"
@@ -110,7 +110,6 @@ class StateSync:
         """End a state sync, because CometBFT has committed a block and so has stored its state."""
         if self.is_unfinished:
             self.close()
-            shutil.rmtree(self._home / COMETBFT / CHUNKS, ignore_errors=True)
             (self._home / UNFINISHED).unlink()
             sync_folder(self._home / COMETBFT)
             self.is_unfinished, self.trouble = False, ""
@@ -149,8 +148,8 @@ class StateSync:
     async def _begin(self, height: int, block: str, restart: Callable[[], None]) -> dict[str, str]:
         write_atomically(self._home / UNFINISHED, b"")
         self.is_unfinished = True
-        # The parts of a snapshot are personal data, which must not lie in a shared folder.
-        (self._home / COMETBFT / CHUNKS).mkdir(mode=0o700, exist_ok=True)
+        # CometBFT skips the state sync if it has blocks, which are useless without their ledger.
+        shutil.rmtree(self._home / DATA, ignore_errors=True)
         self._proxy = await asyncio.start_server(self._forward, _LOOPBACK, 0)
         self._watchdog = asyncio.create_task(self._watch(restart))
         address = f"{_LOOPBACK}:{self._proxy.sockets[0].getsockname()[1]}"

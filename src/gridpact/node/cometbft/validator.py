@@ -16,6 +16,7 @@ from gridpact.node.cometbft.payload_exchange import PayloadLink
 from gridpact.node.cometbft.peer_calls import PeerCalls
 from gridpact.node.cometbft.peers import SeatFollower, open_roster
 from gridpact.node.cometbft.process import CometbftProcess, find_program
+from gridpact.node.cometbft.reconnection import Reconnection
 from gridpact.node.cometbft.server import AbciServer
 from gridpact.node.cometbft.state_sync import StateSync
 from gridpact.node.monitoring import has_quorum
@@ -92,6 +93,8 @@ class CometbftValidator(Validator):
         self._sync = StateSync(home, self.adapter, self._calls, self._roster.others)
         self.adapter.advanced = self._after_block
         self.engine = CometbftEngine(self.adapter, self.link, rpc)
+        if not self._is_on_ledger():
+            self.engine.has_joined.clear()
         self.process = CometbftProcess(
             program,
             home / COMETBFT,
@@ -100,6 +103,8 @@ class CometbftValidator(Validator):
             prepare=self._prepare_start,
             answers=lambda: rpc.until_up(node),
         )
+        self._reconnection = Reconnection(rpc, self._seats.list_linked, self.process.restart)
+        self._statuses.on_news = self._reconnection.update
         super().__init__(self._settings.name, self.engine)
 
     @classmethod
@@ -132,6 +137,7 @@ class CometbftValidator(Validator):
         await self._stop_serving()
         await self.process.stop()
         self._sync.close()
+        self._reconnection.close()
         await self._calls.close()
         await self._stop_signer()
         await self.server.close()
@@ -169,9 +175,14 @@ class CometbftValidator(Validator):
         self.engine.begin_mempool()
         return overrides
 
+    def _is_on_ledger(self) -> bool:
+        return self.adapter.application.party(self._settings.name) is not None
+
     def _after_block(self) -> None:
         self._sync.finish()
         self._seats.follow()
+        if self._is_on_ledger():
+            self.engine.has_joined.set()
         if self._settings.node_port and self._seats.needs_restart:
             self.process.restart()
 

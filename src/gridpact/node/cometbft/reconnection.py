@@ -1,0 +1,66 @@
+"""Makes CometBFT dial its peers again after a long network outage.
+
+CometBFT retries a lost peer every five seconds at first, then at intervals that grow to hours, and
+gives up after about a day. The payload links never give up, so they show when an outage is over.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+from collections.abc import Callable, Collection
+
+import structlog
+
+from gridpact.node.cometbft.rpc import RpcClient, RpcError
+
+LONG_OUTAGE_S = 90.0
+"""CometBFT's twenty prompt retries cover any shorter outage."""
+GRACE_S = 20.0
+"""Time in which a peer that was restarted dials by itself."""
+
+_log = structlog.get_logger(__name__)
+
+
+class Reconnection:
+    """Restarts CometBFT if it lacks a peer whose payload link is back."""
+
+    def __init__(
+        self,
+        rpc: RpcClient,
+        list_linked: Callable[[], Collection[str]],
+        restart: Callable[[], None],
+    ) -> None:
+        """Prepare; `list_linked` returns the node IDs of the peers with a payload link."""
+        self._rpc, self._list_linked, self._restart = rpc, list_linked, restart
+        self._started_s = time.monotonic()
+        self._linked: set[str] = set()
+        self._lost_s: dict[str, float] = {}
+        """Monotonic time at which each peer's link last ended."""
+        self._checks: set[asyncio.Task[None]] = set()
+
+    def update(self) -> None:
+        """Take note of links that have opened or closed."""
+        linked, now_s = set(self._list_linked()), time.monotonic()
+        self._lost_s |= dict.fromkeys(self._linked - linked, now_s)
+        for node in linked - self._linked:
+            if now_s - self._lost_s.get(node, self._started_s) >= LONG_OUTAGE_S:
+                check = asyncio.create_task(self._check(node))
+                self._checks.add(check)
+                check.add_done_callback(self._checks.discard)
+        self._linked = linked
+
+    def close(self) -> None:
+        """Cancel the pending checks."""
+        for check in self._checks:
+            check.cancel()
+
+    async def _check(self, node: str) -> None:
+        await asyncio.sleep(GRACE_S)
+        with contextlib.suppress(RpcError):  # a CometBFT that is starting dials all its peers
+            peers = (await self._rpc.call("net_info"))["peers"]
+            if node in self._linked and all(peer["node_info"]["id"] != node for peer in peers):
+                _log.warning("restarting CometBFT to reach a peer", node=node)
+                self.close()
+                self._restart()
