@@ -114,7 +114,7 @@ class Consortium:
 
     def join(self, name):
         home = self.folder / name
-        run("join", home, "--genesis", self.genesis)
+        run("community", "join", home, "--genesis", self.genesis)
         write_settings(home, replace(read_settings(home), snapshots_every=2))
         self.processes.start(name, "node", home)
 

@@ -151,7 +151,7 @@ def test_no_validator_keeps_an_erased_member(tmp_path, processes, request, engin
     for name in ("validator-2", "validator-4"):
         processes.wait_until(lambda name=name: count_proposals(nodes[name]))
         run("proposal", "approve", nodes[name], 1)
-    run("join", nodes["coop"], "--genesis", office / LEDGER / "genesis.json")
+    run("community", "join", nodes["coop"], "--genesis", office / LEDGER / "genesis.json")
     processes.start("coop", "node", nodes["coop"])
     processes.wait_until(lambda: "coop" in list_voters(office) and "coop" in list_confirmed(office))
 

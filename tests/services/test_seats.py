@@ -35,7 +35,14 @@ class Consortium:
         return path
 
     def start(self, name, *options):
-        run("join", self.homes[name], "--genesis", self.folder / "c/genesis.json", *options)
+        run(
+            "community",
+            "join",
+            self.homes[name],
+            "--genesis",
+            self.folder / "c/genesis.json",
+            *options,
+        )
         self.processes.start(name, "node", self.homes[name])
 
     def read_log(self, name):

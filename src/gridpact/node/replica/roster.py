@@ -136,7 +136,7 @@ class Roster:
         name = self._settings.name
         return (
             f"the other validators refuse {name} until a proposal that admits it takes effect; if "
-            f"{', '.join(self.others)} have all left, run `gridpact join` again with --like"
+            f"{', '.join(self.others)} have all left, repeat `gridpact community join` with --like"
         )
 
     def _warn_of(self, name: str) -> None:

@@ -20,7 +20,7 @@ def office(tmp_path):
 
 def test_each_founder_derives_the_same_cometbft_genesis_from_its_own_keys(office, tmp_path):
     homes = [office, tmp_path / "werk"]
-    run("join", homes[1], "--genesis", office / "genesis.json")
+    run("community", "join", homes[1], "--genesis", office / "genesis.json")
     assert len({(home / "cometbft/config/genesis.json").read_bytes() for home in homes}) == 1
     for home, seat in zip(homes, Office.open(office).genesis.seats, strict=True):
         assert show(home / "signer").public == read_founder_keys(home)[seat.name]
@@ -28,14 +28,14 @@ def test_each_founder_derives_the_same_cometbft_genesis_from_its_own_keys(office
 
     old_id = read_node_id(office)
     file = apply(office, "office-2", "--replace", *COMETBFT)
-    run("join", office, "--genesis", office / "genesis.json")
+    run("community", "join", office, "--genesis", office / "genesis.json")
     assert read_candidate(file).node_id == read_node_id(office) != old_id
 
 
 def test_a_candidate_of_another_engine_is_refused_until_it_changes_its_engine(office, tmp_path):
     home, genesis = tmp_path / "coop", ("--genesis", office / "genesis.json")
     apply(home, "coop", "--port", 7105)
-    assert_refused(home, "has no seats for that engine", "join", home, *genesis)
+    assert_refused(home, "has no seats for that engine", "community", "join", home, *genesis)
     assert read_candidate(apply(home, "coop", *COMETBFT)).node_id == read_node_id(home)
     assert read_candidate(apply(home, "coop")).node_id == ""
     assert not (home / "cometbft").exists()

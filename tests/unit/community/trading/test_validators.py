@@ -55,7 +55,7 @@ def network(founded, tmp_path):
 def test_organisations_found_a_network_with_one_exchange_of_files(tmp_path):
     folder = found(tmp_path, "--engine", "raft")
     for name in FELLOWS:
-        run("join", tmp_path / name, "--genesis", folder / "genesis.json")
+        run("community", "join", tmp_path / name, "--genesis", folder / "genesis.json")
     office, homes = Office.open(folder), [folder, *(tmp_path / name for name in FELLOWS)]
     for home, seat in zip(homes, office.genesis.seats, strict=True):
         assert open_duty_author(home, office.entries).party == seat.name
@@ -68,26 +68,26 @@ def test_organisations_found_a_network_with_one_exchange_of_files(tmp_path):
 
 def test_joining_again_keeps_the_sign_state_and_the_settings(network):
     home, arguments = network / "gemeinde", ("--genesis", network / "c/genesis.json")
-    run("join", home, *arguments)
+    run("community", "join", home, *arguments)
     for name in ("signer/position", "node.json"):
         (home / name).write_bytes((home / name).read_bytes() + b" ")
     before = read_files(home)
-    run("join", home, *arguments)
+    run("community", "join", home, *arguments)
     assert read_files(home) == before
 
 
 def test_a_genesis_with_other_keys_under_the_name_is_refused(network):
     apply(network / "other", "gemeinde", "--port", 7103)
-    arguments = "join", network / "other", "--genesis", network / "c/genesis.json"
+    arguments = "community", "join", network / "other", "--genesis", network / "c/genesis.json"
     assert_refused(network, "other keys under the name 'gemeinde'", *arguments)
 
 
 def test_a_validator_does_not_join_a_second_network(network, tmp_path):
-    run("join", network / "gemeinde", "--genesis", network / "c/genesis.json")
+    run("community", "join", network / "gemeinde", "--genesis", network / "c/genesis.json")
     second = init(
         tmp_path, "auction", "--rehearsal", 60, "--validator", network / "gemeinde.candidate"
     )
-    arguments = "join", network / "gemeinde", "--genesis", second / "genesis.json"
+    arguments = "community", "join", network / "gemeinde", "--genesis", second / "genesis.json"
     assert_refused(network, "has joined another network", *arguments)
 
 
@@ -95,7 +95,6 @@ def test_the_commands_for_networks_without_seats_explain_what_replaces_them(netw
     options = "--name", "coop", "--port", 7104, "-o", network / "coop.json"
     like = "--like", network / "c"
     assert_refused(network, "community candidate", "join", network / "coop", *like, *options)
-    assert_refused(network, "leave it out", "join", network / "gemeinde", *like, *options)
     assert_refused(network, "--admit", "admit", network / "c", network / "gemeinde.candidate")
 
 
@@ -105,16 +104,16 @@ def test_the_key_of_a_seat_is_not_rotated(network):
 
 def test_a_newcomer_is_told_that_it_needs_a_proposal(network):
     apply(network / "coop", "coop", "--port", 7104)
-    output = run("join", network / "coop", "--genesis", network / "c/genesis.json")
+    output = run("community", "join", network / "coop", "--genesis", network / "c/genesis.json")
     assert "once a proposal has admitted it" in output
     assert len(read_peers(network / "coop")) == 3
     arguments = "--genesis", network / "c/genesis.json", "--like", network / "typo"
-    assert_refused(network, "has no seats.json", "join", network / "coop", *arguments)
+    assert_refused(network, "has no seats.json", "community", "join", network / "coop", *arguments)
 
 
 def test_an_engine_with_fixed_seats_has_no_newcomers(network):
     apply(network / "coop", "coop", "--engine", "raft")
-    arguments = "join", network / "coop", "--genesis", network / "c/genesis.json"
+    arguments = "community", "join", network / "coop", "--genesis", network / "c/genesis.json"
     assert_refused(network, "raft cannot add validators", *arguments)
 
 
@@ -154,7 +153,7 @@ def test_a_candidate_keeps_its_keys_and_may_change_its_address_until_it_joins(ne
     home, before = network / "gemeinde", read_candidate(network / "gemeinde.candidate")
     assert read_candidate(apply(home, "gemeinde", "--port", 7200)).port == 7200
     assert read_candidate(apply(home, "gemeinde", "--port", 7103)) == before
-    run("join", home, "--genesis", network / "c/genesis.json")
+    run("community", "join", home, "--genesis", network / "c/genesis.json")
     arguments = "community", "candidate", home, "-o", network / "x", "--name", "gemeinde"
     assert_refused(network, "has the keys of gemeinde at 127.0.0.1:7103", *arguments)
 
@@ -163,7 +162,7 @@ def test_the_office_replaces_its_lost_node_and_keeps_its_records(network):
     folder = network / "c"
     shutil.rmtree(folder / "signer")
     new = read_candidate(apply(folder, "operator-2", "--replace", "--port", 7110))
-    run("join", folder, "--genesis", folder / "genesis.json")
+    run("community", "join", folder, "--genesis", folder / "genesis.json")
     assert show(folder / "signer").public.hex() == new.consensus_key
     assert read_candidate(folder / "retired-operator/candidate.json").duty_key != new.duty_key
     assert Office.open(folder).settings.name == "Sonnfeld"

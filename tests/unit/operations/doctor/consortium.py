@@ -58,7 +58,7 @@ def found(parent: Path, engine: str = "pbft") -> None:
         *options,
     )
     for name in (OWN, B, C):
-        run("join", parent / name, "--genesis", parent / D / GENESIS)
+        run("community", "join", parent / name, "--genesis", parent / D / GENESIS)
     store = LedgerStore.create(parent / OWN / LEDGER, read_genesis(parent / OWN / GENESIS))
     ReplicatedLedger(store, engine).close()
 

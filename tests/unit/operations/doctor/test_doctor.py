@@ -226,7 +226,7 @@ def test_a_newcomer_before_and_after_its_admission(net):
     home, [port] = net.parent / "new", free_ports("127.0.0.1", 1)
     address = ("--host", "127.0.0.1", "--port", port)
     run("community", "candidate", home, "--name", "new", *address, "-o", net.parent / "candidate")
-    run("join", home, "--genesis", net.home / "genesis.json")
+    run("community", "join", home, "--genesis", net.home / "genesis.json")
     assert matches(examine(home, "seat", "duty-key"), "warning: new has no seat")
     net.adopt(governance.changes(admit=[Admission(governance.seat_of("new"), bytes(range(32)))]))
     shutil.copytree(net.home / "ledger", home / "ledger")

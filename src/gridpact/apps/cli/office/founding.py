@@ -222,7 +222,7 @@ def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> It
     if consortium.candidates:
         yield f"chain {genesis_hash(genesis).hex()}"
         yield f"send {folder / 'genesis.json'} to the fellow validators"
-        yield "each runs `gridpact join FOLDER --genesis genesis.json` and `gridpact node FOLDER`"
+        yield "each runs `gridpact community join FOLDER --genesis genesis.json`, then its node"
         yield "start your own validator first:"
         yield f"  {node}"
     elif consortium.local_fellows:

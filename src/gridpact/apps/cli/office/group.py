@@ -13,6 +13,7 @@ from gridpact.apps.cli.office.advance import advance
 from gridpact.apps.cli.office.amounts import print_amounts
 from gridpact.apps.cli.office.backup import backup, confirm_restore, rebuild
 from gridpact.apps.cli.office.books import account, books, invoices
+from gridpact.apps.cli.office.candidacy import candidate, join
 from gridpact.apps.cli.office.commands import (
     FileForm,
     SharingKey,
@@ -25,7 +26,7 @@ from gridpact.apps.cli.office.commands import (
 )
 from gridpact.apps.cli.office.entry import entry
 from gridpact.apps.cli.office.inbox import formats, inbox
-from gridpact.apps.cli.office.init import candidate, init
+from gridpact.apps.cli.office.init import init
 from gridpact.apps.cli.office.instruct import instruct
 from gridpact.apps.cli.office.invite import invite
 from gridpact.apps.cli.office.keys import approve, key
@@ -83,6 +84,7 @@ community.command()(advance)
 community.command()(terms)
 community.command()(meter)
 community.command()(candidate)
+community.command()(join)
 community.command()(approve)
 community.command()(move)
 

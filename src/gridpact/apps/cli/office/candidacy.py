@@ -1,0 +1,75 @@
+"""`community candidate` and `community join`: set up the folder of a fellow validator."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+
+def candidate(
+    folder: Annotated[Path, typer.Argument(help="Folder to create for your validator.")],
+    name: Annotated[str, typer.Option(help="Name of your validator, unique in the community.")],
+    output: Annotated[
+        Path, typer.Option("--output", "-o", help="Public file to write for the others.")
+    ],
+    host: Annotated[
+        str, typer.Option(help="Host name or address at which the other validators reach it.")
+    ] = "127.0.0.1",
+    port: Annotated[
+        int,
+        typer.Option(
+            min=1, max=65_535, help="Port on which they connect; CometBFT takes the next too."
+        ),
+    ] = 7101,
+    engine: Annotated[str, typer.Option(help="Consensus engine of the network.")] = "pbft",
+    replace: Annotated[
+        bool,
+        typer.Option(
+            "--replace",
+            help="Set aside the folder's lost or removed validator, and keep its other files.",
+        ),
+    ] = False,
+) -> None:
+    """Create all keys of a validator, and the public file with which it applies for a seat.
+
+    The file goes to `community init --validator`, or later to `proposal new --admit`. The private
+    keys stay in the folder.
+
+    Example: `gridpact community candidate node --name werk --host 10.0.0.2 -o werk.candidate`
+    """
+    from gridpact.community.trading.validators import create_candidate
+    from gridpact.node.candidacy import read_candidate, write_candidate
+
+    write_candidate(output, create_candidate(folder, name, engine, host, port, replace=replace))
+    typer.echo(f"{output}: send it to the office, or to a validator of a running network")
+    fingerprint = read_candidate(output).to_admission().compute_fingerprint()
+    typer.echo(f"fingerprint, which the others compare before they approve: {fingerprint}")
+    typer.echo(
+        f"with their genesis file, run `gridpact community join {folder} --genesis genesis.json`"
+    )
+
+
+def join(
+    folder: Annotated[Path, typer.Argument(help="Folder from `community candidate`.")],
+    genesis: Annotated[Path, typer.Option(help="Genesis file of the network.")],
+    like: Annotated[
+        Path | None,
+        typer.Option(help="Folder with a validator's seats.json, needed once founders have left."),
+    ] = None,
+) -> None:
+    """Complete a candidate's folder with the genesis file of the network that it founds or joins.
+
+    Example: `gridpact community join node --genesis genesis.json`
+    """
+    from gridpact.ledger.app.genesis_files import genesis_hash
+    from gridpact.node.candidacy import join_network
+    from gridpact.node.replica.folders import read_genesis
+
+    is_founder = join_network(folder, genesis, like)
+    chain = genesis_hash(read_genesis(genesis)).hex()
+    typer.echo(f"chain {chain}: compare it with the other validators")
+    if not is_founder:
+        typer.echo(f"{folder}: is no founder, so it takes part once a proposal has admitted it")
+    typer.echo(f"{folder}: start it with `gridpact node {folder}`")
