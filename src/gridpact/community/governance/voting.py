@@ -101,6 +101,7 @@ def _open_author(folder: Path, view: StoreView, key: SigningKey) -> Author:
 
 def _submit(folder: Path, author: Author, kind: Kind, body: Wire) -> Verdict:
     """Send a transaction, again if the node's duties, which share the key, took its nonce."""
+    verdict = Verdict.NONCE_USED
     for _ in range(_ATTEMPTS):
         [verdict] = send(folder / LEDGER, [Written(author, kind, body, None)], COMMIT_S)
         if verdict not in _RACES:

@@ -314,9 +314,8 @@ def status(folder: Folder) -> None:
         typer.echo(f"last settled day: {max(settled)}; documents of {periods}")
     waiting = waiting_days(office, people, days_with_readings(office))
     provisional = find_marks(office, people, days).describe_provisional()
-    warnings = map(str, (*waiting, *provisional, *not_yet_active(members)))
-    for line in (*warnings, *describe_erasures(office)):
-        typer.echo(f"! {line}")
+    for warning in (*waiting, *provisional, *not_yet_active(members), *describe_erasures(office)):
+        typer.echo(f"! {warning}")
     for line in describe_held(folder, list_held(folder)):
         typer.echo(line)
     if own := [person.member.name for person in members if holds_own_key(office, person)]:

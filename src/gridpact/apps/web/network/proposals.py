@@ -122,7 +122,7 @@ def _read_draft(form: Form, view: StoreView, candidate: bytes) -> ProposalDraft:
     elif kind == "rules":
         choices["rules"] = rules_version(rules_of(view.genesis), view) + 1
     reason = form.read_text("reason", max_length=REASON_MAX)
-    start = day and datetime.combine(day, time())
+    start = datetime.combine(day, time()) if day else None
     return ProposalDraft(**(choices if form.is_valid else {}), start=start, reason=reason)
 
 

@@ -58,7 +58,7 @@ class _Change(NamedTuple):
     def propose(self, office: Office, _key: SigningKey, _: Callable[[int, int], None]) -> JobResult:
         if not (changes := self.list_changes(office)):
             return JobResult(Message("Nothing was changed."))
-        start = self.first_day and datetime.combine(self.first_day, time())
+        start = datetime.combine(self.first_day, time()) if self.first_day else None
         draft = ProposalDraft(terms=changes, start=start)
         summary = submit_proposal(office.folder, unlock_with(office.folder / DUTY_KEY), draft)
         text = Message(
