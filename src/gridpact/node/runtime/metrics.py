@@ -130,7 +130,7 @@ class Metrics:
         except OSError as error:
             raise StoreError(
                 f"{host}:{port}: no metrics there: {error.strerror}; name an address that is free "
-                "with --metrics, or in metrics_host and metrics_port of node.json"
+                "in GRIDPACT_METRICS, or in metrics_host and metrics_port of node.json"
             ) from error
         self._stop, stopped = socket.socketpair()
         self._thread = threading.Thread(

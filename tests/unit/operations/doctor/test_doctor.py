@@ -307,7 +307,7 @@ def test_an_embedded_community_and_a_wrong_folder(tmp_path, monkeypatch):
     assert examine(init(tmp_path)) == []
     outcome = call("doctor", tmp_path / "nothing")
     assert (outcome.code, outcome.out) == (2, "")
-    monkeypatch.setattr(os, "access", lambda _path, mode: mode == os.F_OK)  # root may do anything
+    monkeypatch.setattr(os, "access", lambda _path, mode: not mode & os.W_OK)  # root may write
     assert "run the command as the user" in call("doctor", tmp_path / "c").err
 
 

@@ -43,8 +43,8 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
     _check_no_node_runs(folder)
     is_validator = runs_by_itself(folder / LEDGER)
     if metrics is not None and not is_validator:
-        text = f"{folder} has no validator; monitor /health of `gridpact serve` instead"
-        raise InputError([Problem("--metrics", text)])
+        text = f"{folder} has no validator; unset it, and monitor /health of `gridpact serve`"
+        raise InputError([Problem("GRIDPACT_METRICS", text)])
     has_office = (folder / SETTINGS).is_file()
     # A validator must start even if its ledger and the office's records disagree: it may first
     # have to fetch the ledger, and the commands that repair the records need it.

@@ -30,24 +30,19 @@ signer = typer.Typer(
 
 def node(
     home: Annotated[Path, typer.Argument(help="Folder of a trading community or a validator.")],
-    metrics: Annotated[
-        str | None,
-        typer.Option(
-            metavar="[HOST:]PORT",
-            help="Serve a validator's /metrics and /health there; the default host is 127.0.0.1.",
-        ),
-    ] = None,
 ) -> None:
     """Run a market's duties and agents, or a validator, until it is stopped.
 
-    It reads passphrases from GRIDPACT_PASSPHRASE or a prompt, and logs to standard error. See
+    It reads passphrases from GRIDPACT_PASSPHRASE or a prompt, and logs to standard error. With
+    GRIDPACT_METRICS set to PORT or HOST:PORT, a validator serves /metrics and /health there. See
     `gridpact manual running-a-node` and `gridpact manual validators`.
 
     Example: `gridpact node sonnfeld`, `gridpact node out/devnet/validator-1`
     """
     from gridpact.node.duty_key import has_duties
 
-    address = None if metrics is None else _parse_address(metrics)
+    metrics = os.environ.get("GRIDPACT_METRICS")
+    address = _parse_address(metrics) if metrics else None
     if has_duties(home):
         from gridpact.apps.cli.validators.duties import run_node
 
@@ -67,12 +62,12 @@ def _parse_address(text: str) -> tuple[str, int]:
     match = re.fullmatch(r"(?:([0-9A-Za-z_-]{1,63}(?:\.[0-9A-Za-z_-]{1,63})*):)?([0-9]{1,5})", text)
     if match is None or not 0 < int(match[2]) < 2**16:
         problem = f"{text!r} is no address; give a port such as 9464, or 10.0.0.2:9464"
-        raise InputError([Problem("--metrics", problem)])
+        raise InputError([Problem("GRIDPACT_METRICS", problem)])
     return match[1] or "127.0.0.1", int(match[2])
 
 
 def alerts() -> None:
-    """Print Prometheus alert rules for validators that run with `gridpact node --metrics`.
+    """Print Prometheus alert rules for validators that run with GRIDPACT_METRICS.
 
     `gridpact manual runbook` says what to do about each alert.
 

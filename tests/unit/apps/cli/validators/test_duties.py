@@ -123,7 +123,8 @@ def test_a_validator_without_a_quorum_lists_the_overdue_work(tmp_path, monkeypat
         with suppress(ConnectionRefusedError):
             return json.loads(get(port, "/health")[1])["overdue"]
 
-    with start("node", fellow, "--metrics", port):
+    monkeypatch.setenv("GRIDPACT_METRICS", str(port))
+    with start("node", fellow):
         wait_until(fetch_overdue)
         what = "set the tariff of 2026-11-01"
         work = {"what": what, "since_s": at(1), "responsible": "price authority"}
@@ -135,10 +136,11 @@ def test_a_validator_without_a_quorum_lists_the_overdue_work(tmp_path, monkeypat
         } <= set(get(port, "/metrics")[1].splitlines())
 
 
-@pytest.mark.parametrize("address", ["", "0", "70000", "a..b:1", "http://a:1", "9464"])
-def test_metrics_need_an_address_and_a_validator(tmp_path, address):
+@pytest.mark.parametrize("address", ["0", "70000", "a..b:1", "http://a:1", "9464"])
+def test_metrics_need_an_address_and_a_validator(tmp_path, monkeypatch, address):
     (tmp_path / "duty-key.json").touch()
-    outcome = call("node", tmp_path, "--metrics", address)
+    monkeypatch.setenv("GRIDPACT_METRICS", address)
+    outcome = call("node", tmp_path)
     assert outcome.code == 2
     assert (
         "has no validator" if address == "9464" else f"{address!r} is no address"
