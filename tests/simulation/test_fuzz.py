@@ -49,12 +49,14 @@ def test_two_thousand_mutants_get_expected_verdicts() -> None:
     }
     assert by_bytes < set(report.by_verdict)
     assert len(set(report.by_verdict) - by_bytes) >= 20
+    # Only a validator's vote or enactment gets as far as this check.
+    assert Verdict.PROPOSAL_CLOSED.name in report.by_verdict
     assert len(report.by_mutation) == len(set(transaction_mutants.FAULTS) | {"strange"})
 
 
 def test_same_seed_sends_the_same_bytes() -> None:
-    """A violation's seed and number are enough to reproduce it."""
-    first, second = (fuzz_transactions(300, 9) for _ in range(2))
+    """A violation's seed and number reproduce it. An even seed starts with one validator."""
+    first, second = (fuzz_transactions(300, 8) for _ in range(2))
     assert (first.by_verdict, first.by_mutation) == (second.by_verdict, second.by_mutation)
     assert first.violations == second.violations == []
 

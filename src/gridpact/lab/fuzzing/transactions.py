@@ -20,7 +20,7 @@ from time import perf_counter
 
 import msgspec
 
-from gridpact.core.codec import encode, sha256
+from gridpact.core.codec import decode, encode, sha256
 from gridpact.core.errors import GridpactError, invariant
 from gridpact.core.model import (
     OPEN_PHASES,
@@ -40,17 +40,20 @@ from gridpact.lab.fuzzing.transaction_mutants import (
     Forge,
     Memory,
     Mutant,
+    UnsignedTransaction,
 )
 from gridpact.lab.workload import MARKET, SEALED_MARKET, TARIFF, Signed, Workload, send, start_of
 from gridpact.ledger.app.application import Application, Candidate, Unreadable
 from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.app.genesis_files import genesis_hash
+from gridpact.ledger.governance.types import NO_CHANGES, Enact, Propose, RoleChange, Vote
 from gridpact.ledger.kernel import Entry
 from gridpact.ledger.kernel.blocks import FORMAT_VERSION, Proposal, Receipt
+from gridpact.ledger.rules.erasures import NameErasure
 from gridpact.ledger.rules.genesis import GenesisParty
 from gridpact.ledger.rules.interfaces import RULES_VERSION
-from gridpact.ledger.rules.keys import party_key
-from gridpact.ledger.rules.transactions import Kind, SetTariff
+from gridpact.ledger.rules.keys import closure_key, party_key
+from gridpact.ledger.rules.transactions import Kind, MovePhase, SetTariff
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
 from gridpact.node.engine.candidates import CandidateCache
 
@@ -70,8 +73,10 @@ WELL_FORMED = frozenset(
     verdict for verdict in Verdict if not verdict.name.startswith(("MALFORMED", "PAYLOAD"))
 )
 """Verdicts that a well-formed transaction may receive."""
-HELD_BACK = (Verdict.UNKNOWN_VERSION, Verdict.PATHS_WRONG)
+HELD_BACK = (Verdict.UNKNOWN_VERSION, Verdict.PATHS_WRONG, Verdict.SEATS_FIXED)
 """Verdicts of well-formed transactions that no honest proposer includes; they get no block here."""
+TIME_S = INT64_MAX - 1
+"""Header time of all blocks: the last one at which a proposal can still be open."""
 
 
 @dataclass(slots=True)
@@ -161,9 +166,14 @@ class _Run:
             GenesisParty(name, keys.pair(name)[0], int(role)) for name, role in roles.items()
         ]
         parties += [GenesisParty(name, key, 0) for name, key in SMALL_ORDER_KEYS.items()]
+        # An operator changes roles, terms and rules directly only where there is one validator.
+        validators = genesis.validators if (seed + ledger) % 2 else genesis.validators[:1]
         # Under the newest rules, so that every transaction type exists.
         self._genesis = msgspec.structs.replace(
-            genesis, app_version=RULES_VERSION, parties=[*genesis.parties, *parties]
+            genesis,
+            app_version=RULES_VERSION,
+            parties=[*genesis.parties, *parties],
+            validators=validators,
         )
         self._load.wallet.genesis_hash = genesis_hash(self._genesis)
         self._forge = Forge(self._load, Random(self._draws))
@@ -176,8 +186,7 @@ class _Run:
         Returns:
             The market root at the end.
         """
-        # The maximum header time ensures that no phase transaction is deferred as too early.
-        self._engine = await EmbeddedEngine.create(folder, self._genesis, lambda: INT64_MAX)
+        self._engine = await EmbeddedEngine.create(folder, self._genesis, lambda: TIME_S)
         try:
             for batch in self._setup_batches():
                 invariant(await self._send_valid(batch), "a setup transaction was rejected")
@@ -207,6 +216,7 @@ class _Run:
         markets = FIRST_SLOTS.items()
         yield load.registrations() + [self._sign_tariff(*market, SLOTS) for market in markets]
         yield [load.move(Phase.OPEN, first, SLOTS, market=market) for market, first in markets]
+        yield from ([signed] for signed in self._sign_proposals())
         yield load.orders(60)
         for fewer, phase in enumerate(OPEN_PHASES[1:], 1):
             if phase == Phase.METERED:
@@ -216,6 +226,17 @@ class _Run:
                 yield [load.move(phase, FIRST_SLOTS[SEALED_MARKET], market=SEALED_MARKET)]
         # Orders for open slots come last, because the most recent values are drawn again.
         yield load.orders(20) + load.cancels(3) + load.withdrawals(2)
+
+    def _sign_proposals(self) -> Iterator[Signed]:
+        """Yield transactions that approve four proposals and enact the first one."""
+        load = self._load
+        names = [validator.party for validator in self._genesis.validators]
+        grant = RoleChange(load.members[0], Role.AUDITOR.value, 1)
+        changes = msgspec.structs.replace(NO_CHANGES, roles=[grant])
+        for number in range(1, 5):
+            yield load.sign(names[0], Kind.PROPOSE, Propose(changes, 0, INT64_MAX, ""))
+            yield load.sign(names[-1], Kind.VOTE, Vote(number, 1))
+        yield load.sign(names[0], Kind.ENACT, Enact(1, changes))
 
     def _sign_tariff(self, market: str, first: int, slots: int) -> Signed:
         day = datetime.fromtimestamp(start_of(FIRST_SLOTS[market]), UTC).date().isoformat()
@@ -261,7 +282,7 @@ class _Run:
         drawn = self._memory.draw(parties, self._load.phase + 1, self._draws)
         # A duplicate of a pending transaction is rejected as such, so send each only once.
         mutants: dict[bytes, Mutant] = {}
-        for unsigned in drawn:
+        for unsigned in filter(self._is_comparable, drawn):
             name = f"strange: {Kind(unsigned.kind).name}"
             strange = Mutant(name, *self._forge.good(unsigned), WELL_FORMED)
             for variant in (
@@ -285,6 +306,15 @@ class _Run:
                 f"mutants {first} to {self._report.sent} give a different state in separate blocks"
             )
             self._report.violations.append(f"seed {self._seed}: {text}")
+
+    def _is_comparable(self, unsigned: UnsignedTransaction) -> bool:
+        """Return whether a transaction must have the same result along both paths."""
+        if unsigned.kind == Kind.PHASE:  # the engine would wait until it is due
+            return decode(MovePhase, unsigned.public).not_before_s <= TIME_S
+        if unsigned.kind == Kind.REQUEST_ERASURE:  # if accepted, it stores its block's height
+            member = decode(NameErasure, unsigned.public).participant
+            return closure_key(member) not in self._mirror.state.entries
+        return True
 
     def _report_violation(self, mutant: Mutant, text: str) -> None:
         where = f"seed {self._seed}, mutant {mutant.number} ({mutant.mutation})"
@@ -323,7 +353,7 @@ class _Run:
         if isinstance(candidate, Candidate) and mutant.verdict in HELD_BACK and not mutant.in_block:
             return
         height, parent = application.height + 1, application.last_hash
-        proposal = Proposal(FORMAT_VERSION, height, INT64_MAX, parent, [mutant.envelope])
+        proposal = Proposal(FORMAT_VERSION, height, TIME_S, parent, [mutant.envelope])
         honest = application.process_proposal(proposal, [candidate])
         before = dict(application.state.entries)
         result = application.finalize_block(proposal, [candidate])
