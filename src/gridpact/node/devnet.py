@@ -64,6 +64,19 @@ def find_engine(store: LedgerStore) -> str:
     return COMETBFT if (home / COMETBFT).is_dir() else replica.read_settings(home).engine
 
 
+async def request_status(home: Path, wait_s: float = 2.0) -> NodeStatus | None:
+    """Return the status of a folder's validator, or None if it does not respond in time."""
+    try:
+        async with asyncio.timeout(wait_s):
+            engine = await RemoteEngine.connect([door_path(home)])
+            try:
+                return await engine.status()
+            finally:
+                await engine.close()
+    except (TimeoutError, GridpactError):
+        return None
+
+
 class Devnet:
     """Validator processes, each in its own session so that its children can be killed with it."""
 
@@ -228,17 +241,7 @@ class Devnet:
 
     async def status(self, name: str, wait_s: float = 2.0) -> NodeStatus | None:
         """Ask a validator for its status; None when it does not answer."""
-        if name not in self.running:
-            return None
-        try:
-            async with asyncio.timeout(wait_s):
-                engine = await RemoteEngine.connect([door_path(self.homes[name])])
-                try:
-                    return await engine.status()
-                finally:
-                    await engine.close()
-        except (TimeoutError, GridpactError):
-            return None
+        return await request_status(self.homes[name], wait_s) if name in self.running else None
 
     async def until_equal(self, *names: str, height: int = 0, wait_s: float = 60.0) -> NodeStatus:
         """Wait until these validators, or all, are at the same height of at least `height`.

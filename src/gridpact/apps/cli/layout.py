@@ -60,6 +60,7 @@ PANELS = {
         "fuzz": "gridpact.apps.cli.lab.faults:fuzz",
         "kill": "gridpact.apps.cli.lab.faults:kill",
         "chaos": "gridpact.apps.cli.lab.chaos:chaos",
+        "rehearse": "gridpact.apps.cli.lab.rehearse:rehearse",
     },
 }
 """Import path of each command or command group, by heading and name, in the order of `--help`."""

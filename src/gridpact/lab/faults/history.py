@@ -101,6 +101,18 @@ def whole_chain(chains: Mapping[str, Chain]) -> Chain:
     return min(chains.values(), key=lambda chain: chain.first)
 
 
+def list_divergences(chains: Mapping[str, Chain]) -> list[str]:
+    """Describe each chain that differs from the others; at least one must have all blocks."""
+    first = whole_chain(chains)
+    # The ledgers are read one after another, so a later one may have an extra block.
+    last = min(chain.height for chain in chains.values())
+    return [
+        f"blocks: {name} diverges from the other validators"
+        for name, chain in chains.items()
+        if chain.records[: last + 1 - chain.first] != first.records[chain.first - 1 : last]
+    ]
+
+
 class History:
     """All writes and reads of the clients."""
 
@@ -144,14 +156,8 @@ class History:
         Args:
             chains: chain of each validator; at least one has all blocks.
         """
-        problems: list[str] = []
-        first = whole_chain(chains)
-        # The ledgers are read one after another, so a later one may have an extra block.
-        last = min(chain.height for chain in chains.values())
+        problems, first = list_divergences(chains), whole_chain(chains)
         for name, chain in chains.items():
-            records = chain.records[: last + 1 - chain.first]
-            if records != first.records[chain.first - 1 : last]:
-                problems.append(f"blocks: {name} diverges from the other validators")
             problems += _format_violations(
                 f"lost: {name} lacks an acknowledged transaction", self.lost(chain, first)
             )

@@ -26,6 +26,7 @@ COMMANDS = [
     ("trace",),
     ("fuzz",),
     ("kill",),
+    ("rehearse",),
 ]
 
 

@@ -1,0 +1,1 @@
+"""A trading community on validators in network namespaces, under faults, for weeks."""

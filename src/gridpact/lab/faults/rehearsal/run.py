@@ -1,0 +1,117 @@
+"""Runs a rehearsal from the founding to the last invoice, and checks its ledgers and documents."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from contextlib import closing
+from dataclasses import dataclass, field
+from pathlib import Path
+from time import monotonic
+
+from gridpact.community.office import LEDGER
+from gridpact.community.trading.validators import OPERATOR
+from gridpact.lab.faults.history import read_chain, whole_chain
+from gridpact.lab.faults.rehearsal.checks import check_ledgers, check_readings
+from gridpact.lab.faults.rehearsal.consortium import RECEIPTS, Consortium, RehearsalError
+from gridpact.lab.faults.rehearsal.invoices import Recomputation, compare_documents, read_documents
+from gridpact.lab.faults.rehearsal.namespaces import Switch
+from gridpact.lab.faults.rehearsal.office import RehearsalOffice
+from gridpact.lab.faults.rehearsal.receipts import read_receipts
+from gridpact.lab.faults.rehearsal.schedule import FaultRecord, FaultSchedule
+from gridpact.lab.faults.rehearsal.transcript import read_transcript
+from gridpact.lab.faults.rehearsal.village import Village, list_days
+from gridpact.ledger.kernel.blocks import Receipt
+
+
+@dataclass(slots=True)
+class RehearsalReport:
+    """The settings and results of a rehearsal."""
+
+    days: int
+    members: int
+    speed: int
+    seed: int
+    faults: list[FaultRecord] = field(default_factory=list)
+    validators: list[str] = field(default_factory=list)
+    """The validators at the end, whose ledgers are checked."""
+    blocks: int = 0
+    transactions: int = 0
+    acknowledged: int = 0
+    """Transactions for which a client got a receipt."""
+    audits_ok: int = 0
+    slots: int = 0
+    slots_traded: int = 0
+    """Slots with trades that the meters confirmed."""
+    slots_lapsed: int = 0
+    slots_corrected: int = 0
+    """Slots whose readings changed after they were final."""
+    trades: int = 0
+    documents: int = 0
+    """Invoices and credit notes, each compared with the recomputation."""
+    rows: int = 0
+    repeated_commands: int = 0
+    seconds: float = 0
+    violations: list[str] = field(default_factory=list)
+
+
+async def rehearse(report: RehearsalReport, folder: Path, show: Callable[[str], None]) -> None:
+    """Run a rehearsal with the report's settings in an empty folder, and fill in the results.
+
+    Raises:
+        InputError: this system has no network namespaces.
+    """
+    started_s, village = monotonic(), Village(report.members, report.seed)
+    with closing(Switch()) as switch, closing(Consortium(folder, switch, show)) as consortium:
+        office = RehearsalOffice(consortium, village, list_days(report.days), report.speed)
+        schedule = FaultSchedule(consortium, office, report.seed)
+        try:
+            await office.found()
+            async with asyncio.TaskGroup() as group:
+                group.create_task(office.follow_routine())
+                group.create_task(schedule.run())
+            # The clock never stops. Every ledger must have all receipts up to this moment.
+            receipts = read_receipts(folder / RECEIPTS)
+            report.validators = sorted(await consortium.wait_until_caught_up())
+            await asyncio.gather(*map(consortium.stop, report.validators))
+            consortium.log("checking the ledgers and invoices")
+            await _check_ledgers(report, consortium, receipts)
+            _check_invoices(report, folder / OPERATOR, village)
+        except* RehearsalError as errors:
+            report.violations += map(str, errors.exceptions)
+        report.violations += consortium.scan_logs()
+    report.faults, report.repeated_commands = schedule.records, office.repeated_commands
+    report.seconds = round(monotonic() - started_s, 1)
+
+
+async def _check_ledgers(
+    report: RehearsalReport, consortium: Consortium, receipts: Sequence[Receipt]
+) -> None:
+    chains = {name: read_chain(consortium.folder / name / LEDGER) for name in report.validators}
+    report.violations += check_ledgers(chains, receipts)
+    whole = whole_chain(chains)
+    report.blocks, report.transactions = whole.height, len(whole.places)
+    report.acknowledged = len(receipts)
+    for name in report.validators:
+        try:
+            await consortium.run(name, "audit", f"{name}/{LEDGER}")
+            report.audits_ok += 1
+        except RehearsalError as error:
+            report.violations.append(str(error))
+
+
+def _check_invoices(report: RehearsalReport, office: Path, village: Village) -> None:
+    # A validator that has caught up from a snapshot lacks the earlier transactions.
+    ledgers = (office.with_name(name) / LEDGER for name in report.validators)
+    transcript = max(map(read_transcript, ledgers), key=len)
+    market = Recomputation(transcript)
+    issued, days = read_documents(office), list_days(report.days)
+    report.violations += check_readings(market, village, days)
+    report.violations += compare_documents(issued, market.compute_documents())
+    report.documents, report.rows = len(issued), sum(map(len, issued.values()))
+    starts = {start_s for day in days for start_s in market.days[str(day)]}
+    report.slots = len(starts)
+    report.slots_traded = sum(market.settlements[start_s].has_trades for start_s in starts)
+    report.slots_lapsed = len(starts & market.lapsed)
+    report.slots_corrected = len(market.corrected)
+    report.trades = sum(len(market.trades.get(start_s, ())) for start_s in starts)

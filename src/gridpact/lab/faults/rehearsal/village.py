@@ -1,0 +1,118 @@
+"""The seeded members of a rehearsal, their readings, and the files that the office receives."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from datetime import date, datetime, time, timedelta
+from pathlib import Path
+from random import Random
+from zoneinfo import ZoneInfo
+
+from gridpact.lab.faults.rehearsal.invoices import DayReadings
+
+ZONE = "Europe/Vienna"
+LAST_DAY = date(2027, 2, 28)
+"""It ends a month of 28 days, so that 30 days include a correction of a closed month."""
+SENDER = {
+    "street": "Hauptplatz 1",
+    "town": "Linz",
+    "tax_number": "12 345/6789",
+    "iban": "AT611904300234573201",
+}
+"""The settings without which no invoice is issued."""
+
+
+def compute_start_s(day: date) -> int:
+    """Return the start of a day in Unix seconds."""
+    return int(datetime.combine(day, time(), ZoneInfo(ZONE)).timestamp())
+
+
+@dataclass(frozen=True, slots=True)
+class Village:
+    """Members m1, m2 and so on. The first runs a water mill, and every third has a solar plant.
+
+    The mill supplies the nights, so that every slot can trade.
+    """
+
+    size: int
+    seed: int
+
+    @property
+    def members(self) -> list[str]:
+        """The ids that the members get, in the order of the table."""
+        return [f"m{number}" for number in range(1, self.size + 1)]
+
+    def _get_plant_kw(self, number: int) -> int:
+        if number == 1:
+            return math.ceil(self.size / 4)
+        return 3 + number % 5 if number % 3 == 0 else 0
+
+    def _list_points(self) -> list[tuple[int, int, str]]:
+        """Return each metering point's member number, register (1 is export) and id."""
+        return [
+            (number, register, f"AT{number:030}{register}")
+            for number in range(1, self.size + 1)
+            for register in range(2 if self._get_plant_kw(number) else 1)
+        ]
+
+    def write_table(self, path: Path) -> Path:
+        """Write the member table."""
+        rows = ["Name,metering point,direction,plant kW"]
+        for number, register, point in self._list_points():
+            use = f"generation,{self._get_plant_kw(number)}" if register else "consumption,"
+            rows.append(f"Member {number},{point},{use}")
+        path.write_text("\n".join(rows) + "\n", "utf-8")
+        return path
+
+    def list_limits(self) -> list[tuple[str, str]]:
+        """Return price limits for half of the members, as arguments of `community instruct`."""
+        rng = Random(f"{self.seed} limits")
+        return [
+            (f"m{number}", f"sell_above={rng.randint(9, 17)}")
+            if self._get_plant_kw(number)
+            else (f"m{number}", f"buy_below={rng.randint(14, 26)}")
+            for number in rng.sample(range(1, self.size + 1), self.size // 2)
+        ]
+
+    def measure(self, day: date, *, is_faulty: bool = False) -> DayReadings:
+        """Return a day's readings. Faulty ones are wrong for the mill and some others."""
+        rng = Random(f"{self.seed} {day}")
+        sunshine, readings = rng.uniform(0.2, 0.9), {}
+        for number, member in enumerate(self.members, start=1):
+            is_wrong, error = rng.random() < 0.25 or number == 1, rng.choice((0.4, 1.5))
+            factor = error if is_faulty and is_wrong else 1
+            hours = []
+            for hour in range(24):
+                load_wh = rng.uniform(100, 900 if 6 <= hour < 22 else 300)
+                sun = sunshine * max(0, math.sin((hour - 6.5) * math.pi / 10))
+                output = rng.uniform(0.6, 1) if number == 1 else sun * (6 < hour < 17)
+                net_wh = round(factor * (load_wh - 1000 * self._get_plant_kw(number) * output))
+                hours.append((max(net_wh, 0), max(-net_wh, 0)))
+            readings[member] = hours
+        return readings
+
+    def write_file(self, folder: Path, day: date, *, is_faulty: bool = False) -> Path:
+        """Write the grid operator's file of a day."""
+        readings, points = self.measure(day, is_faulty=is_faulty), self._list_points()
+        rows = [";".join(["Zeit", *(point for _, _, point in points)])]
+        for hour in range(24):
+            values = (readings[f"m{number}"][hour][register] for number, register, _ in points)
+            cells = (f"{wh // 1000},{wh % 1000:03}" for wh in values)
+            rows.append(";".join([f"{day:%d.%m.%Y} {hour:02}:00", *cells]))
+        path = folder / f"{day}{'-faulty' if is_faulty else ''}.csv"
+        path.write_text("\n".join(rows) + "\n", "utf-8")
+        return path
+
+
+def list_days(count: int) -> list[date]:
+    """Return the trading days of a rehearsal."""
+    return [LAST_DAY - timedelta(days=before) for before in reversed(range(count))]
+
+
+def fill_in_sender(settings: Path) -> None:
+    """Complete a new `community.toml`."""
+    text = settings.read_text("utf-8")
+    for name, value in SENDER.items():
+        text = text.replace(f'{name} = ""', f'{name} = "{value}"')
+    settings.write_text(text, "utf-8")

@@ -1,0 +1,101 @@
+"""`gridpact rehearse`, and the network namespaces in which it runs validators."""
+
+import os
+import signal
+import subprocess
+import sys
+from contextlib import closing, suppress
+from pathlib import Path
+
+import pytest
+from tests.support.node_runs import wait_until
+from tests.unit.apps.cli.small_run import call
+
+from gridpact.community.office import LEDGER
+from gridpact.core.errors import InputError
+from gridpact.lab.faults.history import read_chain
+from gridpact.lab.faults.rehearsal.checks import check_ledgers
+from gridpact.lab.faults.rehearsal.consortium import RECEIPTS
+from gridpact.lab.faults.rehearsal.namespaces import Switch
+from gridpact.lab.faults.rehearsal.receipts import read_receipts
+from gridpact.lab.faults.rehearsal.schedule import FAULTS
+
+pytestmark = [pytest.mark.service, pytest.mark.slow]
+
+
+@pytest.fixture
+def switch():
+    try:
+        created = Switch()
+    except InputError as error:
+        pytest.skip(str(error))
+    with closing(created):
+        yield created
+
+
+def list_processes_in(folder):
+    """Return the processes whose working directory is in a folder."""
+    pids = []
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            if (process / "cwd").readlink().is_relative_to(folder):
+                pids.append(process.name)
+    return pids
+
+
+def test_a_partition_separates_hosts_until_it_heals(switch):
+    def connect(source, target):
+        """Nothing listens, so a host that is reached refuses the connection."""
+        code = f"import socket; socket.create_connection(({switch.addresses[target]!r}, 1), 5)"
+        command = switch.wrap(source, [sys.executable, "-c", code])
+        return b"refused" in subprocess.run(command, capture_output=True, check=False).stderr
+
+    for name in "abc":
+        switch.add_host(name)
+    switch.partition(["b", "c"])
+    assert (connect("a", "b"), connect("b", "c")) == (False, True)
+    switch.partition([])
+    assert connect("a", "c")
+
+
+@pytest.mark.usefixtures("switch")
+def test_two_days_with_every_fault_lose_nothing_and_bill_correctly(tmp_path):
+    result = call(
+        "rehearse", "--days", 2, "--members", 4, "--speed", 1500, "-o", tmp_path, "--json"
+    )
+    report = result.json
+    assert (result.code, report["violations"]) == (0, [])
+    assert sorted(record["fault"] for record in report["faults"]) == sorted(FAULTS)
+    assert "coop" in report["validators"]
+    assert report["audits_ok"] == len(report["validators"]) == 4
+    assert report["acknowledged"] > report["transactions"] / 2
+    assert min(report["slots_traded"], report["slots_corrected"], report["documents"]) > 0
+    assert list_processes_in(tmp_path) == []
+
+    # The removed validator has stopped, so its ledger really lacks acknowledged transactions.
+    [removed] = {"stadtwerk", "gemeinde"} - set(report["validators"])
+    chains = {name: read_chain(tmp_path / name / LEDGER) for name in ("operator", removed)}
+    problems = check_ledgers(chains, read_receipts(tmp_path / RECEIPTS))
+    assert any(problem.startswith(f"lost: {removed} lacks") for problem in problems)
+
+
+@pytest.mark.usefixtures("switch")
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+def test_an_interrupted_rehearsal_leaves_no_process_behind(tmp_path, number):
+    command = [sys.executable, "-m", "gridpact", "rehearse"]
+    environment = os.environ | {"TMPDIR": str(tmp_path)}
+    with subprocess.Popen(command, cwd=tmp_path, env=environment) as process:
+        try:
+            wait_until(lambda: list(tmp_path.glob("*/operator/door.sock")))
+        finally:
+            process.send_signal(number)
+    wait_until(lambda: not list_processes_in(tmp_path))
+    if number == signal.SIGINT:
+        assert list(tmp_path.iterdir()) == []
+
+
+def test_a_system_without_namespaces_gets_a_clear_error(tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    result = call("rehearse")
+    assert result.code == 2
+    assert "iproute2 and util-linux" in " ".join(result.err.split())
