@@ -312,6 +312,25 @@ def test_quorums_count_weight_rather_than_replicas() -> None:
     assert watch.payloads == [b"heavy"]
 
 
+def test_a_replica_that_missed_the_checkpoints_compacts_when_it_repeats_its_own() -> None:
+    world, watch = world_of("abcd")
+    propose(world, b"erased")
+    *others, late = world.hosts
+    compact = Compact(1, watch.snapshot(late))
+    propose(world, b"kept")
+    world.crash(late)
+    for host in others:
+        world.step(host, compact)
+    world.run(world.now_us + SECOND_US)
+    world.start(late)
+    state = late.replica.state
+    for stable_height in (None, 1):
+        world.step(late, compact)
+        world.run(world.now_us + SECOND_US)
+        assert (state.base and state.base.height) == stable_height
+    assert [block.payload for block in state.decided] == [b"kept"]
+
+
 def test_state_transfer_requires_a_stable_checkpoint() -> None:
     world, watch = world_of("abcd")
     world.crash(world.hosts[3])
