@@ -60,7 +60,7 @@ def genesis_from_bytes(data: bytes) -> Genesis:
 def _file_of(genesis: Genesis) -> Wire:
     if genesis.version == genesis5.VERSION:
         return genesis5.write(genesis)
-    is_plain = not (genesis.terms or genesis.seats) and genesis.rehearsal is None
+    is_plain = not (genesis.terms or genesis.seats or genesis.rehearsal or genesis.succession)
     invariant(is_plain, "terms and seats need genesis version 5")
     return genesis.released or genesis4.write(genesis)
 

@@ -50,7 +50,7 @@ from gridpact.ledger.kernel.blocks import (
     validators_id,
 )
 from gridpact.ledger.kernel.statemap import verify_map_proof
-from gridpact.ledger.rules.genesis import Rehearsal
+from gridpact.ledger.rules.genesis import Rehearsal, Succession
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 from gridpact.ledger.rules.keys import CLOCK, party_key, slot_key, tariff_key
 from gridpact.ledger.rules.transactions import (
@@ -127,6 +127,8 @@ def test_every_genesis_field_affects_the_chain_id() -> None:
     names.add(genesis_hash(with_terms(genesis, TERMS)))
     names.add(genesis_hash(with_terms(genesis, rehearsal=Rehearsal(0, 0, 0))))
     names.add(genesis_hash(msgspec.structs.replace(with_terms(genesis), seats=[seat_of("val-1")])))
+    succession = Succession(bytes(32), bytes(32), 1)
+    names.add(genesis_hash(msgspec.structs.replace(with_terms(genesis), succession=succession)))
     named = set(genesis.__struct_fields__) - {"released"}  # a released file is hashed as it is
     assert len(names) == 2 + len(named)
 
