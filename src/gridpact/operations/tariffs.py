@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from datetime import date, datetime
+from datetime import date
 from itertools import groupby
 from pathlib import Path
 
 from gridpact.core.model import Metering, SlotTariff
 from gridpact.energy.tables.calendar import day_bounds, parse_zone
+from gridpact.ledger.rules.schedule import DAY_MAX_S, DAY_MIN_S, find_next_day
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import find_next_tariff
 from gridpact.ledger.rules.transactions import Kind, SetDayTariff
@@ -35,7 +36,8 @@ def set_tariffs(context: Context) -> Iterator[Step]:
     view, market = context.view, context.market
     upcoming = find_next_tariff(view, market.market)
     terms = upcoming and get_terms(view, market.market, upcoming[0])
-    if not upcoming or not terms:
+    day = find_next_day(view, market.market)
+    if not upcoming or not terms or day is None:
         return
     start_s, due_s = upcoming
     # On validators, members can be admitted only once the nodes run, and a day counts only for
@@ -45,11 +47,14 @@ def set_tariffs(context: Context) -> Iterator[Step]:
     if context.now_s < due_s:
         yield Wake(due_s)
         return
-    day = datetime.fromtimestamp(start_s, parse_zone(terms.time_zone)).date()
-    end_s, length_s = compute_day_bounds_s(day, terms.time_zone)[1], market.slot_length_s
+    end_s = compute_day_bounds_s(date.fromisoformat(day), terms.time_zone)[1]
+    if start_s != terms.start_s:
+        # If another price authority has ended days off midnight, these return to it step by step.
+        end_s = min(max(end_s, start_s + DAY_MIN_S), start_s + DAY_MAX_S)
+    length_s = market.slot_length_s
     # If the day is no multiple of the slot length, its last slot takes the remainder.
     starts = range(start_s, end_s, length_s)[: max(1, (end_s - start_s) // length_s)]
-    tariffs = dict.fromkeys(starts, terms.build_tariff(day.isoformat()))
+    tariffs = dict.fromkeys(starts, terms.build_tariff(day))
     yield from price_day(context, tariffs, end_s, due_s)
 
 

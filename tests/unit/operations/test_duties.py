@@ -17,16 +17,17 @@ from tests.support.node_runs import (
 )
 from tests.support.trading_community import day, found
 
-from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE
+from gridpact.community.office import KEY, LEDGER, MARKET, OFFICE, Office
 from gridpact.core.codec import decode
 from gridpact.core.model import Phase, Quality, SlotState, Verdict
 from gridpact.ledger.days.types import MarkedEnergy, MarkedPoint, ReportDay
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.timetable import Lapse, Schedule, lapse_key, schedule_key
-from gridpact.ledger.rules.transactions import Kind, MovePhase
+from gridpact.ledger.rules.transactions import Kind, MovePhase, SetDayTariff
 from gridpact.node.client.submission import open_embedded, send
 from gridpact.node.client.submitter import Author, Written
+from gridpact.node.duty_key import open_duty_author
 from gridpact.node.signer.keyfile import unlock_with
 from gridpact.operations import metering, roles
 from gridpact.operations.overdue import read_overdue_work
@@ -55,6 +56,18 @@ def report(folder, member, point, number, taken_wh, *, version=1, provisional=()
     office = Author(OFFICE, unlock_with(folder / KEY).sign)
     written = Written(office, Kind.MARKED_DAY_ENERGY, body, MarkedEnergy(version, points))
     assert send(folder / LEDGER, [written]) == [Verdict.ACCEPTED]
+
+
+def test_days_return_to_midnight_after_one_that_was_priced_too_short(folder):
+    author = open_duty_author(folder, Office.open(folder).entries)
+    tariff = Office.open(folder).terms.terms[0].build_tariff(str(day(3)))
+    body = SetDayTariff(MARKET, at(3), 21, HOUR_S, tariff, 0)
+    assert send(folder / LEDGER, [Written(author, Kind.DAY_TARIFF, body, None)]) == [
+        Verdict.ACCEPTED
+    ]
+    assert advance(folder, at(4, 12)) == []
+    days = read_value(folder, schedule_key(MARKET), Schedule).days
+    assert [item.end_s for item in days[-3:]] == [at(3, 21), at(4, 23), at(6)]
 
 
 def hold_final(monkeypatch):

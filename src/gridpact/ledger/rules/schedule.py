@@ -12,7 +12,7 @@ from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Mechanism
 from gridpact.ledger.rules.keys import position_group
-from gridpact.ledger.rules.terms import TermsHistory, terms_key
+from gridpact.ledger.rules.terms import StateReader, TermsHistory, terms_key
 from gridpact.ledger.rules.timetable import (
     DayPlan,
     Lapse,
@@ -24,14 +24,21 @@ from gridpact.ledger.rules.timetable import (
     schedule_key,
 )
 
+DAY_MIN_S = 22 * SECONDS_PER_HOUR
+"""Shortest day, when the clocks go forward by two hours."""
 DAY_MAX_S = 26 * SECONDS_PER_HOUR
 """Longest day, when the clocks go back by two hours."""
 
 
-def schedule_tariff(draft: Draft, market: str, day: str, starts: range, end_s: int) -> bool:
+def schedule_tariff(
+    draft: Draft, market: str, day: str, starts: range, end_s: int, min_length_s: int
+) -> bool:
     """Enter a tariff in the market's schedule, if it has one; return False if it does not fit.
 
     A tariff either covers the whole next day, or changes the prices of slots within one such day.
+
+    Args:
+        min_length_s: shortest length of a day other than the first, which may start late.
     """
     schedule = draft.get(schedule_key(market), Schedule)
     if schedule is None:
@@ -42,7 +49,8 @@ def schedule_tariff(draft: Draft, market: str, day: str, starts: range, end_s: i
             for known in schedule.days
         )
     # Days are never taken back, so one wrong date or length would spoil all later days.
-    if day != _find_next_day(draft, market, schedule) or end_s - starts[0] > DAY_MAX_S:
+    fits = (min_length_s if schedule.last_day else 0) <= end_s - starts[0] <= DAY_MAX_S
+    if day != find_next_day(draft, market) or not fits:
         return False
     zeros = [0] * len(OPEN_PHASES)
     added = TradingDay(day, starts[0], end_s, len(starts), zeros, zeros)
@@ -50,9 +58,14 @@ def schedule_tariff(draft: Draft, market: str, day: str, starts: range, end_s: i
     return True
 
 
-def _find_next_day(draft: Draft, market: str, schedule: Schedule) -> str | None:
+def find_next_day(state: StateReader, market: str) -> str | None:
+    """Return the first day without a tariff, or None if the market has no timetable."""
+    schedule = state.get(schedule_key(market), Schedule)
+    history = state.get(terms_key(market), TermsHistory)
+    if schedule is None or history is None:
+        return None
     if not schedule.last_day:
-        return draft.require(terms_key(market), TermsHistory).terms[0].first_day
+        return history.terms[0].first_day
     last_day = date.fromisoformat(schedule.last_day)
     return None if last_day == date.max else str(last_day + timedelta(days=1))
 

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from gridpact.core.model import AccountMode, SlotState, SlotTariff, Verdict
+from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.kernel import Account, system_key
 from gridpact.ledger.rules.calendar import Run, calendar_key, with_run
 from gridpact.ledger.rules.exclusive_billing import are_slots_taken
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Call, Claimed, Rules, slots_of_range
 from gridpact.ledger.rules.keys import slot_key, tariff_key
-from gridpact.ledger.rules.schedule import schedule_tariff
+from gridpact.ledger.rules.schedule import DAY_MIN_S, schedule_tariff
 from gridpact.ledger.rules.seats import needs_proposal
-from gridpact.ledger.rules.terms import get_terms_on, is_billing_day, is_real_market
+from gridpact.ledger.rules.terms import get_terms, get_terms_on, is_billing_day, is_real_market
 from gridpact.ledger.rules.transactions import SetDayTariff, SetTariff
 
 
@@ -32,7 +33,7 @@ def leaves_room(tariff: SlotTariff) -> bool:
 
 
 def set_tariff(call: Call, body: SetTariff, _: None) -> Verdict:
-    """Submit a tariff. Rejections: UNKNOWN_MARKET, RANGE_WRONG, TARIFF_WRONG."""
+    """Submit a tariff. Rejections: UNKNOWN_MARKET, RANGE_WRONG, TARIFF_WRONG, TOO_EARLY."""
     return _validate(call, body)
 
 
@@ -55,7 +56,12 @@ def _validate(call: Call, body: SetTariff | SetDayTariff) -> Verdict:
         leaves_room(body.tariff) or _allows_any_tariff(call.rules, market, body)
     ):
         return Verdict.TARIFF_WRONG
-    return Verdict.ACCEPTED
+    # The terms of a day with a tariff are final, so pricing years ahead would block all proposals.
+    terms = get_terms(call.draft, body.market, starts[0])
+    if terms is None or terms.timetable is None or not needs_proposal(call.rules, call.draft):
+        return Verdict.ACCEPTED
+    earliest_s = starts[0] - terms.timetable.open_s - SECONDS_PER_DAY
+    return Verdict.TOO_EARLY if call.time_s < earliest_s else Verdict.ACCEPTED
 
 
 def _allows_any_tariff(rules: Rules, market: Market, body: SetTariff | SetDayTariff) -> bool:
@@ -92,15 +98,11 @@ def apply_set_tariff(claimed: Claimed, body: SetTariff | SetDayTariff, _: None) 
     end_s = starts[-1] + _last_length_s(market, body)
     if is_real_market(draft, body.market) and not is_billing_day(day):
         return Verdict.RANGE_WRONG
-    terms = get_terms_on(draft, body.market, day)
+    terms, is_governed = get_terms_on(draft, body.market, day), needs_proposal(rules, draft)
     # Otherwise the price authority could change the agreed prices without a proposal.
-    if (
-        terms is not None
-        and body.tariff != terms.build_tariff(day)
-        and needs_proposal(rules, draft)
-    ):
+    if is_governed and terms is not None and body.tariff != terms.build_tariff(day):
         return Verdict.PROPOSAL_REQUIRED
-    if not schedule_tariff(draft, body.market, day, starts, end_s):
+    if not schedule_tariff(draft, body.market, day, starts, end_s, DAY_MIN_S if is_governed else 0):
         return Verdict.RANGE_WRONG
     network = network_account(body.tariff.region)
     if draft.entry(network) is None:

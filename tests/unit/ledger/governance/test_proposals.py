@@ -103,6 +103,7 @@ def test_a_change_needs_more_than_two_thirds_of_the_seats(names, needed):
 
 def test_an_operator_alone_changes_neither_roles_nor_terms_nor_prices_nor_rules():
     bench = consortium(terms=True)
+    bench.block(time_s=TERMS.start_s)
     for sign in (
         lambda: bench.grant(OPERATOR, Role.PRICE_AUTHORITY),
         lambda: bench.write(OPERATOR, Kind.MARKET_TERMS, SetTerms(with_fee(1), 0)),
@@ -176,12 +177,13 @@ def test_new_terms_end_the_proposals_that_would_undo_them():
 
 def test_terms_are_checked_again_when_they_take_effect():
     bench, what = consortium(terms=True), changes(terms=[with_fee(1)])
-    approve(bench, what, "abc")
+    bench.block(time_s=TERMS.start_s)
+    approve(bench, what, "abc", expires_s=TERMS.start_s + WEEK_S)
     body = SetDayTariff(MARKET, TERMS.start_s, 4, 900, TERMS.build_tariff(TERMS.first_day), 0)
     apply(bench, bench.write(PRICES, Kind.DAY_TARIFF, body))
     bench.refuse(enact(bench, "a", 1, what), Verdict.TERMS_TOO_LATE)
     backwards = changes(terms=[with_fee(1, 3), with_fee(2, 2)])
-    bench.refuse(propose(bench, "a", backwards), Verdict.TERMS_WRONG)
+    bench.refuse(propose(bench, "a", backwards, 0, TERMS.start_s + WEEK_S), Verdict.TERMS_WRONG)
 
 
 def test_a_newcomer_counts_only_once_it_has_caught_up():
