@@ -69,7 +69,7 @@ def correct_reading(call: Call, body: CorrectReading, payload: CorrectionPayload
     """
     if call.draft.get(slot_key(body.market, body.slot_start_s), SlotState) is None:
         return Verdict.UNKNOWN_SLOT
-    if not may_correct(call, body.owner, payload.meter):
+    if not may_correct(call, body.market, body.owner, payload.meter):
         return Verdict.METER_FOREIGN
     location = _find(call.rules, call.draft, body, payload)
     return location if isinstance(location, Verdict) else Verdict.ACCEPTED

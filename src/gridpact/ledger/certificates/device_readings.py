@@ -70,7 +70,7 @@ def _validate(
     if device is None or not device.terms.submetered:
         return Verdict.UNKNOWN_DEVICE
     is_registered = device.since_phase <= slot.opened_phase
-    if not (is_registered and may_report(call, body.owner, device.terms.meter)):
+    if not (is_registered and may_report(call, body.market, body.owner, device.terms.meter)):
         return Verdict.METER_FOREIGN
     key = position_key(DEVICE_READINGS, body.owner, body.market, start_s)
     for stored in _stored_readings(call.draft, key):

@@ -109,19 +109,21 @@ def _validate(call: Call, body: ReportReading, version: int, quality: Quality) -
     return Verdict.READING_CLOSED if closed else Verdict.ACCEPTED
 
 
-def may_report(call: Call, owner: str, name: str) -> bool:
-    """Return whether the sender is the owner's meter or that meter's metering operator."""
+def may_report(call: Call, market: str, owner: str, name: str) -> bool:
+    """Return whether the sender is the owner's meter, or may measure in its place."""
     meter = find_meter(call.draft, owner, name)
-    return meter is not None and _is_own(call, meter)
+    return meter is not None and (
+        _is_own(call, meter) or _may_stand_in(call, market, Quality.MEASURED)
+    )
 
 
-def may_correct(call: Call, owner: str, name: str) -> bool:
+def may_correct(call: Call, market: str, owner: str, name: str) -> bool:
     """Return whether the sender may correct a final reading of the owner's meter."""
     meter = find_meter(call.draft, owner, name)
-    if meter is None or not _is_own(call, meter):
+    if meter is None or not may_report(call, market, owner, name):
         return False
     # A correction replaces the billed reading, and a device must not override its operator.
-    return call.sender == meter.reporter or not _ranks_sources(call)
+    return call.sender != name or meter.reporter == name or not _ranks_sources(call)
 
 
 def _is_own(call: Call, meter: Meter) -> bool:

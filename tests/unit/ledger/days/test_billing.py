@@ -303,6 +303,18 @@ def test_a_certificate_correction_after_final_posts_no_grid_energy():
     assert (bench.account("ada"), bench.system("grid")) == (before, 0)
 
 
+def test_any_metering_operator_corrects_a_reading_when_the_reporter_has_left():
+    bench = RealBench("ada", "sun", slots=2)
+    for role in (Role.ISSUER, Role.METERING_OPERATOR):
+        bench.apply(Kind.GRANT_ROLE, GrantRole(AUDITOR, role, 1, 0))
+    bench.apply(Kind.OPEN_ZONE, OpenZone(MARKET, MARKET, AUDITOR, SCHEMES["granular"], 0))
+    bench.deliver({"sun": [5, 5], "ada": [-9, -9]})
+    bench.apply(Kind.GRANT_ROLE, GrantRole(METERING, Role.METERING_OPERATOR, 0, 0))
+    correction = CorrectReading(MARKET, SLOT, "ada", 0), CorrectionPayload("ada.meter", None, 8, 0)
+    for sender, verdict in (("ada.meter", Verdict.METER_FOREIGN), (AUDITOR, Verdict.ACCEPTED)):
+        assert bench.told(bench.write(sender, Kind.CORRECT_READING, *correction)) == [verdict]
+
+
 def test_a_day_with_an_unsettled_slot_is_not_billed():
     bench = open_example(slots=2)
     bench.slots = 1
