@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from datetime import date
+from math import gcd
 
 from gridpact.core.model import Role, SlotCarbon, SlotState, Verdict
 from gridpact.core.model.certificates import Holding, Zone
@@ -115,7 +116,7 @@ def apply_archive_day(claimed: Claimed, body: ArchiveDay, _: None) -> Verdict:
         return verdict
     keys = [f"{name}/{market}/{day}" for name in OF_DAY]
     # A shared day has no slots, and then a bill of its name would be that of a period.
-    if starts := _list_slots(draft, rules.markets[market], day):
+    if starts := _list_slots(rules, draft, rules.markets[market], day):
         keys += [f"{name}/{market}/{start_s}" for start_s in starts for name in OF_SLOT]
         keys += [key for name in OF_TRADING_DAY for key in draft.group(f"{name}/{day}")]
         goods = _list_goods(rules, draft, market, day)
@@ -131,14 +132,19 @@ def apply_archive_day(claimed: Claimed, body: ArchiveDay, _: None) -> Verdict:
     return Verdict.ACCEPTED
 
 
-def _list_slots(draft: Draft, market: Market, day: str) -> list[int]:
+def _list_slots(rules: Rules, draft: Draft, market: Market, day: str) -> list[int]:
     """Return the starts of a day's slots, provided that they can never open again."""
     if draft.entry(schedule_key(market.market)) is None:  # only a schedule forbids past tariffs
         return []
     utc_day = range(midnight_s(day), midnight_s(day) + SECONDS_PER_DAY)
+    starts = set(list_nearby_slots(draft, market, utc_day))
+    if rules.genesis.succession is not None:
+        # The calendar lacks the slots of an earlier market. Time zones differ by quarter hours.
+        step_s = gcd(market.slot_length_s, 900)
+        starts.update(range(utc_day[0] - SECONDS_PER_DAY, utc_day.stop + SECONDS_PER_DAY, step_s))
     return [
         start_s
-        for start_s in list_nearby_slots(draft, market, utc_day)
+        for start_s in sorted(starts)
         if (slot := draft.get(slot_key(market.market, start_s), SlotState)) is not None
         and slot.tariff.billing_day == day
     ]
