@@ -50,15 +50,21 @@ def compute_tolerance_s(application: Application) -> int:
     return CLOCK_TOLERANCE_S * (1 if rehearsal is None else rehearsal.speed)
 
 
-def is_plausible(application: Application, time_s: int) -> bool:
-    """Return whether a proposal's header time agrees with this computer's clock."""
-    if not application.is_timed:
+def is_plausible(application: Application, time_s: int, *, starts_timing: bool = False) -> bool:
+    """Return whether a proposal's header time agrees with this computer's clock.
+
+    Args:
+        starts_timing: whether the block may make the ledger timed. Later blocks could then never
+            go back behind its time.
+    """
+    if not (application.is_timed or starts_timing):
         return True
+    last_s = application.time_s if application.is_timed else 0  # nobody has checked an untimed one
     clock_s = compute_market_time_s(application.genesis, read_wall_s())
     tolerance_s = compute_tolerance_s(application)
     # The tolerance counts from the clock alone. Counted from the last header, a proposer could
     # gain it again with every block.
-    return clock_s - tolerance_s <= time_s <= max(clock_s + tolerance_s, application.time_s)
+    return clock_s - tolerance_s <= time_s <= max(clock_s + tolerance_s, last_s)
 
 
 def describe_lag(application: Application) -> str:

@@ -5,7 +5,9 @@ import asyncio
 import msgspec
 import pytest
 from msgspec.structs import replace
-from tests.support.ledger_harness import SLOT, VALIDATORS
+from tests.support.governance import propose
+from tests.support.governance_cases import APPOINTMENT
+from tests.support.ledger_harness import SLOT, VALIDATORS, Bench
 from tests.support.timetables import LateMarket
 from tests.support.waiting import run_on_idle_clock
 from tests.unit.node.cometbft.dialogue import Dialogue
@@ -95,6 +97,18 @@ def test_replica_votes_only_for_a_header_time_near_its_clock(tmp_path, offset_s,
     block = block_of(ledger, *market.sign_opening()[0], time_s=SLOT + offset_s)
     assert bool(ledger.judge(encode(block))) is is_valid
     assert ledger.execute(block) is not None, "a committed block is executed whatever its time"
+    ledger.close()
+
+
+def test_proposer_cannot_stop_the_clock_with_a_ledgers_first_proposal(tmp_path):
+    bench, late_s = Bench(), SLOT + 10**9
+    ledger = new_ledger(tmp_path / "ledger", bench, "pbft")
+    ledger.execute(
+        block_of(ledger, bench.register("ann"), time_s=late_s)
+    )  # nobody checks this time
+    first = propose(bench, "val-1", APPOINTMENT, 0, late_s + 1)
+    assert not ledger.judge(encode(block_of(ledger, first, time_s=late_s)))
+    assert ledger.judge(encode(block_of(ledger, first, time_s=SLOT)))
     ledger.close()
 
 
