@@ -48,9 +48,12 @@ def open_duty_author(folder: Path, entries: Mapping[str, Entry]) -> Author:
         text = "is encrypted, as in every backup; start the node once with the office's passphrase"
         raise InputError([Problem(str(folder / SEALED_DUTY_KEY), text)])
     key = unlock_with(folder / DUTY_KEY)
-    for name, entry in entries.items():
-        party = entry.value
-        if isinstance(party, Party) and party.public_key == key.public:
-            return Author(name.removeprefix("party/"), key.sign)
+    holders = {
+        name.removeprefix("party/"): entry.value.roles
+        for name, entry in entries.items()
+        if isinstance(entry.value, Party) and entry.value.public_key == key.public
+    }
+    if holders:  # any member can adopt a node's public key, so the validator comes first
+        return Author(max(holders, key=lambda name: holders[name] & Role.VALIDATOR), key.sign)
     text = f"no party of this ledger has the key {key.public.hex()}; restore the file from a backup"
     raise InputError([Problem(str(folder / DUTY_KEY), text)])

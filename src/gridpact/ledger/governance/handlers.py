@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from gridpact.core.codec import Wire
 from gridpact.core.model import Clock, Party, Role, Verdict
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.governance.types import (
     PROPOSALS,
     ChangeProposal,
+    Changes,
     Enact,
     Outcome,
     Proposals,
@@ -28,7 +30,7 @@ from gridpact.ledger.governance.validation import (
     count_missing_approvals,
     find_obstacle,
 )
-from gridpact.ledger.kernel import Draft, Privacy
+from gridpact.ledger.kernel import Draft, Privacy, owner_of
 from gridpact.ledger.rules.essential_roles import read_parties
 from gridpact.ledger.rules.interfaces import Call, KindRule
 from gridpact.ledger.rules.keys import (
@@ -42,7 +44,7 @@ from gridpact.ledger.rules.keys import (
 )
 from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, SEATS, Seats, get_seats
 from gridpact.ledger.rules.terms_changes import store_terms
-from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.rules.transactions import Claim, Kind, RotateKey
 
 LIFETIME_MAX_S = 366 * SECONDS_PER_DAY
 OPEN_MAX = 8
@@ -129,6 +131,9 @@ def enact(call: Call, body: Enact, _: None) -> Verdict:
     for terms in changes.terms:
         store_terms(draft, terms)
     enter_changes(draft, call.sender, body)
+    for key in draft.group("claim"):
+        if is_overruled(changes, key, call.rules.kinds[draft.require(key, Claim).kind].body):
+            draft.delete(key)
     if changes.changes_seats:
         _store_seats(draft, seats, change_seats(seats, changes))
     if changes.rules:
@@ -151,6 +156,11 @@ def enter_changes(draft: Draft, _: str, body: Enact) -> None:
     }
     for name, party in change_parties(named, changes).items():
         draft.put(party_key(name), party)
+
+
+def is_overruled(changes: Changes, key: str, body: type[Wire]) -> bool:
+    """Return whether a deferred transaction would undo a new key, as the thief's rotation would."""
+    return body is RotateKey and any(item.party == owner_of(key) for item in changes.keys)
 
 
 def take_seat(call: Call, body: TakeSeat, _: None) -> Verdict:

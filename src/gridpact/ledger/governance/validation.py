@@ -159,8 +159,10 @@ def _check_parties(
         if is_personal and change.party not in seats.list_connected():
             text = f"{change.party} is a member or a meter, whose key the office replaces"
             yield Obstacle(Verdict.KEY_FOREIGN, text)
-    # A node finds its party by its key, and one key must not cast two votes.
-    used = {party.public_key for party in parties.values()}
+    # A node finds its seat by its key, and one key must not cast two votes. Other parties do not
+    # count, since any member can adopt a proposal's public key and could thereby block it.
+    names = (seat.name for seat in (*seats.active, *seats.joining, *seats.former))
+    used = {parties[name].public_key for name in names}
     for key in (item.public_key for group in (changes.admit, changes.keys) for item in group):
         if key in used:
             yield Obstacle(Verdict.ALREADY_REGISTERED, f"the key {key.hex()} is already in use")

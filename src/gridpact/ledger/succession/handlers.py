@@ -12,6 +12,7 @@ from gridpact.ledger.kernel.snapshots import SnapshotError, entry_of
 from gridpact.ledger.rules.interfaces import Call, KindRule
 from gridpact.ledger.rules.keys import CLOCK, Leaf
 from gridpact.ledger.rules.kinds import Kind
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.statements import check_lines, line_count
 from gridpact.ledger.succession.carried import (
     PARTIES,
@@ -56,7 +57,7 @@ def freeze(call: Call, body: Freeze, _: None) -> Verdict:
     carried, obstacles = select_entries(
         rules.genesis, entries, rules.leaves, keeps_market=bool(body.keeps_market)
     )
-    if obstacles or len(rules.genesis.validators) > 1:
+    if obstacles or len(get_seats(rules.genesis, draft).list_connected()) > 1:
         return Verdict.NOT_MOVABLE
     root = compute_root([(key, entries[key].content()) for key in carried], body.archived)
     for key in carried:

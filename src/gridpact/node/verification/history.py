@@ -16,9 +16,9 @@ import msgspec
 from gridpact.core.codec import CodecError, Wire, decode, encode
 from gridpact.core.model import Metering, Party, Role, Verdict, uses_nonce
 from gridpact.ledger.app.application import Application
-from gridpact.ledger.app.decoder import judge_payload
+from gridpact.ledger.app.decoder import judge_payload, read_envelope
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
-from gridpact.ledger.governance.handlers import enter_changes
+from gridpact.ledger.governance.handlers import enter_changes, is_overruled
 from gridpact.ledger.governance.types import Enact
 from gridpact.ledger.kernel import Draft, Entry, State, owner_of
 from gridpact.ledger.kernel.blocks import (
@@ -40,7 +40,7 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.ledger.kernel.snapshots import entry_of
 from gridpact.ledger.rules.deferred import Place, place_of
 from gridpact.ledger.rules.interfaces import KindRule
-from gridpact.ledger.rules.keys import claim_key, party_key
+from gridpact.ledger.rules.keys import RULES, RulesInForce, claim_key, party_key
 from gridpact.ledger.rules.seats import SEATS
 from gridpact.ledger.rules.terms_changes import SetTerms
 from gridpact.ledger.rules.transactions import (
@@ -123,6 +123,8 @@ class PublicHistory:
         self._timed = {terms.market for terms in store.genesis.terms if terms.timetable}
         """Markets with a timetable, in which a phase needs no quorum."""
         self._has_changed_seats = False
+        self._version = store.genesis.app_version
+        """Version of the rules at the base, which knows the transactions of all earlier ones."""
 
     async def run(self, verifier: VerifierProcess, entries: Mapping[str, Entry]) -> None:
         """Check all blocks, then that parties and meters are those of the base.
@@ -130,6 +132,8 @@ class PublicHistory:
         Args:
             entries: the state at the base.
         """
+        if RULES in entries:
+            self._version = decode(RulesInForce, entries[RULES].encoded).version
         self._begin()
         for height in range(self.base.first, self.base.height + 1):
             if not await self._block(height, verifier):
@@ -217,7 +221,9 @@ class PublicHistory:
         read = []
         for row in rows:
             name = f"{where}, transaction {row.id.hex()[:16]}"
-            transaction = self.application.readable(row.envelope)
+            transaction = read_envelope(
+                row.envelope, self.application.rules, self._version, self.application.genesis_hash
+            )
             if not isinstance(transaction, Transaction):
                 self.report_violation(f"{name}: {transaction.name}")
                 return None
@@ -329,6 +335,9 @@ class PublicHistory:
             draft = Draft(self._state, 0)
             enter_changes(draft, envelope.sender, body)
             draft.commit()
+            for key, (_, rule, _) in list(self._deferred.items()):
+                if is_overruled(body.changes, key, rule.body):
+                    del self._deferred[key]
             self._timed.update(terms.market for terms in body.changes.terms if terms.timetable)
             self._has_changed_seats |= body.changes.changes_seats
 

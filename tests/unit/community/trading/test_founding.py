@@ -7,11 +7,13 @@ import sys
 from importlib import resources
 
 import pytest
+from msgspec.structs import replace
 from tests.support.trading_community import init
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.community.office import SETTINGS, Office
 from gridpact.core.errors import InputError
+from gridpact.core.model import Role
 from gridpact.core.registry import MARKETS
 from gridpact.energy.grid.reference import load_network
 from gridpact.ledger.rules.terms import ReadingSource
@@ -26,6 +28,14 @@ def test_every_market_can_be_founded_with_one_minute_slots(tmp_path, market):
     office = Office.open(init(tmp_path, market, "--slot-minutes", 1))
     assert (office.market.mechanism, office.market.slot_length_s) == (market, 60)
     assert open_duty_author(office.folder, office.entries).party == "operator"
+
+
+def test_a_node_does_not_sign_for_a_member_that_has_copied_its_public_key(tmp_path):
+    office = Office.open(init(tmp_path))
+    own = office.entries["party/operator"]
+    copied = replace(own, value=replace(own.value, roles=int(Role.MEMBER)))
+    entries = {"party/m1": copied, **office.entries, "party/zoe": copied}
+    assert open_duty_author(office.folder, entries).party == "operator"
 
 
 def test_options_reach_the_genesis_file(tmp_path):
