@@ -45,6 +45,19 @@ from gridpact.core.model.market import (
     SlotState,
     SlotTariff,
 )
+from gridpact.core.model.members import (
+    METER_SUFFIX,
+    SUN,
+    AccountMode,
+    AccountPolicy,
+    AgentPolicy,
+    DeferrablePattern,
+    HomePattern,
+    Member,
+    Plant,
+    Quoting,
+    VehiclePattern,
+)
 from gridpact.core.model.microgrids import (
     Agreement,
     Certificate,
@@ -55,6 +68,17 @@ from gridpact.core.model.microgrids import (
     SlotBid,
     Storage,
     Turbine,
+)
+from gridpact.core.model.profiles import (
+    DataPolicy,
+    IntervalLabel,
+    LongColumns,
+    ProfileLayout,
+    Profiles,
+    ProfileSource,
+    ProfileUnit,
+    Repeats,
+    SlotPrices,
 )
 from gridpact.core.model.results import (
     BillResult,
@@ -86,41 +110,21 @@ from gridpact.core.model.results import (
 )
 from gridpact.core.model.scenario import (
     ISSUER,
-    METER_SUFFIX,
     METERING_OPERATOR,
     OPERATOR,
     PRICE_AUTHORITY,
-    SUN,
-    AccountMode,
-    AccountPolicy,
-    AgentPolicy,
     CarbonPolicy,
     CertificatePolicy,
-    DataPolicy,
-    DeferrablePattern,
     FeePayer,
     Forecasting,
-    HomePattern,
-    IntervalLabel,
-    LongColumns,
-    Member,
     MeteringPolicy,
     NetworkPolicy,
-    Plant,
-    ProfileLayout,
-    Profiles,
-    ProfileSource,
-    ProfileUnit,
-    Quoting,
-    Repeats,
     Reporting,
     Scenario,
     Settlement,
-    SlotPrices,
     Tariff,
     TariffWindow,
     TieRule,
-    VehiclePattern,
 )
 from gridpact.core.model.slots import Slot, SlotRow
 from gridpact.core.model.verdicts import (

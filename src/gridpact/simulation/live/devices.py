@@ -6,7 +6,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from gridpact.core.model import SlotReadings
-from gridpact.core.model.scenario import METER_SUFFIX
+from gridpact.core.model.members import METER_SUFFIX
 from gridpact.ledger.rules.keys import position_key
 from gridpact.simulation.live.journal import Changes
 from gridpact.simulation.runner.metering import Device

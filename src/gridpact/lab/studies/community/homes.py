@@ -25,7 +25,7 @@ from gridpact.core.model import (
     TieRule,
 )
 from gridpact.core.model.assets import Battery, Planning
-from gridpact.core.model.scenario import HomePattern
+from gridpact.core.model.members import HomePattern
 from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.markets.requests.settings import RequestConfig
 from gridpact.simulation.scenario import builtin_scenario, load_profiles

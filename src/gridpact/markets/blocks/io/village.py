@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from gridpact.core.model.assets import DailyWindow, Planning
-from gridpact.core.model.scenario import DeferrablePattern, HomePattern
+from gridpact.core.model.members import DeferrablePattern, HomePattern
 from gridpact.simulation.scenario.loader import builtin_scenario, load_scenario
 
 if TYPE_CHECKING:
