@@ -2,9 +2,9 @@
 
 import runpy
 
-from gridpact.ledger.app import application
+from gridpact.ledger.app import executor
 
 if __name__ == "__main__":
-    application.RULES_VERSION -= 1
-    application.KNOWN_RULES = application.KNOWN_RULES[:-1]
+    executor.RULES_VERSION -= 1
+    executor.KNOWN_RULES = executor.KNOWN_RULES[:-1]
     runpy.run_module("gridpact.node", run_name="__main__")

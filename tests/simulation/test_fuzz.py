@@ -120,7 +120,7 @@ def test_state_change_by_a_rejection_is_detected(monkeypatch: pytest.MonkeyPatch
 
 def test_unconsumed_nonce_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        "gridpact.ledger.app.application.uses_nonce", lambda verdict: verdict == Verdict.ACCEPTED
+        "gridpact.ledger.app.executor.uses_nonce", lambda verdict: verdict == Verdict.ACCEPTED
     )
     assert fuzz_violations()
 

@@ -12,23 +12,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cache
-from typing import Protocol, cast
+from typing import cast
 
 import msgspec
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.codec import CodecError, sha256
-from gridpact.core.errors import InvariantError, StoreError, invariant
-from gridpact.core.model import AccountMode, Clock, Party, Role, Verdict, uses_nonce
+from gridpact.core.errors import invariant
+from gridpact.core.model import AccountMode, Clock, Party, Verdict
 from gridpact.ledger.app.decoder import judge_payload, read_envelope
-from gridpact.ledger.app.genesis_files import genesis_hash
-from gridpact.ledger.app.transaction_types import KINDS, LEAVES, rules_of
+from gridpact.ledger.app.executor import Candidate, Executor, SignatureCheck
+from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.governance.support import check_support
 from gridpact.ledger.governance.types import PROPOSALS, Propose
 from gridpact.ledger.kernel import (
     Account,
-    AmountOverflowError,
     Document,
     Draft,
     Entry,
@@ -54,22 +52,15 @@ from gridpact.ledger.kernel.blocks import (
 )
 from gridpact.ledger.kernel.envelope import Transaction, open_payload
 from gridpact.ledger.kernel.statemap import MapProof, StateMap
-from gridpact.ledger.kernel.versions import version_problem
 from gridpact.ledger.rules.erasures import is_about_erased
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.ledger.rules.interfaces import (
-    KNOWN_RULES,
-    RULES_VERSION,
-    Call,
-    latest_closed_s,
-    rules_version,
-)
 from gridpact.ledger.rules.keys import CLOCK, RULES, VOTING, RulesInForce, VotingWeights, party_key
 from gridpact.ledger.rules.terms_changes import store_terms
 from gridpact.ledger.rules.timetable import find_plan, schedule_key
 from gridpact.ledger.rules.transactions import MovePhase, RaiseRules
-from gridpact.ledger.succession.handlers import check_open
 from gridpact.ledger.succession.types import IMPORT, PendingImport
+
+__all__ = ["Application", "BlockResult", "Candidate", "Info", "SignatureCheck", "Unreadable"]
 
 _ACCEPTED = Verdict.ACCEPTED
 """Alias that avoids the slow enum attribute lookup on the hot path."""
@@ -82,18 +73,6 @@ class Info:
     app_version: int
     height: int
     record_hash: bytes
-
-
-class Candidate(msgspec.Struct, frozen=True, gc=False):
-    """A decoded transaction with its payload and the cached result of its signature check."""
-
-    transaction: Transaction
-    sealed: bytes
-    """Sealed payload (salt || payload); empty if there is none."""
-    checked_key: bytes
-    """Public key that the signature was checked against; empty when it was not."""
-    signature_good: bool
-    """Result of the check against `checked_key`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,15 +98,8 @@ class BlockResult:
     """Deleted entries that the store keeps in the archive."""
 
 
-class SignatureCheck(Protocol):
-    """Synchronous verifier for countersignatures and for transactions whose sender changed key."""
-
-    def __call__(self, public_key: bytes, digest: bytes, signature: bytes) -> bool:
-        """Return whether the signature is valid."""
-
-
-class Application:
-    """State, state map and rules of one chain."""
+class Application(Executor):
+    """Proposes, validates and executes the blocks of one chain, and keeps its Merkle state map."""
 
     def __init__(
         self,
@@ -136,14 +108,9 @@ class Application:
         verify_signature: SignatureCheck,
         state: type[State] = State,
     ) -> None:
-        self.genesis = genesis
-        self.genesis_hash = genesis_hash(genesis)
-        self.rules = rules_of(genesis)
+        super().__init__(genesis, verify_signature, state)
         self.engine = engine
-        self.verify_signature = verify_signature
-        self.state = state(LEAVES.values())
         self.state_map = StateMap.empty()
-        self.height = 0
         self.last_hash = self.genesis_hash
         self.time_s = 0
         """Header time of the last block."""
@@ -182,11 +149,6 @@ class Application:
         self.time_s = time_s
 
     @property
-    def phase(self) -> int:
-        """Number of the last phase."""
-        return cast(Clock, self.state.entries[CLOCK].value).phase
-
-    @property
     def is_timed(self) -> bool:
         """Whether header times are market time: in a rehearsal, with a timetable or proposals."""
         entries = self.state.entries
@@ -204,11 +166,6 @@ class Application:
             return self.engine
         stored = cast(VotingWeights, entry.value)
         return msgspec.structs.replace(self.engine, epoch=stored.epoch, validators=stored.weights)
-
-    def party(self, party: str) -> Party | None:
-        """Return a registered party, or None."""
-        entry = self.state.entries.get(party_key(party))
-        return entry.value if entry is not None and isinstance(entry.value, Party) else None
 
     def check_tx(self, candidate: Candidate, last_nonce: int | None = None) -> Verdict:
         """Validate an envelope against the state, as for admission to a mempool.
@@ -232,25 +189,6 @@ class Application:
             return _ACCEPTED
         draft = Draft(self.state, self.phase)
         return check_support(self.rules, draft, transaction, self.engine.engine)
-
-    def _check_envelope(self, candidate: Candidate, last_nonce: int | None = None) -> Verdict:
-        """Validate sender, signature, nonce and expiry, which all releases must do identically."""
-        envelope = candidate.transaction.envelope
-        party = self.party(envelope.sender)
-        if party is None:
-            return Verdict.UNKNOWN_SENDER
-        if not self._signature_good(candidate, party.public_key):
-            return Verdict.BAD_SIGNATURE
-        last = party.nonce if last_nonce is None else last_nonce
-        if envelope.nonce <= last:
-            return Verdict.NONCE_USED
-        if envelope.nonce > last + 1:
-            return Verdict.NONCE_AHEAD
-        clock = cast(Clock, self.state.entries[CLOCK].value)
-        closed_s = latest_closed_s(self.rules, clock, candidate.transaction.body)
-        if envelope.expiry_s < closed_s:
-            return Verdict.EXPIRED
-        return check_open(self.state.entries, envelope.kind)
 
     def _is_contradicted(self, candidate: Candidate) -> bool:
         """Evaluate `KindRule.contradicts`; an undecodable payload is rejected at execution."""
@@ -413,94 +351,6 @@ class Application:
             return raised.value.version
         return self.genesis.app_version
 
-    def _signature_good(self, candidate: Candidate, public_key: bytes) -> bool:
-        """Return the earlier check, or check again if the sender's key has changed."""
-        if candidate.checked_key == public_key:
-            return candidate.signature_good
-        transaction = candidate.transaction
-        return self.verify_signature(public_key, transaction.digest, transaction.envelope.signature)
-
-    def execute(self, candidate: Candidate, time_s: int = 0) -> tuple[Verdict, Draft, bytes]:
-        """Execute a transaction and return its verdict, committed draft and postings hash."""
-        transaction = candidate.transaction
-        envelope = transaction.envelope
-        phase = self.phase
-        draft = self.state.draft(phase)
-        verdict = self._check_envelope(candidate)
-        if not uses_nonce(verdict):
-            return verdict, draft, b""
-        if verdict == _ACCEPTED:
-            roles = _use_nonce(draft, envelope.sender, envelope.nonce)
-            verdict = self._handle(candidate, draft, _role(roles), time_s)
-        if verdict != _ACCEPTED:
-            # Discard all staged writes, but consume the nonce so that there can be no replay.
-            draft = self.state.draft(phase)
-            _use_nonce(draft, envelope.sender, envelope.nonce)
-        elif isinstance(transaction.body, RaiseRules):
-            # Check only if accepted: a forged or rejected upgrade must not stop a replica.
-            self._require_known(transaction.body.version)
-        if RULES in draft.writes:
-            # This barrier may apply an upgrade that a newer release accepted and deferred.
-            self._require_known(rules_version(self.rules, draft))
-        postings = draft.postings_hash(transaction.id)
-        draft.commit()
-        return verdict, draft, postings
-
-    def _require_known(self, rules: int) -> None:
-        """Stop the replica before it executes under unsupported rules.
-
-        Raises:
-            StoreError: the version is too new; the message names the release to install.
-        """
-        if rules > RULES_VERSION:
-            problem = version_problem("rules version", rules, KNOWN_RULES)
-            raise StoreError(
-                f"block {self.height + 1} raises the rules: {problem}; it will resume here"
-            )
-
-    def _handle(self, candidate: Candidate, draft: Draft, roles: Role, time_s: int) -> Verdict:
-        transaction = candidate.transaction
-        envelope = transaction.envelope
-        if judge_payload(transaction, candidate.sealed, self.rules) != _ACCEPTED:
-            raise InvariantError(f"executed {transaction.id.hex()} without its payload")
-        rule = KINDS[envelope.kind]
-        payload = None
-        if rule.payload is not None:
-            try:
-                payload = open_payload(rule.payload, candidate.sealed)
-            except CodecError:
-                return Verdict.MALFORMED_PAYLOAD
-        if rule.roles and not int(rule.roles) & int(roles):
-            return Verdict.ROLE_MISSING
-        call = Call(
-            self.rules,
-            draft,
-            envelope,
-            envelope.sender,
-            transaction.id,
-            roles,
-            transaction.body,
-            payload,
-            candidate.sealed,
-            self.genesis_hash,
-            self.verify_signature,
-            time_s,
-            self.height + 1,
-        )
-        try:
-            verdict = rule.handler(call, call.body, call.payload)
-            if rule.effect is not None and verdict == Verdict.ACCEPTED:
-                call.wait()
-            return verdict
-        except AmountOverflowError:
-            return Verdict.OVERFLOW
-
-
-@cache
-def _role(roles: int) -> Role:
-    """Convert a bit mask to `Role`; cached because constructing a flag is slow."""
-    return Role(roles)
-
 
 def _match_proposal(candidates: Sequence[Candidate | Unreadable], proposal: Proposal) -> bool:
     """Return whether the candidates correspond one-to-one to the proposal's transactions."""
@@ -510,14 +360,6 @@ def _match_proposal(candidates: Sequence[Candidate | Unreadable], proposal: Prop
         else candidate.transaction_id == sha256(raw)
         for candidate, raw in zip(candidates, proposal.transactions, strict=True)
     )
-
-
-def _use_nonce(draft: Draft, sender: str, nonce: int) -> int:
-    """Store the sender's last nonce and return its roles."""
-    key = party_key(sender)
-    party = draft.require(key, Party)
-    draft.replace(key, Party(party.public_key, party.roles, nonce, party.since_phase))
-    return party.roles
 
 
 def _contents(changes: Mapping[str, Entry | None]) -> dict[bytes, bytes | None]:

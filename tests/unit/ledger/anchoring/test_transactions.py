@@ -232,11 +232,11 @@ def test_mutant_without_order_check_leaves_gaps(
         call.draft.put(transactions.chain_key(body.chain), moved)
         return rule.handler(call, body, payload)
 
-    from gridpact.ledger.app import application
+    from gridpact.ledger.app import executor
 
     twin = transactions.KindRule(rule.roles, careless, since=5)
-    changed = {**application.KINDS, transactions.Kind.ANCHOR: twin}
-    monkeypatch.setattr(application, "KINDS", changed)
+    changed = {**executor.KINDS, transactions.Kind.ANCHOR: twin}
+    monkeypatch.setattr(executor, "KINDS", changed)
     assert any(gaps(anchor_randomly(ChainBench(), Random(seed))) for seed in range(5))
 
 

@@ -33,7 +33,7 @@ from tests.support.timetables import TERMS, with_terms
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.errors import StoreError
 from gridpact.core.model import Role, Verdict
-from gridpact.ledger.app import application
+from gridpact.ledger.app import executor
 from gridpact.ledger.governance import support
 from gridpact.ledger.governance.handlers import (
     LIFETIME_MAX_S,
@@ -281,7 +281,7 @@ def test_older_software_withholds_its_vote_and_stops_when_the_rules_take_effect(
     assert [receipt.verdict for receipt in old.decide(*votes).receipts] == [0, 0, 0]
     with pytest.raises(StoreError, match=f"rules version {NEXT} is of a newer gridpact"):
         old.decide(last)
-    for module in (application, support):
+    for module in (executor, support):
         monkeypatch.setattr(module, "RULES_VERSION", NEXT)
     new.accept(*votes)
     assert new.application.last_hash == old.application.last_hash

@@ -18,7 +18,7 @@ from tests.support.ledger_harness import (
 
 from gridpact.core.errors import StoreError
 from gridpact.core.model import Verdict
-from gridpact.ledger.app import application, decoder
+from gridpact.ledger.app import decoder, executor
 from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.governance import support
 from gridpact.ledger.rules.interfaces import RULES_VERSION
@@ -36,9 +36,9 @@ def raise_version(bench: Bench, version: int) -> Signed:
 def newer(monkeypatch: pytest.MonkeyPatch) -> None:
     """Simulate a later release whose next rules version introduces day tariffs."""
     kinds = {**KINDS, Kind.DAY_TARIFF: replace(KINDS[Kind.DAY_TARIFF], since=NEXT)}
-    monkeypatch.setattr(application, "RULES_VERSION", NEXT)
+    monkeypatch.setattr(executor, "RULES_VERSION", NEXT)
     monkeypatch.setattr(support, "RULES_VERSION", NEXT)
-    monkeypatch.setattr(application, "KINDS", kinds)
+    monkeypatch.setattr(executor, "KINDS", kinds)
     monkeypatch.setattr(decoder, "KINDS", kinds)
 
 
@@ -67,7 +67,7 @@ def test_unsupported_rules_get_no_vote_and_stop_the_replica_if_committed() -> No
     bench = Bench()
     signed = raise_version(bench, NEXT)
     (candidate,) = bench.candidates([signed])
-    assert isinstance(candidate, application.Candidate)
+    assert isinstance(candidate, executor.Candidate)
     assert bench.application.check_tx(candidate) == Verdict.UNKNOWN_VERSION
     root = bench.application.state_map.root
     with pytest.raises(StoreError, match=f"rules version {NEXT} is of a newer gridpact"):
@@ -103,7 +103,7 @@ def test_barrier_stops_before_activating_unsupported_rules(
     """A later release accepted the upgrade, and an older one then took over."""
     bench = Bench()
     with monkeypatch.context() as later:
-        later.setattr(application, "RULES_VERSION", NEXT)
+        later.setattr(executor, "RULES_VERSION", NEXT)
         later.setattr(support, "RULES_VERSION", NEXT)
         bench.accept(raise_version(bench, NEXT))
     with pytest.raises(StoreError, match=f"rules version {NEXT} is of a newer gridpact"):
