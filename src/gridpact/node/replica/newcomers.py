@@ -38,9 +38,9 @@ from gridpact.node.signer.folder import bind_key
 
 ONE_WAY_MS = 5
 """Message delay in new settings, which suits one machine or a local network."""
-LOOK_S = 1.0
+POLL_S = 1.0
 """Interval at which a validator polls its settings file after its start, and after a change."""
-LOOK_GROWTH, LOOK_MAX_S = 1.1, 10.0
+POLL_GROWTH, POLL_MAX_S = 1.1, 10.0
 """While the file stays the same, the interval grows by this factor up to this limit."""
 
 _log = structlog.get_logger(__name__)
@@ -245,23 +245,23 @@ async def watch_members(
 ) -> None:
     """Call `meet` for every member that is added to a validator's settings."""
     known = {member.name for member in settings.members}
-    read_ns, pause_s = _modified_ns(home), LOOK_S
+    read_ns, pause_s = _modified_ns(home), POLL_S
     while True:
         await asyncio.sleep(pause_s)
         changed_ns = _modified_ns(home)
         if changed_ns == read_ns:
-            pause_s = min(pause_s * LOOK_GROWTH, LOOK_MAX_S)
+            pause_s = min(pause_s * POLL_GROWTH, POLL_MAX_S)
             continue
-        read_ns, pause_s = changed_ns, LOOK_S
+        read_ns, pause_s = changed_ns, POLL_S
         try:
             for member in read_settings(home).members:
                 if member.name not in known:
                     meet(member)
                     known.add(member.name)
                     address = f"{member.host}:{member.port}"
-                    _log.info("validator met", name=member.name, address=address)
+                    _log.info("peer added", name=member.name, address=address)
         except InputError as error:
-            _log.warning("settings not taken up", reason=str(error))
+            _log.warning("changed settings rejected", reason=str(error))
 
 
 def _modified_ns(home: Path) -> int:

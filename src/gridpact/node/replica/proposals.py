@@ -92,7 +92,7 @@ class Proposals:
         before, self.leadership = self.leadership, leadership
         if leadership.weights != before.weights:
             voters = dict(leadership.weights)
-            _log.info("others vote", weights=voters, this_one=self._name in voters)
+            _log.info("voting weights changed", weights=voters, is_voter=self._name in voters)
             if self._name in voters and self._name not in dict(before.weights):
                 _log.info("validator has a vote")
         if leadership.ready and (not before.ready or leadership.weights != before.weights):
@@ -169,7 +169,7 @@ class Proposals:
         self._network.feed(Propose(self._proposed, encode(block)))
 
     def _report_stall(self) -> None:
-        """Have a leader replaced that stalls an idle chain, as it might to avoid its removal."""
+        """Report a leader that stalls an idle chain, for example to avoid its own removal."""
         self._idle_ticks += 1
         if self._idle_ticks >= STALLED_TICKS and self._has_own_work:
             self._network.feed(Overdue())

@@ -99,7 +99,7 @@ def test_invalid_member_file_is_rejected(tmp_path: Path, data: bytes) -> None:
 def test_members_added_to_the_settings_are_connected_once(
     homes: list[Path], member: ReplicaMember, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(newcomers, "LOOK_S", 0)
+    monkeypatch.setattr(newcomers, "POLL_S", 0)
     met: list[ReplicaMember] = []
 
     home = homes[0]
