@@ -117,7 +117,7 @@ def _check_signer(folder: Path, expected: bytes, source: str) -> Finding:
 def _check_duty_key(
     folder: Path, validator: ValidatorFacts | None, ledger: LedgerFacts
 ) -> Iterator[Finding]:
-    remedy = "Restore it from a backup. Validators can replace it: `gridpact proposal new --key`."
+    remedy = "Restore it from a backup, or replace it with `gridpact proposal new --replace-key`."
     try:
         key = public_key(folder / DUTY_KEY)
     except GridpactError as error:
