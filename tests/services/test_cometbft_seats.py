@@ -91,7 +91,7 @@ class Consortium:
         run("community", "candidate", self.folder / name, *options, "-o", file)
         return file
 
-    def found(self):
+    def create_network(self):
         """Write a genesis whose market the test operates itself, and return its bench."""
         keys = SimulatedKeys(7)
         candidates = [read_candidate(self.apply(name)) for name in FOUNDERS]
@@ -160,7 +160,7 @@ def consortium(tmp_path):
 
 def test_validators_change_and_a_newcomer_joins_after_an_erasure(consortium):
     folder, processes = consortium.folder, consortium.processes
-    bench, north = consortium.found(), folder / "north"
+    bench, north = consortium.create_network(), folder / "north"
     transactions, of_ann, of_bob = trade_one_slot(bench)
     for transaction in transactions:
         send(north, transaction)

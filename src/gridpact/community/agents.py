@@ -61,7 +61,7 @@ class _OfficeAgents:
         self._folder, self._key = folder, key
         self._public_keys: dict[str, bytes] = {}
         self._assignments: dict[tuple[str, bytes], Assignment] = {}
-        """By member and public key, so that an agent keeps its state when others join or leave."""
+        """The agents, keyed by member and public key, so that they keep their state on reloads."""
 
     def __call__(self, view: LedgerView) -> Sequence[Assignment]:
         names = [key.partition("/")[2] for key in view.keys("metering/")]

@@ -26,7 +26,7 @@ class Schedule(msgspec.Struct, frozen=True):
     """Absolute path of the folder that holds the backups."""
     is_daily: bool = False
     time_of_day: time = time(3)
-    """In the community's time zone."""
+    """Time of the daily backup, in the community's time zone."""
     thin: bool = True
     """Whether old backups are deleted, as by `thin_out`."""
 

@@ -39,7 +39,7 @@ class Frame(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=
 
 
 class CertifiedKeys:
-    """A `Verifier` that prefers the keys that membership changes have certified to the host's.
+    """A `Verifier` that uses the keys certified by membership changes, and else the host's keys.
 
     Args:
         keys: Certified keys by name. Later additions take effect at once.

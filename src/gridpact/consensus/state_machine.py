@@ -91,7 +91,7 @@ class Met(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
 
 
 class Parted(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """The host has disconnected a replica for good. It remains a contact while it is a voter."""
+    """The host has permanently disconnected a replica, which stays a contact while it votes."""
 
     peer: str
 

@@ -1,4 +1,4 @@
-"""An organisation's way into a network: its keys, its public candidate file, and its folder.
+"""Joining a network: a new validator's keys, its public candidate file, and its folder.
 
 All keys are created before the genesis or a proposal names them, so one file per organisation is
 all that the others need.
@@ -114,7 +114,7 @@ def check_options(engine: str, host: str) -> None:
         text = f"{engine!r} is not one of: {', '.join(NETWORK_ENGINES)}"
         raise InputError([Problem("--engine", text)])
     if not _is_reachable_host(host):
-        text = f"{host!r} is no address at which others reach a machine; give its name or address"
+        text = f"{host!r} cannot be reached by others; give this machine's host name or IP address"
         raise InputError([Problem("--host", text)])
 
 
@@ -150,7 +150,7 @@ def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bo
     It can be repeated, for example with a newer `like`.
 
     Args:
-        like: a copy of a validator's public files, which name the validators of today.
+        like: a copy of a validator's public files, which name the current validators.
 
     Raises:
         InputError: the folder is no candidate's or belongs to another network, or the network has

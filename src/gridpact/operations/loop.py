@@ -1,4 +1,4 @@
-"""The loop that runs duties and agents, and submits what they request.
+"""The loop that runs duties and agents, and submits their transactions.
 
 Each round reads one state, calls the duties, and sends each party's requests as one batch. A party
 with a batch in flight is skipped until the outcome is known, however long that takes, so nothing is
@@ -66,7 +66,7 @@ class _Hold(NamedTuple):
 
 @dataclass(slots=True)
 class _Round:
-    """What a round found besides the transactions that it sent."""
+    """The results of a round, apart from the transactions that it sent."""
 
     now_s: int
     wakes: list[int] = field(default_factory=list)

@@ -1,4 +1,4 @@
-"""The list of overdue work: what, since when, and whose job it is."""
+"""The list of overdue work: each task with its due time and the responsible party."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ TOLERANCE_S = 30
 
 
 def overdue_work(folder: Path, view: LedgerView, now_s: int) -> list[Overdue]:
-    """Return what the ledger shows to be overdue and what the folder's node reports, oldest first.
+    """Return the overdue work on the ledger and in the node's own report, oldest first.
 
     This needs no running node, because it asks the duties what they would do now.
     """

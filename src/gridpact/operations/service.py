@@ -40,7 +40,7 @@ from gridpact.operations.view import LedgerView, StateView, read_ledger
 REOPEN_S = 5.0
 """Pause before a ledger is opened again after a failure, such as a full disk."""
 IDLE_ROUND_S = 600.0
-"""Duties announce their next work, so a round without a block or a due moment is a precaution."""
+"""Interval of idle rounds. They are only a precaution, since duties announce their next work."""
 
 _log = structlog.get_logger(__name__)
 

@@ -54,7 +54,7 @@ class SimulatedMeters:
             person.id: household for person, household in match_households(read_people(folder))
         }
         self._meters: dict[bytes, Assignment] = {}
-        """By public key."""
+        """The simulated meters' assignments, keyed by each meter's public key."""
         for owner in self._households:
             name, own_key = name_meter(owner), SigningKey(derive_meter_seed(owner, key))
             report = partial(self._report, owner)

@@ -24,7 +24,7 @@ LIFETIME_DAYS = 10
 
 
 def serve_demo(place: Place, speed: int, begin_hour: int, echo: Callable[[str], None]) -> None:
-    """Serve villages until the process is told to stop."""
+    """Serve the demo until SIGINT or SIGTERM, starting a new village whenever one expires."""
     from gridpact.apps.web.server import serve
 
     # By default this signal would end the process without deleting the village's folder.

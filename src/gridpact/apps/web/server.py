@@ -127,7 +127,7 @@ def first_invitation(site: Site) -> str:
 
 
 def serve(site: Site, place: Place, lifetime_s: float | None = None) -> bool:
-    """Serve until the process is told to stop, or for a time; return whether that time ran out."""
+    """Serve until SIGINT or SIGTERM, or for `lifetime_s`; return whether that time ran out."""
     return run_app(build_app(site, place), place, lifetime_s)
 
 

@@ -42,7 +42,7 @@ REASON_MAX = 200
 _ENVELOPE_BYTES = 256
 """Room in a transaction for its sender, nonce and signature."""
 _PRICE_MAX_CENTS = 100_000
-"""A fellow validator has no tax profile with a lower limit; the voters see every price."""
+"""Highest price in a proposal, per kWh. Only the office has a tax profile with a lower limit."""
 
 
 def find_zone(view: StoreView) -> tzinfo:
@@ -53,7 +53,7 @@ def find_zone(view: StoreView) -> tzinfo:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProposalDraft:
-    """The choices for a new proposal. Times without a zone are those of the market."""
+    """The options of a new proposal. Times without a zone are those of the market."""
 
     terms: Mapping[str, str] = field(default_factory=dict)
     grant: Sequence[tuple[str, str]] = ()

@@ -1,4 +1,4 @@
-"""What voters must know about a proposal: each of its changes, its votes and its state."""
+"""Readable summaries of proposals, with their changes, votes and state."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ _PRICES = {
 
 @dataclass(frozen=True, slots=True)
 class ProposalSummary:
-    """A proposal in words."""
+    """A proposal as commands and pages show it to voters."""
 
     number: int
     proposer: str
@@ -61,7 +61,7 @@ class ProposalSummary:
     obstacle: str
     """Why an open proposal cannot take effect now; empty if it can."""
     effective: datetime | None
-    """None if it takes effect as soon as it is approved."""
+    """Earliest time of enactment; None if it takes effect as soon as it is approved."""
     expires: datetime
 
     @property
@@ -153,7 +153,7 @@ def _describe_terms(view: StoreView, changes: Changes, *, is_open: bool) -> Iter
 
 
 def _list_values(terms: MarketTerms, zone: tzinfo) -> dict[str, str | Message]:
-    """Return every value, also those that no command changes, so that none is approved unseen."""
+    """Return all values, even those that no command changes, so that voters see every change."""
     texts = format_terms(terms)
     values: dict[str, str | Message] = dict(texts)
     values |= {name: Message("{price} ct/kWh", price=Decimal(texts[name])) for name in _PRICES}

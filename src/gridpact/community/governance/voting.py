@@ -80,7 +80,7 @@ def cast_vote(folder: Path, key: SigningKey, number: int, *, approves: bool) -> 
         numbers = ", ".join(str(item.number) for item in summaries if item.is_open) or "none"
         raise InputError([Problem(f"proposal {number}", f"does not exist; open are: {numbers}")])
     if approves and summary.state == "enacted":
-        return summary  # the others were enough, which is no fault of this validator
+        return summary  # it passed without this vote, which is not an error
     if not summary.is_open:
         text = f"is {summary.state}, so it takes no more votes; make a new proposal"
         raise InputError([Problem(f"proposal {number}", text)])
@@ -100,7 +100,7 @@ def _open_author(folder: Path, view: StoreView, key: SigningKey) -> Author:
 
 
 def _submit(folder: Path, author: Author, kind: Kind, body: Wire) -> Verdict:
-    """Send a transaction, again if the node's duties, which share the key, took its nonce."""
+    """Send a transaction, and retry if the node's duties, which share the key, used its nonce."""
     verdict = Verdict.NONCE_USED
     for _ in range(_ATTEMPTS):
         [verdict] = send(folder / LEDGER, [Written(author, kind, body, None)], COMMIT_S)

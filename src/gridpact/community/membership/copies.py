@@ -35,7 +35,7 @@ class RemainingFile(msgspec.Struct, frozen=True):
 
     member: str
     path: str
-    """Relative to the community's folder."""
+    """Path relative to the community's folder."""
     sha256: str
 
 

@@ -98,7 +98,7 @@ def forget(office: Office, name: str, key: SigningKey) -> Erasure:
 
 
 def describe_erasures(office: Office, member: str = "") -> Iterator[Message]:
-    """Yield what remains to be done about all erased members, or the whole progress of one."""
+    """Yield the outstanding steps of all erasures, or the full status of one member's erasure."""
     view = EntriesView(office.genesis, office.entries)
     former = [seat.name for seat in get_seats(office.genesis, view).former]
     for erased, request in read_requests(view).items():

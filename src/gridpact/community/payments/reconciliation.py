@@ -249,7 +249,7 @@ class Reconciliation:
 
 
 def _list_posted_bills(office: Office) -> Iterator[tuple[str, int]]:
-    """Yield member and total of the bills whose sum is what the market has posted to accounts."""
+    """Yield the member and total of each bill, counting each of the market's postings once."""
     for key, entry in office.entries.items():
         bill = entry.value.change if isinstance(entry.value, CreditNote) else entry.value
         if isinstance(bill, Bill):

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey
 
 PIECES_PER_BLOCK = 32
-"""A month's transactions. A longer backlog takes several blocks, so that gates close between."""
+"""Archive transactions per block, enough for a month. Gates can close between the blocks."""
 
 
 def archive_periods(office: Office, key: SigningKey, before: date) -> None:

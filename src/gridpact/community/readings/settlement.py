@@ -61,7 +61,7 @@ def settling(
     days: Iterable[date],
     energies: Mapping[tuple[str, date], MarkedEnergy],
 ) -> Settling:
-    """Plan the settlement of days, after moving their readings to the members who held the points.
+    """Plan the settlement of days, after moving their readings to the metering points' holders.
 
     Args:
         energies: readings that are written just before these transactions, by member and day.

@@ -79,7 +79,7 @@ _IMPORT_ATTEMPTS = 3
 def require_idle(folder: Path) -> None:
     """Raise InputError if a node or a server runs the community's market."""
     if is_listening(door_path(folder)):
-        raise InputError([Problem(str(folder), "its node or server runs; stop it, and move then")])
+        raise InputError([Problem(str(folder), "its node or server is running; stop it first")])
 
 
 def begin_move(office: Office, destination: Destination, key: SigningKey) -> Genesis:
@@ -140,7 +140,7 @@ def _freeze_copy(office: Office, destination: Destination, plan: Plan, author: A
 
 
 def install_files(folder: Path) -> None:
-    """Put a committed move's files in place, as far as they are not there yet."""
+    """Put a committed move's files in place, skipping those that are already there."""
     staging = folder / MOVE
     invariant(is_moving(folder), "the move is not committed")
     (staging / _COMMITTED).touch()
@@ -186,7 +186,7 @@ def awaits_validators(folder: Path) -> bool:
 
 
 def finish_move(folder: Path, key: SigningKey) -> list[str]:
-    """Import the carried entries and connect the members; return what is left to do by hand."""
+    """Import the carried entries and connect the members; return the remaining manual steps."""
     _import_parts(folder, Author(OFFICE, key.sign))
     office = Office(folder, read_settings(folder / SETTINGS), {})
     office.read()

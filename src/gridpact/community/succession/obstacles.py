@@ -56,7 +56,7 @@ def explain_obstacles(office: Office, keys: Sequence[str]) -> Iterator[Problem]:
 
 def _explain_open_slots(office: Office, days: Sequence[str]) -> str:
     node = node_command(office.folder, office.genesis)
-    remedy = f"run `{node}` until they are final, and move then"
+    remedy = f"run `{node}` until they are final, then move"
     if not (office.folder / STOPPED).exists():
         remedy = f"run `{command_line('move', office.folder, '--stop-trading')}`, {remedy}"
     return (

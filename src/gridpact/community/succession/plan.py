@@ -1,4 +1,4 @@
-"""The plan of a move: its checks, the successor's genesis and settings, and what is carried."""
+"""The plan of a move: its checks, the successor's genesis and settings, and the carried state."""
 
 from __future__ import annotations
 
@@ -126,7 +126,7 @@ def _list_days(office: Office, *namespaces: str) -> list[date]:
 
 
 def _inherit_choices(office: Office, founding: Founding) -> Founding:
-    """Fill in what was not chosen from the community's present prices, market and clock."""
+    """Fill in omitted options from the community's current prices, market and clock."""
     settings, rehearsal = office.settings, office.genesis.rehearsal
     first_day = founding.first_day or clock.today(office) + _DAY
     if office.is_trading:

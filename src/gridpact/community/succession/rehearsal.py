@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 COPY = ".rehearsal-copy"
-"""Mark of a folder that was copied for a rehearsal. It is hidden, so no backup has it."""
+"""Marker file in a folder that was copied for a rehearsal. Backups skip it, as it is hidden."""
 
 
 def is_copy(folder: Path) -> bool:
@@ -27,7 +27,7 @@ def is_copy(folder: Path) -> bool:
 def require_copy(office: Office) -> None:
     """Raise InputError unless a community may move onto a rehearsal clock."""
     if not (office.is_rehearsal or is_copy(office.folder)):
-        text = "would end real billing in this folder for good; add --copy with a new folder"
+        text = "would permanently end real billing in this folder; add --copy with a new folder"
         raise InputError([Problem("--rehearsal", text)])
 
 

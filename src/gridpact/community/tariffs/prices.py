@@ -49,11 +49,11 @@ class Prices(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     delivered: Price
     """Price that members receive for shared energy."""
     retail: Price
-    """For comparison: the price of members' own suppliers, with taxes and fees."""
+    """Comparison price of members' own suppliers, with taxes and fees."""
     feed_in: Price
-    """For comparison: the feed-in tariff, without VAT."""
+    """Feed-in tariff for the comparison, without VAT."""
     network_fee: Price = 0.0
-    """For comparison: the network fee for energy from the community, with VAT."""
+    """Network fee on energy from the community for the comparison, with VAT."""
     fee_per_month: Amount | DatedAmount = 0.0
     """Fee of each member for every month in which it takes part, even for a day."""
 

@@ -23,9 +23,9 @@ class LaterAllocation(IntEnum):
 
     EQUAL = 1
     BENCHMARK = 2
-    """In proportion to the member's energy consumption in the previous cycle."""
+    """Allocate in proportion to the member's energy consumption in the previous cycle."""
     HISTORY = 3
-    """In proportion to the member's emissions in the previous cycle (grandfathering)."""
+    """Allocate in proportion to the member's emissions in the previous cycle (grandfathering)."""
 
 
 @dataclass(frozen=True, slots=True)

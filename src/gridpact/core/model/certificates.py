@@ -264,7 +264,7 @@ class DailyUse(Wire, frozen=True):
     starts_s: list[Natural]
     used_wh: list[Natural]
     retired_wh: list[Natural]
-    """At most `used_wh`, unless a later correction lowered the consumption."""
+    """Retired energy in Wh; it exceeds `used_wh` only if a correction lowered the consumption."""
     carbon_ug: Natural
     """Market-based carbon of the consumption; 0 if the market has no carbon rules."""
     lines: Natural

@@ -411,7 +411,7 @@ class Verdict(IntEnum):
     TOO_MANY_PROPOSALS = 273
     """The sender already has the maximum number of open proposals."""
     APPROVALS_MISSING = 274
-    """At most two thirds of the validators, or of those that would remain, have approved."""
+    """The approvals do not exceed two thirds of the validators, or of those that would remain."""
     ROLE_VACANT = 275
     """The market would be left without an operator, price authority or metering operator."""
     SEAT_WRONG = 276

@@ -42,7 +42,7 @@ class Intervals:
 
     starts_s: IntArray
     repeats_s: IntArray | None
-    """As in `Track`."""
+    """Second start of each row in the hour that the clocks repeat; see `Track.repeats_s`."""
     amounts: NDArray[Any]
     """Exact integers, which are 0 where an interval is not valid."""
     wh_per_amount: Fraction

@@ -89,7 +89,7 @@ def measure_community(folder: Path) -> Figures:
 def _run_community(parent: Path, months: tuple[int, int]) -> list[Path]:
     """Trade, import and close month after month; return a copy of the folder at both ages."""
     folder, readings = parent / "community", parent / "readings.csv"
-    _found(folder)
+    _create_community(folder)
     copies: list[Path] = []
     unread, today, closed = START, START, 0
     while len(copies) < len(months):
@@ -103,13 +103,13 @@ def _run_community(parent: Path, months: tuple[int, int]) -> list[Path]:
         if today.day == CLOSING_DAY and (last := today - timedelta(days=CLOSING_DAY)) >= START:
             _run("close", folder, f"{last:%Y-%m}")
             if (closed := closed + 1) in months:
-                # The node works off the last import, so that a restart has no backlog.
+                # The node processes the last import, so that a restart has no backlog.
                 _run("advance", folder, f"{today}T00:01")
                 copies.append(shutil.copytree(folder, parent / f"after-{closed}"))
     return copies
 
 
-def _found(folder: Path) -> None:
+def _create_community(folder: Path) -> None:
     market = ("--market", "auction", "--slot-minutes", 60, "--term", "wait=10d")
     clock = ("--start", START, "--time-zone", "UTC", "--rehearsal", "stepped")
     _run("init", folder, "--name", "Village", "--unsealed", *market, *clock)

@@ -14,9 +14,9 @@ from gridpact.core.model import Role, SlotCarbon, SlotState, Verdict
 from gridpact.core.model.certificates import Holding, Zone
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.archive.types import (
-    OF_DAY,
-    OF_SLOT,
-    OF_TRADING_DAY,
+    DAY_NAMESPACES,
+    SLOT_NAMESPACES,
+    TRADING_DAY_NAMESPACES,
     ArchiveDay,
     ArchivedDays,
     ArchivePeriod,
@@ -114,11 +114,11 @@ def apply_archive_day(claimed: Claimed, body: ArchiveDay, _: None) -> Verdict:
         return Verdict.PERIOD_NOT_INVOICED
     if (verdict := check_day(rules, draft, market, day)) != Verdict.ACCEPTED:
         return verdict
-    keys = [f"{name}/{market}/{day}" for name in OF_DAY]
+    keys = [f"{name}/{market}/{day}" for name in DAY_NAMESPACES]
     # A shared day has no slots, and then a bill of its name would be that of a period.
     if starts := _list_slots(rules, draft, rules.markets[market], day):
-        keys += [f"{name}/{market}/{start_s}" for start_s in starts for name in OF_SLOT]
-        keys += [key for name in OF_TRADING_DAY for key in draft.group(f"{name}/{day}")]
+        keys += [f"{name}/{market}/{start_s}" for start_s in starts for name in SLOT_NAMESPACES]
+        keys += [key for name in TRADING_DAY_NAMESPACES for key in draft.group(f"{name}/{day}")]
         goods = _list_goods(rules, draft, market, day)
         keys += [trades_key(CERTIFICATE_GOODS.name, good) for good in goods]
         keys.append(final_slots_key(day))

@@ -7,16 +7,23 @@ from gridpact.ledger.days.types import CommunityDay, Day, Issued, day_key, issue
 from gridpact.ledger.kernel.archive import Archive, archive_key
 from gridpact.ledger.rules.terms import StateReader
 
-OF_PERIOD = ("bill", "issued")
+PERIOD_NAMESPACES = ("bill", "issued")
 """Archived namespaces with keys `<namespace>/<owner>/<period>`."""
-OF_DAY = ("day", "timed-prices")
+DAY_NAMESPACES = ("day", "timed-prices")
 """Archived namespaces with keys `<namespace>/<market>/<day>`."""
-OF_TRADING_DAY = ("bill", "credit", "carbon", "measured", "certificates", "use", "zone-day")
+TRADING_DAY_NAMESPACES = ("bill", "credit", "carbon", "measured", "certificates", "use", "zone-day")
 """Archived namespaces with keys `<namespace>/<owner or zone>/<day>`."""
-OF_SLOT = ("slot", "shared", "slot-carbon", "lapse", "call", "proposal", "outcome")
+SLOT_NAMESPACES = ("slot", "shared", "slot-carbon", "lapse", "call", "proposal", "outcome")
 """Archived namespaces with keys `<namespace>/<market>/<start>`."""
 ARCHIVED_NAMESPACES = frozenset(
-    (*OF_PERIOD, *OF_DAY, *OF_TRADING_DAY, *OF_SLOT, "final-slots", "goods-trades")
+    (
+        *PERIOD_NAMESPACES,
+        *DAY_NAMESPACES,
+        *TRADING_DAY_NAMESPACES,
+        *SLOT_NAMESPACES,
+        "final-slots",
+        "goods-trades",
+    )
 )
 
 
@@ -38,7 +45,7 @@ class ArchiveDay(Wire, frozen=True):
 
 
 class ArchivedDays(Wire, frozen=True):
-    """All that the rules still need to know about a market's archived days."""
+    """The summary of a market's archived days that stays in the live state."""
 
     spans: list[tuple[Day, Day]]
     """First and last day of each run of consecutive days, in chronological order."""
@@ -47,7 +54,7 @@ class ArchivedDays(Wire, frozen=True):
 
 
 def archived_days_key(market: str) -> str:
-    """Return the state key of a market's `ArchivedDays`; it is absent before the first."""
+    """Return the state key of a market's `ArchivedDays`; it is absent until one is archived."""
     return f"archived-days/{market}"
 
 

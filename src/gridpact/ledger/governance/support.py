@@ -1,6 +1,6 @@
 """Changes that a replica does not vote for, because its software or engine cannot follow them.
 
-Execution never asks these questions, so the state is the same on every release and engine.
+Execution never runs these checks, so the state is the same on every release and engine.
 """
 
 from __future__ import annotations

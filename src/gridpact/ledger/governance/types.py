@@ -43,7 +43,7 @@ class Admission(Wire, frozen=True):
 
 
 class Changes(Wire, frozen=True):
-    """What a proposal changes, either completely or not at all."""
+    """The changes of a proposal, which are applied atomically."""
 
     terms: list[MarketTerms]
     """New terms in chronological order; each replaces those that start on its day or later."""
@@ -87,7 +87,7 @@ class Enact(Wire, frozen=True):
 
     number: PositiveQuantity
     changes: Changes
-    """A copy of the proposal's, so that an audit without payloads needs only this transaction."""
+    """A copy of the proposed changes, so that an audit without payloads can follow them."""
 
 
 class TakeSeat(Wire, frozen=True):
@@ -116,7 +116,7 @@ class ChangeProposal(Wire, frozen=True):
     request: Propose
     approvals: list[Name]
     rejections: list[Name]
-    """Both are sorted by name."""
+    """Validators that have rejected the proposal, sorted by name like `approvals`."""
     outcome: Outcome
 
     def is_open(self, time_s: int) -> bool:

@@ -1,4 +1,4 @@
-"""The validators' seats: who decides on proposals, and who may receive the ledger's data."""
+"""The validators' seats, which give the rights to vote on proposals and to receive blocks."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ def get_seats(genesis: Genesis, state: StateReader) -> Seats:
     """Return the current seats. If the genesis file has none, the founders' have only a name."""
     if (stored := state.get(SEATS, Seats)) is not None:
         return stored
-    named = (name_seat(validator.party) for validator in genesis.validators)
+    named = (make_keyless_seat(validator.party) for validator in genesis.validators)
     return Seats(list(genesis.seats or named), [], [])
 
 
-def name_seat(name: str) -> Seat:
+def make_keyless_seat(name: str) -> Seat:
     """Return a seat without keys and address, which each validator's settings then supply."""
     return Seat(name, b"", b"", "", 0, "", 0)
 

@@ -14,7 +14,7 @@ from gridpact.ledger.succession.types import HANDOVER, IMPORT, CarriedEntry, Car
 
 PARTIES = frozenset({"party", "metering"})
 """Namespaces that travel in the public body of an import."""
-_OF_THE_CHAIN = frozenset(
+_CHAIN_NAMESPACES = frozenset(
     {
         "rules",
         "voting",
@@ -28,7 +28,7 @@ _OF_THE_CHAIN = frozenset(
     }
 )
 """Namespaces that describe a chain and its validators. They are never carried."""
-_OF_THE_COMMUNITY = PARTIES | {
+_COMMUNITY_NAMESPACES = PARTIES | {
     *("clock", "system", "secret", "account", "booked", "closure", "member-key", "key-requests"),
     *("service", "membership", "standing-instructions", "preference", "power", "ballot"),
     *("energy", "marks", "member-day", "day", "timed-prices", "traded-day", "day-prices"),
@@ -36,7 +36,7 @@ _OF_THE_COMMUNITY = PARTIES | {
     *("slot-carbon", "carbon", "carbon-store", "score", "rounds", "archive", "archived-days"),
 }
 """Namespaces that mean the same in every market."""
-_OF_THE_MARKET = frozenset(
+_MARKET_NAMESPACES = frozenset(
     {"terms", "schedule", "calendar", "tariff", "recent", "call", "proposal", "outcome"}
 )
 """Prices, the timetable and public results of clearing, which another market has no use for."""
@@ -44,12 +44,12 @@ _MEMBER_ROLES = int(Role.MEMBER | Role.METER)
 
 
 class Selection(NamedTuple):
-    """The keys of a state, divided by what becomes of them. The others stay behind."""
+    """The state keys that a move carries, and those that block it. All others stay behind."""
 
     carried: list[str]
     """Keys in the order of their import."""
     obstacles: list[str]
-    """Keys that a successor could not honour, and that must not be lost."""
+    """Keys that block the move: a successor cannot honour them, and they must not be lost."""
 
 
 def select_entries(
@@ -65,12 +65,12 @@ def select_entries(
     obstacles: list[str] = []
     for key, entry in entries.items():
         name = key.partition("/")[0]
-        if key in founders or name in _OF_THE_CHAIN:
+        if key in founders or name in _CHAIN_NAMESPACES:
             continue
-        if not keeps_market and name in _OF_THE_MARKET:
+        if not keeps_market and name in _MARKET_NAMESPACES:
             continue
         is_open_slot = isinstance(entry.value, SlotState) and entry.value.phase != Phase.FINAL
-        fits = keeps_market or (name in _OF_THE_COMMUNITY and not is_open_slot)
+        fits = keeps_market or (name in _COMMUNITY_NAMESPACES and not is_open_slot)
         (carried if fits and may_import(key, entry, namespaces) else obstacles).append(key)
     return Selection(sort_keys(carried, namespaces), sorted(obstacles))
 
@@ -86,11 +86,11 @@ def may_import(key: str, entry: Entry, namespaces: Mapping[str, Namespace]) -> b
     if isinstance(entry.value, Party):
         return not entry.value.roles & ~_MEMBER_ROLES
     is_sealed = namespaces[name].privacy is Privacy.SEALED
-    return name not in _OF_THE_CHAIN and (name == "secret" or not is_sealed)
+    return name not in _CHAIN_NAMESPACES and (name == "secret" or not is_sealed)
 
 
 def get_owner(key: str, namespaces: Mapping[str, Namespace]) -> str:
-    """Return the member to whom an entry belongs, or "" if it is public."""
+    """Return the owner of an entry, or "" if it is public."""
     is_public = namespaces[key.partition("/")[0]].privacy is Privacy.PUBLIC
     return "" if is_public else owner_of(key)
 

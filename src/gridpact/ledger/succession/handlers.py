@@ -96,7 +96,7 @@ def _write_entry(call: Call, owner: str, carried: CarriedEntry, *, is_party: boo
     """Stage an entry of the state; return whether it is allowed."""
     key, leaves = carried.key, call.rules.leaves
     entry = entry_of(leaves, key, carried.salt, carried.value)
-    # The genesis file has written the clock, the system accounts and the terms, which give way.
+    # Imported entries overwrite the clock, system accounts and terms that the genesis wrote.
     is_taken = (owner or is_party) and call.draft.entry(key) is not None
     if is_taken or is_party != (key.partition("/")[0] in PARTIES):
         return False

@@ -140,7 +140,7 @@ def write_cometbft_home(home: Path, genesis: Genesis, seat: Seat, like: Path | N
     """Complete the folder of a candidate, which has its keys. Existing settings are kept.
 
     Args:
-        like: a copy of a validator's public files, which name the validators of today.
+        like: a copy of a validator's public files, which name the current validators.
 
     Raises:
         InputError: `like` is of another network, or the seat's name is taken.

@@ -40,7 +40,7 @@ class CometbftLedger(LiveLedger):
         """
         beside = store.folder.parent
         self.payloads = Payloads(beside / PAYLOADS)
-        self.snapshots = Snapshots(beside / SNAPSHOTS, snapshots_every, self._begin_with)
+        self.snapshots = Snapshots(beside / SNAPSHOTS, snapshots_every, self._adopt_snapshot)
         self._blocks_kept = blocks_kept
         self.height = 0
         """CometBFT's height."""
@@ -96,7 +96,7 @@ class CometbftLedger(LiveLedger):
         return min(self.height - self._blocks_kept + 1, needed)
 
     def purge(self) -> None:
-        """Remove every copy of committed payloads and earlier states from the files beside."""
+        """Remove all committed payloads from the payload store, and delete the snapshots."""
         self._drop_stale_payloads()
         self.payloads.wipe()
         self.snapshots.delete_all()
@@ -140,7 +140,7 @@ class CometbftLedger(LiveLedger):
                 stale.append(transaction_id)
         self.payloads.drop(stale)
 
-    def _begin_with(self, folder: Path, height: int) -> None:
+    def _adopt_snapshot(self, folder: Path, height: int) -> None:
         """Record CometBFT's height, then replace the empty ledger with a restored one."""
         target = self.store.folder
         restored = LedgerStore.open(folder, writable=False)

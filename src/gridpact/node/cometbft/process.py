@@ -95,7 +95,7 @@ class CometbftProcess:
         self._restart.set()
 
     async def stop(self) -> None:
-        """Stop CometBFT for good."""
+        """Stop CometBFT without restarting it."""
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)

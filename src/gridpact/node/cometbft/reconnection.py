@@ -16,7 +16,7 @@ import structlog
 from gridpact.node.cometbft.rpc import RpcClient, RpcError
 
 LONG_OUTAGE_S = 90.0
-"""CometBFT's twenty prompt retries cover any shorter outage."""
+"""Shortest outage that needs a restart; CometBFT's first twenty retries cover shorter ones."""
 GRACE_S = 20.0
 """Time in which a peer that was restarted dials by itself."""
 
@@ -32,7 +32,7 @@ class Reconnection:
         list_linked: Callable[[], Collection[str]],
         restart: Callable[[], None],
     ) -> None:
-        """Prepare; `list_linked` returns the node IDs of the peers with a payload link."""
+        """Watch the peers whose node IDs `list_linked` returns: those with a payload link."""
         self._rpc, self._list_linked, self._restart = rpc, list_linked, restart
         self._started_s = time.monotonic()
         self._linked: set[str] = set()

@@ -32,7 +32,7 @@ ASK_AGAIN_S = 1.0
 STALLED_S = 90.0
 """Time without progress after which a state sync starts over, possibly with another peer."""
 TRUST_PERIOD = "876000h"
-"""An idle chain's last block can be of any age. Its hash was confirmed a moment ago, though."""
+"""The light client's trust period. An idle chain's last block, just confirmed, can be any age."""
 REQUEST_BYTES_MAX = 4096
 _LOOPBACK = "127.0.0.1"
 
@@ -70,7 +70,7 @@ class StateSync:
     def __init__(
         self, home: Path, adapter: Adapter, calls: PeerCalls, peers: Sequence[str]
     ) -> None:
-        """Prepare; `peers` are the names of the other validators, which may change."""
+        """Start idle; `peers` are the names of the other validators, which may change."""
         self._home, self._adapter, self._calls = home, adapter, calls
         self._peers = peers
         self._proxy: asyncio.Server | None = None
@@ -79,7 +79,7 @@ class StateSync:
         """The peer that answers the light client."""
         self.is_unfinished = (home / UNFINISHED).exists()
         self.trouble = ""
-        """What this validator is waiting for; empty if it has a ledger or can replay the blocks."""
+        """Reason why this validator waits; empty if it has a ledger or can replay the blocks."""
 
     async def prepare(self, restart: Callable[[], None]) -> dict[str, str]:
         """Return the settings for CometBFT's next start, as soon as enough peers have answered.
@@ -127,7 +127,7 @@ class StateSync:
             _log.info("validator has no ledger yet", reason=trouble)
 
     def _discard(self) -> None:
-        """Delete what an interrupted state sync left, since CometBFT cannot resume one."""
+        """Delete the files of an interrupted state sync, since CometBFT cannot resume one."""
         if self._adapter.height:
             self._adapter.start_over()
         shutil.rmtree(self._home / DATA, ignore_errors=True)

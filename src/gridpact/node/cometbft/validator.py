@@ -158,7 +158,7 @@ class CometbftValidator(Validator):
 
     async def purge_log(self, height: int) -> bool:
         """Remove old payloads and snapshots. CometBFT's own blocks hold only envelopes."""
-        del height  # all that is committed goes, which includes the blocks up to it
+        del height  # all committed payloads are removed, including those up to this height
         await self.adapter.at_rest.wait()
         self.adapter.purge()
         return True

@@ -22,7 +22,7 @@ def describe_failure(error: OSError | UnicodeError) -> str:
         return "no answer"
     if isinstance(error, OSError) and not isinstance(error, socket.gaierror) and error.errno:
         return os.strerror(error.errno)  # asyncio's own text repeats the address
-    return str(getattr(error, "strerror", None) or error) or "it hung up"
+    return str(getattr(error, "strerror", None) or error) or "it closed the connection"
 
 
 @contextlib.contextmanager

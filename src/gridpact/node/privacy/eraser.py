@@ -44,7 +44,7 @@ _log = structlog.get_logger(__name__)
 
 
 def read_erased(ledger: Path) -> set[str]:
-    """Return the members whom the validator of this ledger has erased from all its files."""
+    """Return the members that this ledger's validator has erased from all its files."""
     try:
         return msgspec.json.decode((ledger / ERASED).read_bytes(), type=set[str])
     except (FileNotFoundError, msgspec.MsgspecError):  # a damaged list only repeats the work

@@ -89,7 +89,7 @@ class PartAsked(Wire, frozen=True):
 
 
 class RecordsAsked(Wire, frozen=True):
-    """Request for the records of consecutive blocks, with which these are authenticated."""
+    """Request for the records that authenticate a range of blocks."""
 
     first: Natural
     count: Natural

@@ -52,7 +52,7 @@ from gridpact.node.replica.ticks import Ticks
 
 YIELD_EVERY = 256
 """Number of consecutive submissions after which other tasks may run."""
-PATIENT_LOOKS = 10
+RESEND_TICKS = 10
 """Every so many ticks, transactions pending since the previous such tick are forwarded again."""
 _PARTY = party_key("")
 
@@ -248,7 +248,7 @@ class ReplicaEngine(LocalEngine):
         try:
             while self._outputs and self._catching_up is None:
                 self._handle_output(self._outputs.popleft())
-        except Exception as error:  # noqa: BLE001 - told to everybody who waits
+        except Exception as error:  # noqa: BLE001 - passed to all waiting callers
             self.fail(error)
             self.failed(error)
 
@@ -273,7 +273,7 @@ class ReplicaEngine(LocalEngine):
         try:
             await source.to(point)
             self.advanced()
-        except Exception as error:  # noqa: BLE001 - told to everybody who waits
+        except Exception as error:  # noqa: BLE001 - passed to all waiting callers
             self.fail(error)
             self.failed(error)
             return
@@ -375,7 +375,7 @@ class ReplicaEngine(LocalEngine):
                 if self._is_overdue():
                     self._network.feed(Overdue())
                     self._broadcast_pending()
-            elif tick % PATIENT_LOOKS == 0:
+            elif tick % RESEND_TICKS == 0:
                 waiting = self._validated_pending()
                 for pending in waiting:
                     if pending.transaction.id in before:

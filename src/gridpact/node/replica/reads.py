@@ -55,7 +55,7 @@ class Reads:
     ) -> None:
         self._name, self._network, self._tokens, self._height = name, network, tokens, height
         self._waiting: dict[int, Read | tuple[str, int]] = {}
-        """By request id: a local read, or (peer, the peer's request id)."""
+        """Pending reads by request id: a local read, or (peer, the peer's request id)."""
 
     def __len__(self) -> int:
         return len(self._waiting)

@@ -19,7 +19,7 @@ from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.ledger.rules.interfaces import rules_version
-from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats, name_seat
+from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats, make_keyless_seat
 from gridpact.node.replica.known_seats import KnownSeats, read_known_seats, write_known_seats
 from gridpact.node.replica.settings import ReplicaMember, ReplicaSettings, split_address
 
@@ -48,13 +48,13 @@ class Roster:
         self._members = {member.name: member for member in settings.members}
         self._known = read_known_seats(home, genesis)
         if self._known is None and genesis.app_version >= GOVERNANCE_SINCE:
-            founders = genesis.seats or [name_seat(v.party) for v in genesis.validators]
+            founders = genesis.seats or [make_keyless_seat(v.party) for v in genesis.validators]
             self._known = KnownSeats(genesis_hash(genesis).hex(), 0, founders, [])
         self._publish()
 
     @property
     def is_governed(self) -> bool:
-        """Whether the ledger decides who is a peer."""
+        """Whether the ledger's seats determine the peers."""
         return self._known is not None
 
     @property
@@ -113,7 +113,7 @@ class Roster:
     def check_dismissals(self, peers: Collection[str]) -> None:
         """Raise InputError if more peers report this validator's removal than can be faulty.
 
-        The own ledger is no reason to stop: the others may still need the block with the change.
+        It keeps running if only its own ledger says so, as peers may still need that block.
         """
         if len(set(peers) & set(self.others)) > len(self.others) // 3:
             text = (
@@ -123,7 +123,7 @@ class Roster:
             raise InputError([Problem(str(self._home), text)])
 
     def log_start(self) -> None:
-        """Log what a newcomer waits for, and the names in `node.json` that have no seat."""
+        """Log why a newcomer is waiting, and the names in `node.json` that have no seat."""
         if self.is_waiting:
             _log.warning("waiting for admission", reason=self.describe_wait())
         for member in self._settings.others:
@@ -132,7 +132,7 @@ class Roster:
             _log.warning("address is not used", peer=name, reason="no peer has this name")
 
     def describe_wait(self) -> str:
-        """Return what a validator without a seat waits for."""
+        """Return the reason why a validator without a seat is waiting."""
         name = self._settings.name
         return (
             f"the other validators refuse {name} until a proposal that admits it takes effect; if "
@@ -150,7 +150,9 @@ class Roster:
 
     def list_live(self) -> list[Seat]:
         """Return the seats of the live peers and of this validator, in the order of admission."""
-        return list(map(name_seat, self._members)) if self._known is None else self._known.live
+        return (
+            list(map(make_keyless_seat, self._members)) if self._known is None else self._known.live
+        )
 
     def _adopt(self, known: KnownSeats) -> None:
         # The file is written first, so that a restart never reconnects to a dropped peer.

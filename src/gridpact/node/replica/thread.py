@@ -159,7 +159,7 @@ class NetworkThread:
         try:
             with asyncio.Runner(loop_factory=lambda: self._loop) as runner:
                 runner.run(self._live())
-        except Exception as error:  # noqa: BLE001 - told to whoever started the thread
+        except Exception as error:  # noqa: BLE001 - passed to the thread's owner
             self._call_failed(error)
 
     async def _live(self) -> None:

@@ -11,11 +11,11 @@ import structlog
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.replica.proposals import Proposals
 
-LOOK_S = 0.5
+TICK_S = 0.5
 """Interval at which pending transactions are rechecked and forwarded again."""
-IDLE_LOOK_S = 60.0
+IDLE_TICK_S = 60.0
 """Interval at which the clock is checked while there is no work."""
-LEADERLESS_LOOKS = 20
+LEADERLESS_TICKS = 20
 """Number of ticks without a leader after which a warning is logged."""
 
 _log = structlog.get_logger(__name__)
@@ -47,22 +47,22 @@ class Ticks:
         while not self._has_work():
             self._work_arrived.clear()
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(IDLE_LOOK_S):
+                async with asyncio.timeout(IDLE_TICK_S):
                     await self._work_arrived.wait()
             self._check_clock()
         self._wake()
-        await asyncio.sleep(LOOK_S)
+        await asyncio.sleep(TICK_S)
         self._check_clock()
         before, self._height = self._height, self._engine.application.height
         self._leaderless = 0 if self._engine.leadership.leader else self._leaderless + 1
-        if self._leaderless == LEADERLESS_LOOKS:
+        if self._leaderless == LEADERLESS_TICKS:
             _log.warning("no leader is known", height=self._height)
         return before == self._height
 
     def _has_work(self) -> bool:
         engine = self._engine
         if not engine.leadership.leader:
-            return bool(engine.waiting) or self._leaderless < LEADERLESS_LOOKS
+            return bool(engine.waiting) or self._leaderless < LEADERLESS_TICKS
         has_changed = self._leaderless or engine.application.height != self._height
         return bool(has_changed or engine.waiting or self._proposals.has_work)
 

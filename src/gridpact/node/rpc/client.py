@@ -250,7 +250,7 @@ class RemoteEngine:
                     continue
                 break
             verdicts = [Verdict(number) for number in _expect(api.Verdicts, answer).verdicts]
-        except Exception as error:  # noqa: BLE001 - told to everybody who waits
+        except Exception as error:  # noqa: BLE001 - passed to all waiting callers
             for _, future in batch:
                 if not future.done():
                     future.set_exception(error)

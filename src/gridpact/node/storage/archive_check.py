@@ -28,16 +28,16 @@ def open_archive(
     roots = {key: entry.value for key, entry in state.items() if isinstance(entry.value, Archive)}
     entries: dict[str, Entry] = {}
     for key in sorted(by_archive.keys() | roots.keys()):
-        archive, found = roots.get(key, Archive(0, [])), by_archive[key]
-        found.sort(key=lambda row: row.index)
-        if len(found) != archive.entries:
-            report(f"{key} has {len(found)} entries, but the state commits to {archive.entries}")
-        elif [row.index for row in found] != list(range(len(found))) or (
-            merkle_root([row.compute_leaf() for row in found]) != archive.compute_root()
+        archive, archived = roots.get(key, Archive(0, [])), by_archive[key]
+        archived.sort(key=lambda row: row.index)
+        if len(archived) != archive.entries:
+            report(f"{key} has {len(archived)} entries, but the state commits to {archive.entries}")
+        elif [row.index for row in archived] != list(range(len(archived))) or (
+            merkle_root([row.compute_leaf() for row in archived]) != archive.compute_root()
         ):
             report(f"the entries of {key} do not have its root: one of them was changed")
         else:
-            for row in found:
+            for row in archived:
                 try:
                     if (entry := _open_row(state, row)) is not None:
                         entries[row.key] = entry

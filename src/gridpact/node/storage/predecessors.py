@@ -28,7 +28,7 @@ def locate_predecessor(ledger: Path, genesis: Genesis) -> Path | None:
 
 
 def list_predecessors(ledger: Path, genesis: Genesis) -> Iterator[Path]:
-    """Yield the folders of a ledger's predecessors, the latest first, as far as they are there."""
+    """Yield the folders of a ledger's predecessors, the latest first, until one is missing."""
     seen = set()
     while (folder := locate_predecessor(ledger, genesis)) and (folder / GENESIS).is_file():
         if folder in seen:  # only edited files form a cycle

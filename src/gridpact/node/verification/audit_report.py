@@ -15,7 +15,7 @@ class PredecessorAudit:
     height: int | None
     """Number of its blocks; None if the folder is missing, so that nothing was checked."""
     expected_height: int = 0
-    """As in `AuditReport`."""
+    """Height of the expected record in this ledger; 0 if it is not among its blocks."""
 
 
 @dataclass(slots=True)

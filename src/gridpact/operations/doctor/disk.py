@@ -14,7 +14,7 @@ from gridpact.operations.doctor.facts import LedgerFacts
 from gridpact.operations.doctor.findings import Finding
 
 FREE_BYTES_MIN = 500 * 10**6
-"""The same limit as in the alert GridpactDiskFull."""
+"""Free space below which the disk counts as full, as in the alert GridpactDiskFull."""
 DAYS_ERROR, DAYS_WARNING = 14, 90
 _REMEDY = "Enlarge the disk, or move logs and backups to another one."
 

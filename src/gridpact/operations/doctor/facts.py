@@ -1,4 +1,4 @@
-"""What a folder says about its ledger and its validator, in one form for all engines."""
+"""Facts about a folder's ledger and validator, in one form for all engines."""
 
 from __future__ import annotations
 

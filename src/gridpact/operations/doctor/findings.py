@@ -9,8 +9,8 @@ class Finding(NamedTuple):
     """A measured value, with the remedy if it is a problem."""
 
     check: str
-    """A stable name for scripts."""
+    """Name of the check, which is stable for scripts."""
     level: Literal["ok", "warning", "error"]
-    """An error impairs the node or its network now or within days."""
+    """Severity. An error impairs the node or its network now or within days."""
     message: str
     remedy: str = ""

@@ -120,7 +120,7 @@ def check_peers(
             yield Finding("quorum", "ok", f"{message}, which is a quorum.")
         else:
             remedy = "Repair the connections above; until then this validator commits nothing."
-            yield Finding("quorum", "error", f"{message}, which is no quorum.", remedy)
+            yield Finding("quorum", "error", f"{message}, which is not a quorum.", remedy)
 
 
 def check_height(height: int, probes: Mapping[str, Probe]) -> Iterator[Finding]:

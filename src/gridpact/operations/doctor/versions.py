@@ -13,7 +13,7 @@ from gridpact.operations.doctor.findings import Finding
 
 
 def check_versions(ledger: LedgerFacts | None, probes: Mapping[str, Probe]) -> Iterator[Finding]:
-    """Report the versions, and who must upgrade."""
+    """Report the versions, and the validators that must upgrade."""
     message = f"This is gridpact {__version__}, which has the rules up to version {RULES_VERSION}."
     if ledger is not None and is_newer(ledger.writer):
         message += f" The ledger was last written by gridpact {ledger.writer}."

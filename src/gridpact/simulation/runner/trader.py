@@ -104,7 +104,7 @@ class DayTrader:
         self.duties = SimulatedDuties(scenario, self.outbox, day_ahead=day_ahead)
         self.outbox.advance, self.outbox.solve = self.duties.advance, self.duties.solve
         self.resume_index: int | None = None
-        """On a ledger that has traded before, the first slot in which the households trade."""
+        """First slot in which the households trade, if the ledger has traded before."""
         network = scenario.network
         self.lines = Lines(network, scenario.members) if network is not None else None
         self._routes = self.lines.routes() if self.lines is not None else None

@@ -126,7 +126,7 @@ def test_an_invoice_is_reprinted_and_verified_as_before(folders, folder):
     (name,) = (path.relative_to(folder) for path in folder.glob("documents/*/2026-0001.pdf"))
     (folder / name).unlink()
     run("community", "close", folder, PERIOD)
-    before, after = (PdfReader(each / name) for each in (folders[0], folder))
+    before, after = (PdfReader(copy / name) for copy in (folders[0], folder))
     assert before.pages[0].extract_text() == after.pages[0].extract_text()
     assert dict(before.attachments) == dict(after.attachments)
     (invoice,) = list_documents(folder, "m1")
@@ -213,13 +213,13 @@ def test_erasure_reaches_the_archive_and_keeps_other_proofs_and_the_totals(folde
         salts = [row.salt for row in view.store.read_archive() if "/m2/" in row.key]
     since = open_snapshot(snapshot_ledger(folder / LEDGER)[0], "snapshot")
     totals = []
-    for each in (live, folder):
+    for copy in (live, folder):
         task = Task(Kind.CLOSE_ACCOUNT, CloseAccount("m2", 0), None, "closure")
-        Office.open(each).write([task], unlock(each / KEY))
-        assert not [key for key in Office.open(each).entries if "/m2/" in key]
-        if each is folder:
+        Office.open(copy).write([task], unlock(copy / KEY))
+        assert not [key for key in Office.open(copy).entries if "/m2/" in key]
+        if copy is folder:
             assert audit_ledger(folder / LEDGER, since=since).violations == []
-        totals.append(remove_closed(each / LEDGER, "m2").totals)
+        totals.append(remove_closed(copy / LEDGER, "m2").totals)
     assert totals[0] == totals[1]
     data = b"".join(path.read_bytes() for path in (folder / LEDGER).glob(f"{DATABASE}*"))
     assert len(salts) > 3

@@ -163,7 +163,7 @@ def test_earlier_days_stay_in_the_history_and_erasure_reaches_both_ledgers(
 
 @pytest.mark.parametrize("every", [13, pytest.param(1, marks=pytest.mark.slow)])
 def test_a_move_that_is_killed_anywhere_works_or_is_completed(folder, tmp_path, monkeypatch, every):
-    """Each copy is what a kill just before a change of the folder would leave."""
+    """Each copy is the folder as a kill just before one of its changes would leave it."""
     balances, copies, calls = read_balances(folder), [], []
 
     def copy_before(function):

@@ -26,7 +26,7 @@ def apply(home, name, *options):
     return path
 
 
-def found(parent, *options):
+def create_community(parent, *options):
     files = [apply(parent / name, name, "--port", port, *options) for name, port in FELLOWS.items()]
     return init(parent, "auction", "--rehearsal", 60, *(f"--validator={file}" for file in files))
 
@@ -43,7 +43,7 @@ def assert_refused(folder, message, *arguments):
 
 @pytest.fixture(scope="module")
 def founded(tmp_path_factory):
-    return found(tmp_path_factory.mktemp("founded")).parent
+    return create_community(tmp_path_factory.mktemp("founded")).parent
 
 
 @pytest.fixture
@@ -53,7 +53,7 @@ def network(founded, tmp_path):
 
 
 def test_organisations_found_a_network_with_one_exchange_of_files(tmp_path):
-    folder = found(tmp_path, "--engine", "raft")
+    folder = create_community(tmp_path, "--engine", "raft")
     for name in FELLOWS:
         run("community", "join", tmp_path / name, "--genesis", folder / "genesis.json")
     office, homes = Office.open(folder), [folder, *(tmp_path / name for name in FELLOWS)]

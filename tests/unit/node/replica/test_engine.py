@@ -261,7 +261,7 @@ def test_weight_change_is_committed_before_the_next_block(run: Run) -> None:
 
 
 def test_lost_transaction_is_forwarded_again(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(ticks, "LOOK_S", 0.01)
+    monkeypatch.setattr(ticks, "TICK_S", 0.01)
 
     async def work(rig: Rig) -> None:
         rig.follow()
@@ -276,7 +276,7 @@ def test_lost_transaction_is_forwarded_again(run: Run, monkeypatch: pytest.Monke
 def test_phase_that_is_not_due_does_not_count_against_the_leader(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(ticks, "LOOK_S", 0)
+    monkeypatch.setattr(ticks, "TICK_S", 0)
     monkeypatch.setattr(clock, "read_wall_s", lambda: 1_000)
 
     async def work(rig: Rig) -> None:
@@ -295,7 +295,7 @@ def test_pending_transactions_are_broadcast_under_byzantine_faults(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Validators other than the admitting one must be able to detect a censoring leader."""
-    monkeypatch.setattr(ticks, "LOOK_S", 0)
+    monkeypatch.setattr(ticks, "TICK_S", 0)
 
     async def work(rig: Rig) -> None:
         rig.distrust()
@@ -318,8 +318,8 @@ def test_pending_transactions_are_broadcast_under_byzantine_faults(
 def test_a_missing_leader_is_logged_once_each_time(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(ticks, "LOOK_S", 0)
-    monkeypatch.setattr(ticks, "LEADERLESS_LOOKS", 3)
+    monkeypatch.setattr(ticks, "TICK_S", 0)
+    monkeypatch.setattr(ticks, "LEADERLESS_TICKS", 3)
 
     async def work(rig: Rig) -> None:
         with capture_logs() as logged:
@@ -337,7 +337,7 @@ def test_lost_transaction_is_forwarded_again_on_a_busy_chain(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A chain that is never idle must not starve a transaction."""
-    monkeypatch.setattr(ticks, "LOOK_S", 0.01)
+    monkeypatch.setattr(ticks, "TICK_S", 0.01)
 
     async def work(rig: Rig) -> None:
         rig.follow()
@@ -345,7 +345,7 @@ def test_lost_transaction_is_forwarded_again_on_a_busy_chain(
         await rig.submit(ann)
         while len(rig.offers()) < 2:
             rig.decide(block_of(rig.ledger))
-            await asyncio.sleep(ticks.LOOK_S / 2)
+            await asyncio.sleep(ticks.TICK_S / 2)
         assert rig.offers()[1] == (OTHER, [ann])
 
     run(work)
@@ -355,8 +355,8 @@ def test_busy_chain_is_not_flooded_with_pending_transactions(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """With a block before each tick, only long-pending transactions are forwarded again."""
-    monkeypatch.setattr(ticks, "LOOK_S", 0)
-    monkeypatch.setattr(engine_module, "PATIENT_LOOKS", 10)
+    monkeypatch.setattr(ticks, "TICK_S", 0)
+    monkeypatch.setattr(engine_module, "RESEND_TICKS", 10)
 
     async def work(rig: Rig) -> None:
         rig.follow()
@@ -546,7 +546,7 @@ def test_transaction_under_validation_is_not_forwarded_to_a_new_leader(run: Run)
 def test_forwarded_transaction_waits_indefinitely_for_its_nonce(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(ticks, "LOOK_S", 0.01)
+    monkeypatch.setattr(ticks, "TICK_S", 0.01)
 
     async def work(rig: Rig) -> None:
         rig.follow()
@@ -568,7 +568,7 @@ def test_forwarded_transaction_waits_indefinitely_for_its_nonce(
 def test_successor_of_a_pending_transaction_is_not_rejected(
     run: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(ticks, "LOOK_S", 0.01)
+    monkeypatch.setattr(ticks, "TICK_S", 0.01)
 
     async def work(rig: Rig) -> None:
         rig.follow()
@@ -651,7 +651,7 @@ def test_invalid_proposal_is_rejected(run: Run) -> None:
 
 def test_one_empty_block_proves_the_last_record(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     """It is proposed only when idle, and a leader cannot flood the chain with empty blocks."""
-    monkeypatch.setattr(ticks, "LOOK_S", 0.01)
+    monkeypatch.setattr(ticks, "TICK_S", 0.01)
 
     async def work(rig: Rig) -> None:
         rig.lead()

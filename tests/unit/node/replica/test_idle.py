@@ -123,14 +123,14 @@ def test_an_idle_engine_does_not_tick_until_a_transaction_arrives(run):
     async def work(rig):
         rig.follow()
         rig.decide(block_of(rig.ledger, rig.bench.register("ann")))
-        await advance(5, step_s=ticks.LOOK_S)
+        await advance(5, step_s=ticks.TICK_S)
         wakes = rig.wakes
-        await advance(3 * ticks.IDLE_LOOK_S, step_s=ticks.LOOK_S)
+        await advance(3 * ticks.IDLE_TICK_S, step_s=ticks.TICK_S)
         assert (rig.wakes, rig.fed, rig.sent) == (wakes, [], [])
         bob = rig.bench.register("bob")
         await rig.submit(bob)
         assert (rig.wakes, rig.offers()) == (wakes + 1, [(OTHER, [bob])])
-        await advance(ticks.LOOK_S, step_s=ticks.LOOK_S)
+        await advance(ticks.TICK_S, step_s=ticks.TICK_S)
         assert rig.fed == [Overdue()]
 
     run(work)

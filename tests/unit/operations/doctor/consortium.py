@@ -37,7 +37,7 @@ OWN, B, C, D = "own", "b", "c", "operator"
 """The doctor examines `OWN`."""
 
 
-def found(parent: Path, engine: str = "pbft") -> None:
+def create_consortium(parent: Path, engine: str = "pbft") -> None:
     """Write the folders of a consortium on the real clock, each named after its validator."""
     *ports, office_port = free_ports("127.0.0.1", 4)
     options = ["--engine", engine, "--host", "127.0.0.1", "--port", office_port]

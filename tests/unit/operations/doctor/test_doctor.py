@@ -26,8 +26,8 @@ from tests.unit.operations.doctor.consortium import (
     C,
     Consortium,
     D,
+    create_consortium,
     examine,
-    found,
 )
 
 from gridpact.core.units import SECONDS_PER_DAY
@@ -50,7 +50,7 @@ A_CHANGE = governance.changes(roles=[RoleChange(C, 2, 1)])
 @pytest.fixture(scope="module")
 def original(tmp_path_factory):
     parent = tmp_path_factory.mktemp("original")
-    found(parent)
+    create_consortium(parent)
     return parent
 
 
@@ -97,7 +97,7 @@ def test_a_running_validator_keeps_its_connections_and_learns_who_cannot_reach_i
         f"warning: The address for metrics, 127.0.0.1:{closed}, has no listener",
         "error: operator at .* cannot be reached",
         f"error: c at .* cannot connect to this validator at 127.0.0.1:{closed}: Connection ref",
-        "error: 2 of 4 voters can work together, which is no quorum",
+        "error: 2 of 4 voters can work together, which is not a quorum",
     )
     assert (b._inbound[OWN], b._outbound[OWN]) == connections
     assert not any(connection.ended.done() for connection in connections)
@@ -292,7 +292,7 @@ def test_the_genesis_file_of_another_chain(net):
 def test_a_cometbft_validator_with_another_node_key(tmp_path, monkeypatch):
     # The peers' second ports were never reserved, so they are not contacted.
     monkeypatch.setattr(socket, "create_connection", Mock(side_effect=TimeoutError))
-    found(tmp_path, "cometbft")
+    create_consortium(tmp_path, "cometbft")
     assert examine(tmp_path / OWN, "seat", "certificate", "signer", "node-key", "settings") == []
     shutil.copy(tmp_path / B / NODE_KEY, tmp_path / OWN / NODE_KEY)
     assert matches(

@@ -33,7 +33,7 @@ BENCHES = {
 }
 """Import path of each benchmark; they are imported lazily because some need extras."""
 ONLY_BY_NAME = ("growth",)
-"""Benchmarks that take too long for a run of all."""
+"""Benchmarks that run only when they are named, because they take long."""
 WITH_DAYS = ("day", "community", "web")
 
 

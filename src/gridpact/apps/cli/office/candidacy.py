@@ -28,7 +28,7 @@ def candidate(
         bool,
         typer.Option(
             "--replace",
-            help="Set aside the folder's lost or removed validator, and keep its other files.",
+            help="Replace the lost or removed validator in this folder; other files are kept.",
         ),
     ] = False,
 ) -> None:
@@ -71,5 +71,5 @@ def join(
     chain = genesis_hash(read_genesis(genesis)).hex()
     typer.echo(f"chain {chain}: compare it with the other validators")
     if not is_founder:
-        typer.echo(f"{folder}: is no founder, so it takes part once a proposal has admitted it")
+        typer.echo(f"{folder}: is not a founder; it takes part once a proposal has admitted it")
     typer.echo(f"{folder}: start it with `gridpact node {folder}`")

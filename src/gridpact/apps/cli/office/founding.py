@@ -111,16 +111,25 @@ LocalValidators = Annotated[
 ]
 Engine = Annotated[
     str | None,
-    typer.Option(help="Engine. Default: the candidates', or pbft.", rich_help_panel=_VALIDATORS),
+    typer.Option(
+        help="Consensus engine. Default: that of the candidate files, or pbft.",
+        rich_help_panel=_VALIDATORS,
+    ),
 ]
 Host = Annotated[
     str,
-    typer.Option(help="Address at which fellows reach this node.", rich_help_panel=_VALIDATORS),
+    typer.Option(
+        help="Host name or address at which the other validators reach this node.",
+        rich_help_panel=_VALIDATORS,
+    ),
 ]
 Port = Annotated[
     int,
     typer.Option(
-        min=1, max=65_535, help="Port on which they connect.", rich_help_panel=_VALIDATORS
+        min=1,
+        max=65_535,
+        help="Port on which this node accepts the other validators.",
+        rich_help_panel=_VALIDATORS,
     ),
 ]
 

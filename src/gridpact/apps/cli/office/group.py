@@ -137,7 +137,7 @@ def try_(
         Path | None, typer.Option(help="Tax profile with your country and currency. Default: EUR.")
     ] = None,
 ) -> None:
-    """Preview invoices and who gains how much; needs no keys and keeps nothing but the pages.
+    """Preview the invoices and each member's gain; needs no keys and writes only the preview.
 
     Example: `gridpact community try members.xlsx report.xlsx --price 0.12`
     """

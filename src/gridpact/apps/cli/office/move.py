@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from gridpact.community.succession.plan import Destination, Plan
     from gridpact.node.signer.keyfile import SigningKey
 
-_OF_THE_MARKET = {"start", "slot_minutes", "readings", "term", "rule", "carbon", "grid"}
+_MARKET_OPTIONS = {"start", "slot_minutes", "readings", "term", "rule", "carbon", "grid"}
 """Options that found a new market, even one of the same design."""
 
 
@@ -44,7 +44,7 @@ def move(
     stop_trading: Annotated[
         bool,
         typer.Option(
-            "--stop-trading", help="Only stop opening days, so that the market can be left."
+            "--stop-trading", help="Stop opening trading days, to prepare a change of market."
         ),
     ] = False,
     copy: Annotated[
@@ -84,7 +84,7 @@ def move(
         raise InputError([Problem("--copy", "is for rehearsals; add --rehearsal")])
     home = copy if copy is not None and (is_moving(copy) or is_copy(copy)) else folder
     if is_moving(home):
-        typer.echo(f"{home}: continuing the move that was begun, with its options")
+        typer.echo(f"{home}: resuming the unfinished move, with its original options")
         if dry_run:
             typer.echo(DRY_RUN)
             return
@@ -107,7 +107,7 @@ def _stop_trading(office: Office, given: set[str]) -> None:
     require_movable(office)
     write_atomically(office.folder / STOPPED, b"")
     node = node_command(office.folder, office.genesis)
-    typer.echo(f"no further day opens; run `{node}` until the open days are final, and move then")
+    typer.echo(f"no further day opens; run `{node}` until the open days are final, then move")
     typer.echo(f"to trade again in this market, delete {office.folder / STOPPED}")
 
 
@@ -140,7 +140,7 @@ def _begin(
         office = open_office(copy, command)
     genesis = begin_move(office, destination, key)
     typer.echo(f"{office.folder}: the old ledger is frozen at block {genesis.previous.hex()}")
-    typer.echo("! copies of the folder from before now are not frozen; never work in one again")
+    typer.echo("! older copies of this folder are not frozen; never use one again")
     for line in options.describe_nodes(office.folder, destination.founding.consortium, genesis):
         typer.echo(line)
     _finish(office.folder, key)
@@ -160,7 +160,7 @@ def _read_destination(command: typer.Context, office: Office) -> Destination:
     founding = options.read_founding(command, market)
     if office.is_trading and "slot_minutes" not in given:
         founding = dataclasses.replace(founding, slot_minutes=office.market.slot_length_s // 60)
-    keeps_market = market == present and not given & _OF_THE_MARKET
+    keeps_market = market == present and not given & _MARKET_OPTIONS
     return Destination(founding, keeps_market, command.params["certificates"] or "")
 
 

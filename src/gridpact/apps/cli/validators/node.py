@@ -61,7 +61,7 @@ def node(
 def _parse_address(text: str) -> tuple[str, int]:
     match = re.fullmatch(r"(?:([0-9A-Za-z_-]{1,63}(?:\.[0-9A-Za-z_-]{1,63})*):)?([0-9]{1,5})", text)
     if match is None or not 0 < int(match[2]) < 2**16:
-        problem = f"{text!r} is no address; give a port such as 9464, or 10.0.0.2:9464"
+        problem = f"{text!r} is not an address; give a port such as 9464, or 10.0.0.2:9464"
         raise InputError([Problem("GRIDPACT_METRICS", problem)])
     return match[1] or "127.0.0.1", int(match[2])
 
@@ -273,7 +273,7 @@ def _require_key_outside_ledger(signer_folder: Path) -> None:
 
     if (signer_folder.resolve().parent / CANDIDATE).is_file():
         text = (
-            "the ledger names this key for good; create new keys under a new name with `gridpact "
+            "a seat's key cannot be rotated; create new keys under a new name with `gridpact "
             "community candidate`, and propose them with `gridpact proposal new --admit FILE "
             "--remove NAME`"
         )

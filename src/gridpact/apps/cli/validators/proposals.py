@@ -59,7 +59,11 @@ def new(
     ] = None,
     expires: Annotated[
         datetime | None,
-        typer.Option(formats=_TIMES, metavar="TIME", help="Default: after 14 days."),
+        typer.Option(
+            formats=_TIMES,
+            metavar="TIME",
+            help="Time at which the proposal expires. Default: after 14 days.",
+        ),
     ] = None,
     reason: Annotated[str, typer.Option(help="A public explanation for the voters.")] = "",
     key: Key = None,
@@ -131,7 +135,7 @@ def reject(folder: Folder, number: Number, key: Key = None, as_json: Json = Fals
 
 
 def print_proposals(summaries: list[ProposalSummary], *, as_json: bool = False) -> None:
-    """Print proposals for people, or as one JSON object."""
+    """Print proposals as text, or as one JSON object."""
     from gridpact.core.text.amounts import counted
 
     if as_json:

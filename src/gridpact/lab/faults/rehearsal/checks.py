@@ -12,9 +12,9 @@ from gridpact.ledger.kernel.blocks import Receipt
 
 
 def check_ledgers(chains: Mapping[str, Chain], receipts: Sequence[Receipt]) -> list[str]:
-    """Describe ledgers that diverge, or that lack a receipt which a client has got.
+    """Describe ledgers that diverge, or that lack a receipt which a client received.
 
-    A ledger that began with a snapshot answers for earlier receipts by its first block's hash.
+    In a ledger restored from a snapshot, the first block's hash covers the earlier receipts.
     """
     history, whole = History(), whole_chain(chains)
     history.writes = [Write(0, "", 0, item.transaction, 0, receipt=item) for item in receipts]

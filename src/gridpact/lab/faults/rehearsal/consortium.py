@@ -125,7 +125,7 @@ class Consortium:
                     tail = self._locate_log(name).read_text("utf-8")[-500:].strip()
                     raise RehearsalError(f"{name} ended with code {process.returncode}: {tail}")
             if monotonic() > deadline_s:
-                raise RehearsalError(f"waited {TIMEOUT_S} s in vain until {what}")
+                raise RehearsalError(f"timed out after {TIMEOUT_S} s of waiting until {what}")
             await asyncio.sleep(POLL_S)
 
     async def wait_until_caught_up(self) -> dict[str, NodeStatus]:

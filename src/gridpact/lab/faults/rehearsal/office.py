@@ -23,21 +23,21 @@ FELLOWS = ("standby", "stadtwerk", "gemeinde")
 """The other founders. The first is the standby operator."""
 GENESIS = f"{OPERATOR}/genesis.json"
 OPENING_S, GATE_S, WAIT_S = 90, 8, 30
-"""The terms in real time: for the founding, for a standby's takeover, and for an import."""
+"""Market terms in real seconds, long enough for the founding, a failover and an import."""
 DAY = timedelta(days=1)
 LATE_SHARE = FAULTY_SHARE = 0.15
-"""Chances that a day's file comes after the deadline, and that a second file corrects it."""
+"""Probabilities that a day's file comes after the deadline, and that a second file corrects it."""
 ATTEMPTS = 4
-"""A command fails if the office's node is down for too long, and is then repeated."""
+"""Attempts per command, since one fails if the office's node is down for too long."""
 
 
 class Task(NamedTuple):
     """A step of the office's routine."""
 
     due_s: int
-    """Market time."""
+    """Market time at which the step is due, in Unix seconds."""
     action: str
-    """`import`, `import-faulty`, `import-late` or `close`; the last two wait until it is final."""
+    """`import`, `import-faulty`, `import-late` or `close`; the last two wait for a final day."""
     day: date
 
 
@@ -87,7 +87,7 @@ class RehearsalOffice:
         await self._consortium.run(name, "community", "join", name, "--genesis", GENESIS)
         self._consortium.start(name)
 
-    async def found(self) -> None:
+    async def create_market(self) -> None:
         """Found the market on four validators, and admit the members."""
         consortium, speed = self._consortium, self._speed
         options: list[object] = ["--name", "Rehearsal", "--market", "auction", "--unsealed"]

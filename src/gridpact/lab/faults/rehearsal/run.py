@@ -66,7 +66,7 @@ async def rehearse(report: RehearsalReport, folder: Path, show: Callable[[str], 
         office = RehearsalOffice(consortium, village, list_days(report.days), report.speed)
         schedule = FaultSchedule(consortium, office, report.seed)
         try:
-            await office.found()
+            await office.create_market()
             async with asyncio.TaskGroup() as group:
                 group.create_task(office.follow_routine())
                 group.create_task(schedule.run())

@@ -13,7 +13,7 @@ from gridpact.lab.faults.rehearsal.invoices import DayReadings
 
 ZONE = "Europe/Vienna"
 LAST_DAY = date(2027, 2, 28)
-"""It ends a month of 28 days, so that 30 days include a correction of a closed month."""
+"""Last trading day. February is short, so 30 days include a correction of a closed month."""
 SENDER = {
     "street": "Hauptplatz 1",
     "town": "Linz",

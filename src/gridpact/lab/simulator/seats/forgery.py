@@ -23,7 +23,7 @@ from gridpact.lab.simulator.keys import Keyring
 FORGED = b"forged"
 
 
-def tolerated(
+def select_traitors(
     removed: Iterable[str], byzantine: Iterable[str], memberships: Sequence[Members]
 ) -> list[str]:
     """Return the removed validators that may turn Byzantine towards one replica.

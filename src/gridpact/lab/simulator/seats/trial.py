@@ -17,7 +17,7 @@ from gridpact.lab.simulator.faults import CHANGE_TOKENS, Action
 from gridpact.lab.simulator.host import Host, Violation
 from gridpact.lab.simulator.keys import Keyring
 from gridpact.lab.simulator.schedule import Plan
-from gridpact.lab.simulator.seats.forgery import FORGED, forge, tolerated
+from gridpact.lab.simulator.seats.forgery import FORGED, forge, select_traitors
 from gridpact.lab.simulator.seats.script import Seats, advance, command, draw_script
 from gridpact.lab.simulator.seats.validator import KnownKeys, Validator
 from gridpact.lab.simulator.subjects import MakeReplica, PbftSubject
@@ -51,13 +51,13 @@ class SeatsSubject(PbftSubject):
         """Number of commands that are committed."""
         return advance(0, self.watch.payloads)
 
-    def certified(self, seats: Seats) -> Keys:
+    def list_newcomer_keys(self, seats: Seats) -> Keys:
         """Return the keys of the voters that are not founders."""
         founders = self.script[0].active
         return tuple((n, self._keys.public_key(n)) for n in seats.active if n not in founders)
 
     def replica(self, host: Host, random: Random) -> Replica:
-        """Recover a validator, which is told the addresses of the current seats only."""
+        """Recover a validator, which knows only the addresses of the current seats."""
         known = KnownKeys(self._keys, self.script[0].active)
         signer = self._keys.signer(host.name)
         framing: Framing[Any] = Framing(self._plan.chain, host.name, PbftMessage, signer, known)
@@ -65,14 +65,16 @@ class SeatsSubject(PbftSubject):
 
         def own_key(seats: Seats) -> Keys:
             """Return a Byzantine twin's claim that the newcomers have its key."""
-            return tuple((n, self._keys.public_key(host.name)) for n, _ in self.certified(seats))
+            return tuple(
+                (n, self._keys.public_key(host.name)) for n, _ in self.list_newcomer_keys(seats)
+            )
 
         validator = Validator(
             self._make(host.name, stored, (), self._plan.unit_ms, framing),
             self.script,
             known,
             self.watch.payloads,
-            own_key if host in self._liars else self.certified,
+            own_key if host in self._liars else self.list_newcomer_keys,
             disconnects=self._disconnects,
         )
         validator.connect(self.script[self.position].live)
@@ -105,7 +107,7 @@ class SeatsTrial(Trial):
         self.world.executed = self._check_membership
         self.world.at(0, self._submit_command)
         self.world.at(0, self._forge)
-        self.world.at(plan.active_us, self._tell_addresses)
+        self.world.at(plan.active_us, self._announce_seats)
 
     def run(self) -> Outcome:
         """Run to the end, and count the changes after which a block was committed."""
@@ -137,13 +139,13 @@ class SeatsTrial(Trial):
         state = target.replica.state
         memberships = self._memberships[epoch_of(state.view) :]
         removed = self.subject.script[self.subject.position].former
-        traitors = tolerated(removed, self.subject.twins, memberships)
+        traitors = select_traitors(removed, self.subject.twins, memberships)
         for sender, frame in list(forge(state, traitors, self.keys, self.plan.chain)):
             if target.alive:
                 world.step(target, Received(sender, frame))
 
-    def _tell_addresses(self, _: object) -> None:
-        """Tell every validator the current seats, as its operator must if its peers are gone."""
+    def _announce_seats(self, _: object) -> None:
+        """Give every validator the current seats, as its operator must once its peers have left."""
         for host in self.world.up():
             host.replica.connect(self.subject.script[self.subject.position].live)
 
@@ -155,7 +157,7 @@ class SeatsTrial(Trial):
         period = history.after(effect.height - 1)
         seats = self.subject.script[advance(0, self.watch.payloads[: host.count - 1])]
         keys = tuple((name, history.keys[name]) for name in seats.active if name in history.keys)
-        if (period.members.voters, keys) != (seats.weights, self.subject.certified(seats)):
+        if (period.members.voters, keys) != (seats.weights, self.subject.list_newcomer_keys(seats)):
             words = f"{period.members.names} with the keys {keys} commit {effect.height}"
             raise Violation(MEMBERSHIP, f"{words}, but the seats are {seats.active}")
         self._epoch = max(self._epoch, epoch_of(period.first_view))

@@ -44,7 +44,7 @@ class KnownKeys:
 
 
 class Validator:
-    """Does for a replica what a node does. Other attributes are delegated to the replica.
+    """A simulated node around a replica, to which other attributes are delegated.
 
     It requests and validates membership changes according to its own ledger, connects to the seats
     in that ledger, and disconnects a removed validator once that has lost its vote.

@@ -60,7 +60,7 @@ class Energies:
     present: NDArray[np.bool_]
     """Shape (T, M): whether there is a row."""
     registers: dict[str, NDArray[np.bool_]]
-    """By requested quantity, shape (M,): whether the meter has a number in any row."""
+    """Whether each meter has a number in any row; shape (M,), keyed by requested quantity."""
 
 
 def read_energies(

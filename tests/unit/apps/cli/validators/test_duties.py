@@ -143,7 +143,7 @@ def test_metrics_need_an_address_and_a_validator(tmp_path, monkeypatch, address)
     outcome = call("node", tmp_path)
     assert outcome.code == 2
     assert (
-        "has no validator" if address == "9464" else f"{address!r} is no address"
+        "has no validator" if address == "9464" else f"{address!r} is not an address"
     ) in outcome.err
 
 

@@ -35,7 +35,7 @@ class Report(NamedTuple):
     seq: int
     has_marks: bool
     ledger: str
-    """Name of the predecessor that has it; empty if the current ledger does."""
+    """Name of the frozen ledger that stores the transaction; empty for the current ledger."""
 
 
 @dataclass(frozen=True)
