@@ -42,6 +42,7 @@ from gridpact.ledger.rules.transactions import Barrier, Kind, RaiseRules
 from gridpact.markets.sharing.rules import KEYS, MIDDLE, SharingKey, SharingRules, sharing_rules
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written
+from gridpact.node.duty_key import has_duties
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.local import LiveLedger
@@ -261,6 +262,11 @@ class Office:
         """
         if not (folder / SETTINGS).is_file():
             text = f"has no {SETTINGS}; `{command_line('init', folder)}` makes a community"
+            if has_duties(folder):
+                text = (
+                    f"has no {SETTINGS}, because a fellow validator keeps no office; use "
+                    "`gridpact doctor` or `gridpact proposal list` with this folder"
+                )
             raise InputError([Problem(str(folder), text)])
         if is_moving(folder):
             message = Message(

@@ -6,6 +6,7 @@ all that the others need.
 
 from __future__ import annotations
 
+import shlex
 import ssl
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -24,10 +25,10 @@ from gridpact.node.cometbft.config import COMETBFT, derive_node_id, write_node_k
 from gridpact.node.cometbft.folders import write_cometbft_home
 from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.p2p import make_identity, write_key
-from gridpact.node.replica.folders import GENESIS, LINK_KEY, SIGNER, read_genesis
+from gridpact.node.replica.folders import GENESIS, LEDGER, LINK_KEY, SIGNER, read_genesis
 from gridpact.node.replica.known_seats import KNOWN_SEATS
 from gridpact.node.replica.newcomers import write_seated_home
-from gridpact.node.replica.settings import PORT_MAX, is_host
+from gridpact.node.replica.settings import NODE, PORT_MAX, is_host
 from gridpact.node.signer.keyfile import SEED_BYTES, SigningKey, key_path, new_key
 
 CANDIDATE = "candidate.json"
@@ -144,6 +145,23 @@ def read_candidate(path: Path) -> Candidate:
     return candidate
 
 
+def require_joined(home: Path) -> None:
+    """Raise InputError if a folder has a candidate's keys, but has joined no network."""
+    if (home / CANDIDATE).is_file() and not (home / NODE).is_file():
+        command = f"gridpact community join {shlex.quote(str(home))} --genesis genesis.json"
+        raise InputError([Problem(str(home), f"has not joined a network yet; run `{command}`")])
+
+
+def require_started(home: Path) -> None:
+    """Raise InputError with the next step if a validator's folder has no ledger yet."""
+    if not (home / LEDGER).is_dir():
+        require_joined(home)
+        if (home / NODE).is_file():
+            command = f"gridpact node {shlex.quote(str(home))}"
+            text = f"has no ledger yet; start its validator first: {command}"
+            raise InputError([Problem(str(home), text)])
+
+
 def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bool:
     """Complete a candidate's folder; return whether the genesis gives the candidate a seat.
 
@@ -157,11 +175,13 @@ def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bo
             other keys or another address under the candidate's name.
     """
     if not (home / CANDIDATE).is_file():
-        text = (
-            f"has no {CANDIDATE}; create the keys with `gridpact community candidate {home}`, "
-            "and send its file to the office or to a validator"
+        advice = (
+            "name the folder that `gridpact community candidate` created. If there is none, run "
+            "that command first, and send its file to the office or to a validator"
         )
-        raise InputError([Problem(str(home), text)])
+        if nearby := sorted(home.glob(f"*/{CANDIDATE}")):
+            advice = f"name the candidate's folder, such as {nearby[0].parent}"
+        raise InputError([Problem(str(home), f"has no {CANDIDATE}; {advice}")])
     candidate, genesis = read_candidate(home / CANDIDATE), read_genesis(genesis_path)
     if (home / GENESIS).is_file() and read_genesis(home / GENESIS) != genesis:
         text = f"has joined another network than that of {genesis_path}; use a new folder"

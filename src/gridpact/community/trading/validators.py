@@ -164,7 +164,7 @@ class Consortium:
         ports = free_ports(self.host, 2 * len(names)) if self.local_fellows else [self.port, 0]
         for name, port, node_port in zip(names, ports[::2], ports[1::2], strict=True):
             self._keys.append(ValidatorKeys.generate(name, self.engine, self.host, port, node_port))
-        if problems := list(_check_founders(self._list_founders(), self.engine)):
+        if problems := list(_check_founders(self.list_founders(), self.engine)):
             raise InputError(problems)
 
     def _check(self) -> Iterator[Problem]:
@@ -178,17 +178,18 @@ class Consortium:
             yield Problem("--engine", f"{self.engine!r} is not one of: {known}")
         yield from check_names([candidate.name for candidate in self.candidates])
 
-    def _list_founders(self) -> list[Candidate]:
+    def list_founders(self) -> list[Candidate]:
+        """Return the validators, the office's first; none if its node keeps the ledger alone."""
         return [*(keys.candidate for keys in self._keys), *self.candidates]
 
     def list_seats(self) -> list[Seat]:
         """Return the validators' seats, or none if the office's node keeps the ledger alone."""
-        return [founder.to_seat() for founder in self._list_founders()]
+        return [founder.to_seat() for founder in self.list_founders()]
 
     def list_parties(self) -> list[GenesisParty]:
         """Return the validators' parties. The first fellow is the standby operator."""
         keys = {name: SigningKey(seed).public for name, seed in self._seeds.items()}
-        keys |= {founder.name: bytes.fromhex(founder.duty_key) for founder in self._list_founders()}
+        keys |= {founder.name: bytes.fromhex(founder.duty_key) for founder in self.list_founders()}
         return [
             GenesisParty(name, key, int(DUTY_ROLES if index <= 1 else Role.VALIDATOR))
             for index, (name, key) in enumerate(keys.items())
@@ -232,5 +233,7 @@ def check_names(names: Sequence[str]) -> Iterator[Problem]:
     """Yield the names of new validators that another party has or could get."""
     for index, name in enumerate(names):
         is_member_id = name.partition("-")[0].removeprefix("m").isdigit() and name[0] == "m"
-        if name in {OFFICE, OPERATOR, *names[:index]} or is_member_id:
+        if name in names[:index]:
+            yield Problem(name, "is given twice; each validator needs its own file and name")
+        elif name in {OFFICE, OPERATOR} or is_member_id:
             yield Problem(name, "is the name of another party; choose another validator name")

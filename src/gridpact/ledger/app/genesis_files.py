@@ -78,6 +78,9 @@ def genesis_from_json(data: bytes, where: str, writer: str = "") -> Genesis:
     try:
         document = msgspec.json.decode(data)
         named = document if isinstance(document, dict) else {}
+        if "duty_key" in named:
+            text = "is a candidate file; give the genesis.json that the office has sent"
+            raise InputError([Problem(where, text)])
         version = named.get("version")
         if problem := _version_problem(version, named.get("app_version"), writer):
             raise InputError([Problem(where, problem)])

@@ -229,3 +229,17 @@ def test_a_market_that_stays_keeps_its_orders_and_certificates(tmp_path):
     assert changed <= {"party/office", "party/operator", "clock"}
     run("community", "advance", folder, f"{FIRST}T12:00")
     assert audit_ledger(folder / LEDGER).violations == []
+
+
+def test_a_move_onto_validators_shows_them_and_fails_until_the_node_runs(folder, tmp_path):
+    file, options = tmp_path / "werk.candidate", ("--name", "werk", "--port", 7102)
+    printed = run("community", "candidate", tmp_path / "werk", *options, "-o", file)
+    fingerprint = printed.splitlines()[1].rpartition(": ")[2]
+    rehearsal = "--rehearsal", 60, "--copy", tmp_path / "trial"
+    output = run("community", "move", folder, *AUCTION, "--validator", file, *rehearsal)
+    assert f"werk at 127.0.0.1:7102, fingerprint {fingerprint}" in output
+    assert "2 validators on pbft: 2 must run" in output
+    assert f"{folder} is unchanged" in output
+    assert "not frozen" not in output
+    outcome = call("community", "move", tmp_path / "trial")
+    assert (outcome.code, "its validator does not run" in outcome.err) == (2, True)

@@ -221,6 +221,30 @@ def describe_market(genesis: Genesis) -> Iterator[str]:
         yield f"carbon: {market.carbon.supplier_mg_per_kwh / 1000:g} g of CO2 per kWh from the grid"
 
 
+def describe_validators(consortium: Consortium) -> Iterator[str]:
+    """Describe a new ledger's validators, so that the office can check the files it was sent."""
+    from gridpact.ledger.rules.seats import compute_threshold
+    from gridpact.node.monitoring import has_quorum
+
+    if not (founders := consortium.list_founders()):
+        return
+    names = [founder.name for founder in founders]
+    weights, count = dict.fromkeys(names, 1), len(names)
+    quorum = next(
+        n for n in range(1, count + 1) if has_quorum(consortium.engine, weights, names[:n])
+    )
+    yield (
+        f"{count} validators on {consortium.engine}: {quorum} must run, "
+        f"and {compute_threshold(count)} must approve a proposal"
+    )
+    if consortium.candidates:
+        yield f"  {names[0]} at {consortium.host}:{consortium.port} is the office's node"
+        for fellow in consortium.candidates:
+            fingerprint = fellow.to_admission().compute_fingerprint()
+            yield f"  {fellow.name} at {fellow.host}:{fellow.port}, fingerprint {fingerprint}"
+        yield "ask each fellow for the fingerprint that `community candidate` printed"
+
+
 def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> Iterator[str]:
     """Describe the commands that start a new ledger's nodes."""
     from gridpact.community.office import node_command

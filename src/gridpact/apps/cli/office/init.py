@@ -109,8 +109,9 @@ def init(
 
         arguments = folder, settings, founding, passphrase, finish, tax_profile
         genesis = create_trading_community(*arguments)
+        validators = options.describe_validators(founding.consortium)
         nodes = options.describe_nodes(folder, founding.consortium, genesis)
-        for line in (*options.describe_market(genesis), *nodes):
+        for line in (*options.describe_market(genesis), *validators, *nodes):
             typer.echo(line)
     typer.echo(
         f"{folder}: edit {folder / SETTINGS}, then `{command_line('members', folder, 'FILE')}`"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import shlex
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Annotated
@@ -89,7 +90,10 @@ def move(
             typer.echo(DRY_RUN)
             return
         command.with_resource(alone(home))
-        _finish(home, unlock_office_key(home, passphrase_file))
+        if not _finish(home, unlock_office_key(home, passphrase_file)):
+            node = shlex.join(["gridpact", "node", str(home)])
+            text = f"its validator does not run; start `{node}`, and repeat this command"
+            raise InputError([Problem(str(home), text)])
     else:
         _begin(command, open_office(home, command), copy, passphrase_file, dry_run=dry_run)
 
@@ -119,6 +123,7 @@ def _begin(
     *,
     dry_run: bool,
 ) -> None:
+    from gridpact.community.office import command_line
     from gridpact.community.succession.move import begin_move, require_idle
     from gridpact.community.succession.plan import plan_move
     from gridpact.community.succession.rehearsal import make_copy, require_copy
@@ -137,13 +142,16 @@ def _begin(
     key = unlock_office_key(office.folder, passphrase_file)
     if copy is not None and copy != office.folder:
         make_copy(office.folder, copy)
+        typer.echo(f"{office.folder} is unchanged; the rehearsal moves its copy {copy}")
         office = open_office(copy, command)
     genesis = begin_move(office, destination, key)
     typer.echo(f"{office.folder}: the old ledger is frozen at block {genesis.previous.hex()}")
-    typer.echo("! older copies of this folder are not frozen; never use one again")
+    if genesis.rehearsal is None:
+        typer.echo("! older copies of this folder are not frozen; never use one again")
     for line in options.describe_nodes(office.folder, destination.founding.consortium, genesis):
         typer.echo(line)
-    _finish(office.folder, key)
+    if not _finish(office.folder, key):
+        typer.echo(f"once the validators run, finish with `{command_line('move', office.folder)}`")
 
 
 def _read_destination(command: typer.Context, office: Office) -> Destination:
@@ -174,6 +182,7 @@ def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[
         yield from options.describe_market(plan.genesis)
         how = "pro rata" if office.is_trading else "with the present key and prices"
         yield f"days that are not traded before {plan.genesis.terms[0].first_day} are shared {how}"
+    yield from options.describe_validators(destination.founding.consortium)
     members = sum(key.startswith("account/") for key in office.entries)
     documents = len(issued_documents(office))
     yield (
@@ -185,14 +194,14 @@ def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[
         yield f"{last} is the last closed period; later days are invoiced on the new ledger"
 
 
-def _finish(folder: Path, key: SigningKey) -> None:
-    from gridpact.community.office import command_line
+def _finish(folder: Path, key: SigningKey) -> bool:
+    """Finish a committed move; return False if the office's validator must be started first."""
     from gridpact.community.succession.move import awaits_validators, finish_move, install_files
 
     install_files(folder)
     if awaits_validators(folder):
-        typer.echo(f"once the validators run, finish with `{command_line('move', folder)}`")
-        return
+        return False
     for remark in finish_move(folder, key):
         typer.echo(f"! {remark}")
     typer.echo(f"{folder}: the move is finished; make a backup now")
+    return True

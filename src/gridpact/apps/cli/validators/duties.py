@@ -21,6 +21,7 @@ from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.logs import log_as_json
 from gridpact.node.runtime.metrics import Address
 from gridpact.node.signer.keyfile import SigningKey
+from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.overdue import read_market_time_s, read_overdue_work
 from gridpact.operations.service import NodeService, run_until_signal
 from gridpact.operations.view import read_ledger
@@ -46,6 +47,9 @@ def run_node(folder: Path, metrics: Address | None = None) -> None:
         text = f"{folder} has no validator; unset it, and monitor /health of `gridpact serve`"
         raise InputError([Problem("GRIDPACT_METRICS", text)])
     has_office = (folder / SETTINGS).is_file()
+    if not (is_validator or has_office):
+        # The duties would retry for ever, and only a validator creates its own ledger.
+        LedgerStore.open(folder / LEDGER, writable=False).close()
     # A validator must start even if its ledger and the office's records disagree: it may first
     # have to fetch the ledger, and the commands that repair the records need it.
     office = Office.open(folder, with_archive=False) if has_office and not is_validator else None

@@ -39,8 +39,10 @@ def node(
 
     Example: `gridpact node sonnfeld`, `gridpact node out/devnet/validator-1`
     """
+    from gridpact.node.candidacy import require_joined
     from gridpact.node.duty_key import has_duties
 
+    require_joined(home)
     metrics = os.environ.get("GRIDPACT_METRICS")
     address = _parse_address(metrics) if metrics else None
     if has_duties(home):

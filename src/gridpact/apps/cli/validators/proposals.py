@@ -103,9 +103,11 @@ def list_(folder: Folder, as_json: Json = False) -> None:
     Example: `gridpact proposal list sonnfeld`
     """
     from gridpact.community.governance.summaries import summarize_proposals
+    from gridpact.node.candidacy import require_started
     from gridpact.node.replica.folders import LEDGER
     from gridpact.operations.view import read_ledger
 
+    require_started(folder)
     with read_ledger(folder / LEDGER) as view:
         print_proposals(summarize_proposals(view), as_json=as_json)
 
@@ -176,9 +178,11 @@ def _split_pairs(option: str, texts: Texts, example: str) -> list[tuple[str, str
 
 def _open_key(folder: Path, path: Path | None) -> SigningKey:
     from gridpact.apps.cli.office.commands import ask
+    from gridpact.node.candidacy import require_started
     from gridpact.node.duty_key import DUTY_KEY
     from gridpact.node.signer.keyfile import unlock_with
 
+    require_started(folder)
     if path is None and not (folder / DUTY_KEY).is_file():
         text = f"has no {DUTY_KEY}; name a validator's folder, or its party's key with --key"
         raise InputError([Problem(str(folder), text)])
