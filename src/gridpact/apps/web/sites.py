@@ -29,7 +29,7 @@ from gridpact.apps.web.setup.last_steps import LAST_STEPS
 from gridpact.apps.web.site import Part, Site
 from gridpact.apps.web.words import language_for
 from gridpact.community.office import LEDGER, SETTINGS, Office
-from gridpact.node.replica.settings import NODE
+from gridpact.node.candidacy import require_started
 from gridpact.node.signer.keyfile import SigningKey
 
 
@@ -50,7 +50,8 @@ def open_site(
     Raises:
         InputError: the folder contains no ledger, or its settings are invalid.
     """
-    if not (path / SETTINGS).is_file() and ((path / NODE).is_file() or (path / LEDGER).is_dir()):
+    require_started(path)
+    if not (path / SETTINGS).is_file() and (path / LEDGER).is_dir():
         node = LedgerSource(path)
         return build_site(MarketFolder(path, node), node.name, node.genesis.currency)
     office = Office.open(path)
@@ -68,7 +69,7 @@ def build_site(
     folder: MarketFolder, name: str, currency: str, language: str = "en", country: str = ""
 ) -> Site:
     """Create the site of an opened folder."""
-    board = None if folder.community is None else TaskBoard(folder, folder.community)
+    board = TaskBoard(folder)
     sources = (folder.node, folder.simulation, folder.history)
     return Site(
         name=name,
@@ -79,7 +80,7 @@ def build_site(
         accounts=Accounts(folder.path / FILE),
         now_s=read_wall_clock_s,
         folder=folder,
-        count_tasks=(lambda _now_s: {}) if board is None else board.count_tasks,
+        count_tasks=board.count_tasks,
         parts=[
             *(Part([], source.running) for source in sources if source is not None),
             *build_market_parts(folder),

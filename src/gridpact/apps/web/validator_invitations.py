@@ -1,4 +1,4 @@
-"""Invitations to a validator's site, for members of its ledger and for auditors."""
+"""Invitations to a validator's site, for members of its ledger, its own staff and auditors."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from gridpact.apps.web.invitations import invite as invite_person
 from gridpact.core.errors import InputError, Problem, closest
 from gridpact.core.model import Role as PartyRole
 from gridpact.node.devnet import LEDGER
+from gridpact.node.duty_key import DUTY_KEY, has_duties
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
@@ -23,21 +24,21 @@ def invite(accounts: Accounts, home: Path, name: str, role: Role, now_s: int) ->
     Args:
         accounts: the site's account store.
         home: the validator's folder.
-        name: sign-in name: a member's ledger id, or an auditor's e-mail address, which cannot
+        name: sign-in name: a member's ledger id, or anybody else's e-mail address, which cannot
             collide with an id.
         role: role of the account.
         now_s: current time in Unix seconds.
 
     Raises:
-        InputError: the member id is unknown, the auditor's name is not an e-mail address, or the
-            site has no pages for the role.
+        InputError: the member id is unknown, another name is not an e-mail address, or the folder
+            has no key with which the role office could vote.
     """
-    if role is Role.OPERATOR:
-        text = "'office' has pages in communities only; give member or auditor"
+    if role is Role.OPERATOR and not has_duties(home):
+        text = f"'office' votes with {DUTY_KEY}, which this validator lacks; give member or auditor"
         raise InputError([Problem("--role", text)])
-    if role is Role.AUDITOR:
+    if role is not Role.MEMBER:
         if "@" not in name:
-            text = f"{name!r} is no e-mail address; auditors sign in with theirs"
+            text = f"{name!r} is no e-mail address; everybody but members signs in with one"
             raise InputError([Problem("NAME", text)])
         return invite_person(accounts, [], name, role, now_s)
     with read_ledger(home / LEDGER) as view:

@@ -16,7 +16,9 @@ from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submission import send
 from gridpact.node.client.submitter import Author, Written
+from gridpact.node.duty_key import DUTY_KEY
 from gridpact.node.replica.folders import LEDGER
+from gridpact.node.signer.keyfile import public_key as read_public_key
 from gridpact.operations.duty import Context, Request
 from gridpact.operations.governance import enact_proposals
 from gridpact.operations.overdue import read_market_time_s
@@ -43,6 +45,21 @@ def find_seat(view: StoreView, public_key: bytes) -> str | None:
         if (party := view.party(name)) is not None and party.public_key == public_key:
             return name
     return None
+
+
+def find_own_seat(folder: Path, view: StoreView) -> str | None:
+    """Return the active validator whose duty key a folder holds, or None."""
+    path = folder / DUTY_KEY
+    return find_seat(view, read_public_key(path)) if path.is_file() else None
+
+
+def list_awaiting_vote(folder: Path) -> list[ProposalSummary]:
+    """Return the proposals that need approvals, and on which a folder's validator has not voted."""
+    with read_ledger(folder / LEDGER) as view:
+        if not (summaries := [item for item in summarize_proposals(view) if item.state == "open"]):
+            return []
+        voter = find_own_seat(folder, view)
+    return [item for item in summaries if voter in item.undecided]
 
 
 def submit_proposal(folder: Path, key: SigningKey, draft: ProposalDraft) -> ProposalSummary:

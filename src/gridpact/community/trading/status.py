@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
+import shlex
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from gridpact.community.governance.voting import list_awaiting_vote
 from gridpact.community.membership.keys import describe_pending_keys
 from gridpact.community.office import MARKET, node_command
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
@@ -23,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
-    """Yield lines on the market's clock, its unfinished days, its node and overdue work."""
+    """Yield lines on the market's clock, its unfinished days, its node, votes and overdue work."""
 
     def format_time(time_s: int) -> str:
         return f"{datetime.fromtimestamp(time_s, office.settings.zone):%Y-%m-%d %H:%M}"
@@ -43,6 +45,12 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
         else:
             yield f"! the node is not running; start it: {command}"
     yield from describe_pending_keys(office, people)
+    for item in list_awaiting_vote(office.folder):
+        command = shlex.join(["gridpact", "proposal", "list", str(office.folder)])
+        yield (
+            f"! proposal {item.number} by {item.proposer} needs your vote before "
+            f"{item.expires:%Y-%m-%d %H:%M}; read it: {command}"
+        )
     for what, since_s, responsible in list_overdue_work(office, people):
         since = f" since {format_time(since_s)}" if since_s else ""
         yield f"! overdue{since}: {what}; responsible: {responsible}"

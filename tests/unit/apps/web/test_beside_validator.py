@@ -176,7 +176,7 @@ def test_auditors_are_invited_and_replay_the_ledger(client, tmp_path):
         (["member-000"], "did you mean 'member-0001'?"),
         (["operator"], "no member on this ledger"),
         (["member-0000", "--role", "auditor"], "is no e-mail address"),
-        (["anna", "--role", "office"], "in communities only"),
+        (["anna", "--role", "office"], "which this validator lacks"),
     ],
 )
 def test_nobody_else_is_invited(members, tmp_path, options, message):

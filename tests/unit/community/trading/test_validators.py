@@ -166,3 +166,33 @@ def test_the_office_replaces_its_lost_node_and_keeps_its_records(network):
     assert show(folder / "signer").public.hex() == new.consensus_key
     assert read_candidate(folder / "retired-operator/candidate.json").duty_key != new.duty_key
     assert Office.open(folder).settings.name == "Sonnfeld"
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["node {}", "proposal list {}", "proposal approve {} 1", "community invite {} a@b.at"],
+)
+def test_commands_name_the_next_step_of_a_candidate(network, command):
+    arguments = command.format(network / "gemeinde").split()
+    assert_refused(network, "has not joined a network yet", *arguments)
+
+
+def test_a_duty_key_alone_starts_no_node(network):
+    (network / "gemeinde/candidate.json").unlink()
+    assert_refused(network, "holds no ledger", "node", network / "gemeinde")
+
+
+def test_mixed_up_files_and_folders_are_named(network):
+    home, file = network / "gemeinde", network / "gemeinde.candidate"
+    join = "community", "join", "--genesis", network / "c/genesis.json"
+    assert_refused(network, "name the candidate's folder, such as", *join, network)
+    assert_refused(network, "is a candidate file", "community", "join", home, "--genesis", file)
+    options = "--name", "D", "--market", "auction", "--unsealed", *["--validator", file] * 2
+    assert_refused(network, "is given twice", "community", "init", network / "d", *options)
+    run(*join, home)
+    assert_refused(network, "start its validator first", "proposal", "list", home)
+    assert_refused(network, "keeps no office", "community", "status", home)
+
+
+def test_an_office_on_validators_invites_people_like_any_other(network):
+    assert "/invitation/" in run("community", "invite", network / "c", "anna", "--role", "office")

@@ -20,7 +20,8 @@ def invite(
     role: Annotated[
         Literal["member", "office", "auditor"],
         typer.Option(
-            help="Access to grant: member, office or auditor. An auditor need not be a member."
+            help="Access to grant. An auditor need not be a member. "
+            "In a validator's folder, office votes on proposals."
         ),
     ] = "member",
     url: Annotated[
@@ -42,10 +43,13 @@ def invite(
     from gridpact.community.membership.directory import read_people
     from gridpact.community.office import SETTINGS, command_line
     from gridpact.core.errors import InputError, Problem
+    from gridpact.node.candidacy import require_joined
     from gridpact.node.replica.settings import NODE
 
-    beside_validator = (folder / NODE).is_file()
-    if not beside_validator and not (folder / SETTINGS).is_file():
+    # An office on validators has both files, and knows its members by name.
+    beside_validator = not (folder / SETTINGS).is_file()
+    if beside_validator and not (folder / NODE).is_file():
+        require_joined(folder)
         text = f"has no {SETTINGS}; `{command_line('init', folder)}` makes a community"
         raise InputError([Problem(str(folder), text)])
     with closing(Accounts(folder / FILE)) as accounts:

@@ -9,7 +9,6 @@ from litestar.exceptions import ServiceUnavailableException
 
 from gridpact.apps.web.data.description import Market
 from gridpact.apps.web.data.engine import TimelyEngine
-from gridpact.core.errors import InputError, Problem
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.devnet import LEDGER
@@ -37,9 +36,6 @@ class LedgerSource:
         Raises:
             InputError: the validator has no ledger yet.
         """
-        if not (home / LEDGER).is_dir():
-            text = f"has no ledger yet; start its validator first: gridpact node {home}"
-            raise InputError([Problem(str(home), text)])
         self.home = home
         with self.read() as view:
             self.genesis = view.genesis

@@ -19,7 +19,7 @@ from gridpact.apps.web.rendering import redirect, render
 from gridpact.apps.web.request_context import WebRequest, get_context, only
 from gridpact.community.governance.drafts import REASON_MAX, ROLES, ProposalDraft
 from gridpact.community.governance.summaries import ProposalSummary, summarize_proposals
-from gridpact.community.governance.voting import cast_vote, find_seat, submit_proposal
+from gridpact.community.governance.voting import cast_vote, find_own_seat, submit_proposal
 from gridpact.community.trading.terms import format_terms
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.errors import InputError, Problem, StoreError
@@ -33,7 +33,7 @@ from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.candidacy import Candidate, read_candidate
 from gridpact.node.devnet import find_engine
 from gridpact.node.duty_key import DUTY_KEY
-from gridpact.node.signer.keyfile import SigningKey, public_key, unlock_with
+from gridpact.node.signer.keyfile import SigningKey, unlock_with
 from gridpact.operations.view import StoreView
 
 PATH = "/network/proposals"
@@ -45,10 +45,7 @@ _UPLOAD_BYTES_MAX = 2**16
 def find_voter(request: WebRequest, view: StoreView) -> str | None:
     """Return the validator for which the signed-in user may vote, or None."""
     context = get_context(request)
-    path = context.folder.path / DUTY_KEY
-    if context.role != Role.OPERATOR or not path.is_file():
-        return None
-    return find_seat(view, public_key(path))
+    return find_own_seat(context.folder.path, view) if context.role == Role.OPERATOR else None
 
 
 @get(PATH, sync_to_thread=True)

@@ -19,9 +19,12 @@ from gridpact.consensus.engines import ENGINES
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.duty_key import has_duties
 from gridpact.node.rpc.messages import PeerStatus
+from gridpact.operations.erasures import list_outstanding, read_requests
 from gridpact.operations.overdue import read_overdue_work
+from gridpact.operations.view import StoreView
 
 LATEST_BLOCKS = 8
+LATEST_ERASURES = 3
 
 
 @get("/network")
@@ -41,7 +44,7 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         # Bills are proved under the last block that has transactions.
         latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
         summaries, voter = summarize_proposals(view), proposals.find_voter(request, view)
-        joining = get_seats(view.genesis, view).joining
+        joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view)
     is_auditor, is_replicated = context.role in audit.AUDITORS, ENGINES[validators.engine].network
     overdue = None
     if is_auditor and has_duties(folder.path):  # The details can name members and files.
@@ -63,7 +66,15 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         proposals=summaries,
         voter=voter,
         joining=joining,
+        erasures=erasures if is_auditor else [],
     )
+
+
+def _list_erasures(view: StoreView) -> list[tuple[str, list[str], list[str]]]:
+    """Return the member, confirmed and outstanding validators of recent and unfinished erasures."""
+    requests = sorted(read_requests(view).items(), key=lambda item: -item[1].height)
+    rows = [(member, item.confirmed, list_outstanding(view, item)) for member, item in requests]
+    return [row for index, row in enumerate(rows) if index < LATEST_ERASURES or row[2]]
 
 
 NETWORK = Part(

@@ -30,9 +30,9 @@ _SECTIONS = (members, readings, billing, payments, reports, settings)
 _GUARDS = [only(Role.OPERATOR)]
 
 
-def build_office_parts(folder: MarketFolder, board: TaskBoard | None) -> list[Part]:
+def build_office_parts(folder: MarketFolder, board: TaskBoard) -> list[Part]:
     """Return the office's routes, and the background work of its sections."""
-    if folder.community is None or board is None:
+    if folder.community is None:
         return [Part([redirect_to_network])]
     parts = [section.build_part(folder.community) for section in _SECTIONS]
     handlers = [handler for part in parts for handler in part.handlers]

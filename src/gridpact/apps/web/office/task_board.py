@@ -7,9 +7,9 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from datetime import datetime
 from threading import Lock
 
-from gridpact.apps.web.data.community import Community
 from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.apps.web.folder import MarketFolder
+from gridpact.apps.web.network import tasks as network
 from gridpact.apps.web.office.billing import tasks as billing
 from gridpact.apps.web.office.members import tasks as members
 from gridpact.apps.web.office.payments import tasks as payments
@@ -18,7 +18,6 @@ from gridpact.apps.web.office.settings import tasks as settings
 from gridpact.apps.web.office.tasks import Task
 from gridpact.community.readings.inbox import list_held
 from gridpact.core.errors import GridpactError
-from gridpact.core.text.translation import Message
 
 COUNT_WAIT_S = 0.1
 """Longest time for which a page waits for the counts in its navigation."""
@@ -33,21 +32,13 @@ _QUICK_SOURCES: dict[str, _Source] = {
     "/office/payments": payments.list_tasks,
     "/office/settings": settings.list_tasks,
 }
-_AUDIT_FAILED = Task(
-    Message("The last audit failed"),
-    Message("The ledger differs from its replay. Do not issue invoices until you know why."),
-    Message("Show details"),
-    "/record",
-    "alert",
-    "bad",
-)
 
 
 class TaskBoard:
     """Lists the open tasks, and repeats slow checks only after a change."""
 
-    def __init__(self, folder: MarketFolder, community: Community) -> None:
-        self._folder, self._community = folder, community
+    def __init__(self, folder: MarketFolder) -> None:
+        self._folder = folder
         self._slow: tuple[object, dict[str, list[Task]]] = (None, {})
         self._listing, self._submitting = Lock(), Lock()
         self._worker = ThreadPoolExecutor(1, "tasks")
@@ -55,7 +46,10 @@ class TaskBoard:
 
     def list_tasks(self, wall_s: int) -> dict[str, list[Task]]:
         """Return the open tasks by the path of their section."""
-        snapshot, now = self._community.read(), self._folder.read_time(wall_s)
+        of_network = {"/network": network.list_tasks(self._folder)}
+        if self._folder.community is None:
+            return of_network
+        snapshot, now = self._folder.community.read(), self._folder.read_time(wall_s)
         # A market makes days final without the office, so the hour is part of the version.
         version = snapshot.office_marks, now.date(), now.hour, list_held(self._folder.path)
         with self._listing:
@@ -64,8 +58,7 @@ class TaskBoard:
                 self._slow = version, slow
             tasks = dict(self._slow[1])
         tasks |= {path: source(snapshot, now) for path, source in _QUICK_SOURCES.items()}
-        audit = self._folder.audits.last
-        return tasks | {"/network": [_AUDIT_FAILED] if audit and audit.violations else []}
+        return tasks | of_network
 
     def count_tasks(self, wall_s: int) -> dict[str, int]:
         """Count the tasks of each section; a page does without counts rather than wait long."""

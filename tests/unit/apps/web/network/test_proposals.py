@@ -1,12 +1,19 @@
 """Making and deciding proposals in the web app."""
 
 import re
+import shutil
 from html import unescape
+from urllib.parse import urlsplit
 
 import pytest
+from litestar.testing import TestClient
 from tests.support.consortium import found_consortium, key_of
 from tests.support.trading_community import day, run
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
+
+from gridpact.apps.web.app import make_app
+from gridpact.apps.web.office.task_board import TaskBoard
+from gridpact.apps.web.sites import open_site
 
 NEW = "/network/proposals/new"
 
@@ -21,6 +28,8 @@ def test_the_office_casts_the_deciding_vote_on_the_network_page(folder):
     run("proposal", "new", folder, *options, "--key", key_of(folder, 2))
     run("proposal", "approve", folder, 1, "--key", key_of(folder, 3))
     with clicking(folder) as client:
+        assert "Proposal 1 needs your vote" in words_of(client.get("/office"))
+        assert "proposal 1 by validator-2 needs your vote" in run("community", "status", folder)
         page = client.get("/network")
         assert "Needs your vote Change the network fee from 5 ct/kWh to 4 ct/kWh" in words_of(page)
         assert "&lt;b&gt;Cheaper" in page.text
@@ -29,7 +38,24 @@ def test_the_office_casts_the_deciding_vote_on_the_network_page(folder):
         client.cookies["session"] = session
         assert "Proposal 1 In effect" in words_of(press(client, page, "Approve"))
         assert "takes no more votes" in words_of(press(client, page, "Reject"))
+        assert "needs your vote" not in words_of(client.get("/office"))
     assert "network_fee=4" in run("community", "terms", folder)
+
+
+def test_a_fellow_votes_from_its_own_folder(folder):
+    run("proposal", "new", folder, "--grant", "validator-3=issuer")
+    assert "needs your vote" not in run("community", "status", folder)
+    home = key_of(folder, 2).parent
+    link = run("community", "invite", home, "anna@example.org", "--role", "office").split()[-1]
+    (home / "node.json").unlink()
+    shutil.copytree(folder / "ledger", home / "ledger")
+    site = open_site(home)
+    with TestClient(make_app(site, ["testserver.local"])) as client:
+        page = client.post(urlsplit(link).path, data={"password": "a long enough password"})
+        assert page.url.path == "/network"
+        assert len(TaskBoard(site.folder).list_tasks(0)["/network"]) == 1
+        assert "validator-2 (you) Approved" in words_of(press(client, page, "Approve"))
+    site.accounts.close()
 
 
 def test_a_form_keeps_wrong_input_and_a_proposer_can_withdraw(folder):

@@ -20,7 +20,9 @@ from gridpact.community.membership.erasure import describe_erasures, forget, lis
 from gridpact.community.membership.export import export_member
 from gridpact.community.office import Office
 from gridpact.core.text.translation import Message
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.signer.keyfile import SigningKey
+from gridpact.operations.view import EntriesView
 
 
 @get("/members/{member_id:str}/export", sync_to_thread=True)
@@ -66,14 +68,18 @@ def erase_member(request: WebRequest, member_id: FromPath[str]) -> Response[Any]
 
 def _render_erasure(request: WebRequest, member_id: str, form: Form) -> Response[str]:
     snapshot, person = find_member(request, member_id)
+    office = snapshot.office
     return render(
         request,
         "office/members/erase.html",
         status=200 if form.is_valid else 422,
         person=person,
         form=form,
-        obstacles=list(list_obstacles(snapshot.office, person)),
-        years=snapshot.office.settings.general_profile.retention_years,
+        obstacles=list(list_obstacles(office, person)),
+        validators=get_seats(
+            office.genesis, EntriesView(office.genesis, office.entries)
+        ).list_connected(),
+        years=office.settings.general_profile.retention_years,
     )
 
 
