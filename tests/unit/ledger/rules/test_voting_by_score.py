@@ -1,4 +1,4 @@
-"""The minimum quorum size under score-based weights, as tabulated in docs/how-to/validators.md."""
+"""The minimum quorum size under score-based weights, as tabulated in docs/reference/quorums.md."""
 
 from __future__ import annotations
 
