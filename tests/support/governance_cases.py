@@ -41,7 +41,11 @@ GOVERNANCE_BODIES = {
 }
 GOVERNANCE_VALUES = (
     Proposals(
-        [ChangeProposal(1, "val-1", Propose(EVERYTHING, 5, 9, ""), ["val-1"], [], Outcome.OPEN)]
+        [
+            ChangeProposal(
+                1, "val-1", Propose(EVERYTHING, 5, 9, ""), ["val-1"], [], Outcome.OPEN, [TERMS]
+            )
+        ]
     ),
     Seats([seat_of("val-1")], [seat_of("val-4")], [seat_of("val-3")]),
 )

@@ -14,10 +14,16 @@ from gridpact.community.governance.drafts import ROLES, find_zone
 from gridpact.community.trading.terms import format_terms
 from gridpact.core.text.translation import Message
 from gridpact.energy.tables.calendar import midnight_s
-from gridpact.ledger.governance.types import ChangeProposal, Changes, Outcome, list_proposals
+from gridpact.ledger.governance.types import (
+    ChangeProposal,
+    Changes,
+    Outcome,
+    list_proposals,
+    list_replaced_terms,
+)
 from gridpact.ledger.governance.validation import count_missing_approvals
 from gridpact.ledger.rules.seats import get_seats
-from gridpact.ledger.rules.terms import MarketTerms, TermsHistory, terms_key
+from gridpact.ledger.rules.terms import MarketTerms, TermsHistory
 from gridpact.operations.governance import check_changes
 from gridpact.operations.overdue import read_market_time_s
 
@@ -80,7 +86,9 @@ def _summarize(view: StoreView, proposal: ChangeProposal, now_s: int) -> Proposa
     request, seats, zone = proposal.request, get_seats(view.genesis, view), find_zone(view)
     votes, is_open = (proposal.approvals, proposal.rejections), proposal.is_open(now_s)
     state, missing, obstacle, undecided = _STATES[proposal.outcome], 0, None, []
+    replaced = proposal.replaced_terms  # an ended proposal reads as it did when it was voted on
     if is_open:
+        replaced = list_replaced_terms(view, request.changes)
         missing = count_missing_approvals(seats, proposal)
         obstacle = check_changes(view, request.changes)
         state = "blocked" if obstacle else "open" if missing else "approved"
@@ -91,7 +99,7 @@ def _summarize(view: StoreView, proposal: ChangeProposal, now_s: int) -> Proposa
         proposal.number,
         proposal.proposer,
         state,
-        [*_describe_terms(view, request.changes, is_open=is_open), *_describe(request.changes)],
+        [*_describe_terms(request.changes, replaced, zone), *_describe(request.changes)],
         # Another validator wrote this text, and a terminal would obey its control characters.
         "".join(sign if sign.isprintable() else " " for sign in request.reason),
         *votes,
@@ -126,15 +134,12 @@ def _describe(changes: Changes) -> Iterator[Message]:
         yield Message("Upgrade the rules to version {version}", version=changes.rules)
 
 
-def _describe_terms(view: StoreView, changes: Changes, *, is_open: bool) -> Iterator[Message]:
+def _describe_terms(
+    changes: Changes, replaced: list[MarketTerms], zone: tzinfo
+) -> Iterator[Message]:
     """Compare each of the proposed terms with those that would otherwise be in force."""
-    if not changes.terms:
-        return
-    history = view.get(terms_key(changes.terms[0].market), TermsHistory)
-    zone = find_zone(view)
     for terms in changes.terms:
-        # The history may already contain enacted terms, so those are compared with the day before.
-        before = history and history.at(terms.start_s if is_open else terms.start_s - 1)
+        before = TermsHistory(replaced).at(terms.start_s) if replaced else None
         old, day = _list_values(before, zone) if before else {}, date.fromisoformat(terms.first_day)
         for name, text in _list_values(terms, zone).items():
             if text != old.get(name):
@@ -146,7 +151,7 @@ def _describe_terms(view: StoreView, changes: Changes, *, is_open: bool) -> Iter
                     day=day,
                 )
     kept = {terms.start_s for terms in changes.terms}
-    for terms in history.terms if history and is_open else ():
+    for terms in replaced:
         if terms.start_s > changes.terms[0].start_s and terms.start_s not in kept:
             day = date.fromisoformat(terms.first_day)
             yield Message("Cancel the terms that would start on {day}", day=day)

@@ -23,6 +23,7 @@ from gridpact.ledger.governance.types import (
     Vote,
     find_proposal,
     list_proposals,
+    list_replaced_terms,
 )
 from gridpact.ledger.governance.validation import (
     change_parties,
@@ -73,7 +74,8 @@ def propose(call: Call, body: Propose, _: None) -> Verdict:
     number = earlier[-1].number + 1 if earlier else 1
     dropped = [item.number for item in earlier if not item.is_open(time_s)][:-RECENT_MAX]
     kept = [item for item in earlier if item.number not in dropped]
-    proposal = ChangeProposal(number, call.sender, body, [call.sender], [], Outcome.OPEN)
+    replaced = list_replaced_terms(draft, body.changes)
+    proposal = ChangeProposal(number, call.sender, body, [call.sender], [], Outcome.OPEN, replaced)
     draft.put(PROPOSALS, Proposals([*kept, proposal]))
     return Verdict.ACCEPTED
 

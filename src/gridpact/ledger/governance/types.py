@@ -9,7 +9,7 @@ from msgspec import Meta
 
 from gridpact.core.codec import Name, Natural, PositiveQuantity, PublicKey, Wire, encode, sha256
 from gridpact.ledger.rules.genesis import Seat
-from gridpact.ledger.rules.terms import MarketTerms, StateReader
+from gridpact.ledger.rules.terms import MarketTerms, StateReader, TermsHistory, terms_key
 
 PROPOSALS = "proposals"
 
@@ -118,6 +118,8 @@ class ChangeProposal(Wire, frozen=True):
     rejections: list[Name]
     """Validators that have rejected the proposal, sorted by name like `approvals`."""
     outcome: Outcome
+    replaced_terms: list[MarketTerms]
+    """The terms that held from the first proposed day on when the proposal was made."""
 
     def is_open(self, time_s: int) -> bool:
         """Return whether the proposal can still be approved or enacted."""
@@ -139,3 +141,13 @@ def list_proposals(state: StateReader) -> list[ChangeProposal]:
 def find_proposal(state: StateReader, number: int) -> ChangeProposal | None:
     """Return an open or recent proposal, or None."""
     return next((item for item in list_proposals(state) if item.number == number), None)
+
+
+def list_replaced_terms(state: StateReader, changes: Changes) -> list[MarketTerms]:
+    """Return the terms in force on the first day of the proposed ones, and all later terms."""
+    if not changes.terms:
+        return []
+    first = changes.terms[0]
+    if (history := state.get(terms_key(first.market), TermsHistory)) is None:
+        return []
+    return history.terms[history.terms.index(history.at(first.start_s)) :]

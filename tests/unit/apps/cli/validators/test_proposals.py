@@ -48,6 +48,26 @@ def test_a_fee_changes_with_the_third_approval(tmp_path):
     assert (late.code, "is enacted, so it takes no more votes" in late.err) == (2, True)
 
 
+def test_an_ended_proposal_reads_as_it_did_when_it_was_voted_on(tmp_path):
+    folder = found_consortium(tmp_path)
+
+    def list_changes():
+        proposals = json.loads(run("proposal", "list", folder, "--json"))["proposals"]
+        return [item["changes"] for item in proposals]
+
+    def propose(number, term, first, word):
+        run("proposal", "new", folder, "--term", term, "--from", day(first))
+        shown.append(list_changes()[-1])
+        vote(folder, word, number, 2)
+        vote(folder, word, number, 3)
+
+    shown = []
+    propose(1, "network_fee=9", 20, "reject")
+    propose(2, "network_fee=4", 15, "approve")
+    propose(3, "retail=29", 9, "approve")
+    assert list_changes() == shown
+
+
 def test_two_rejections_end_a_proposal(tmp_path):
     folder = found_consortium(tmp_path)
     run("proposal", "new", folder, "--grant", "validator-3=operator", "--reason", "A third one.")
