@@ -214,6 +214,24 @@ def test_a_removal_needs_the_approval_of_a_quorum_of_those_who_stay():
     bench.refuse(vote(bench, "c", pending), Verdict.ROLE_MISSING)
 
 
+def test_a_minority_cannot_remove_the_others():
+    bench, what = consortium(), changes(remove=["c", "d"])
+    bench.refuse(enact(bench, "a", approve(bench, what, "ab"), what), Verdict.APPROVALS_MISSING)
+
+
+def test_a_removed_validator_gets_no_role_back():
+    bench, roles = consortium(), [RoleChange("d", int(Role.OPERATOR), 1)]
+    bench.refuse(propose(bench, "a", changes(remove=["d"], roles=roles)), Verdict.UNKNOWN_PARTY)
+    adopt(bench, changes(remove=["d"]))
+    bench.refuse(propose(bench, "a", changes(roles=roles)), Verdict.UNKNOWN_PARTY)
+
+
+def test_the_rules_never_go_back():
+    bench = consortium()
+    for version in (RULES_VERSION - 1, RULES_VERSION):
+        bench.refuse(propose(bench, "a", changes(rules=version)), Verdict.RULES_VERSION_WRONG)
+
+
 def test_names_and_keys_are_never_reused_but_an_address_may_be():
     bench = consortium()
     adopt(bench, changes(admit=[admission(bench, "e"), admission(bench, "f")]))
@@ -262,6 +280,8 @@ def test_an_office_does_not_replace_the_last_validator_that_operates_the_market(
     bench = Bench(replace(genesis, parties=parties))
     bench.application.engine = engine_of(genesis, "pbft")
     bench.refuse(propose(bench, "a", changes(remove=["d"])), Verdict.ROLE_VACANT)
+    newcomer = {"admit": [admission(bench, "e")], "roles": [RoleChange("e", int(Role.OPERATOR), 1)]}
+    bench.refuse(propose(bench, "a", changes(remove=["d"], **newcomer)), Verdict.ROLE_VACANT)
     adopt(bench, changes(remove=["d"], roles=[RoleChange("a", int(Role.OPERATOR), 1)]))
 
 

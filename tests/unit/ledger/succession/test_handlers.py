@@ -13,14 +13,22 @@ from gridpact.ledger.kernel import Account
 from gridpact.ledger.rules.genesis import Succession
 from gridpact.ledger.rules.keys import RulesInForce
 from gridpact.ledger.rules.kinds import Kind
+from gridpact.ledger.rules.paths import Routes
 from gridpact.ledger.settlement import NO_BILL
-from gridpact.ledger.succession.carried import PARTIES, compute_root, get_owner, select_entries
+from gridpact.ledger.succession.carried import (
+    PARTIES,
+    commit_to,
+    compute_root,
+    get_owner,
+    select_entries,
+)
 from gridpact.ledger.succession.types import (
     HANDOVER,
     IMPORT,
     NOTHING,
     CarriedEntries,
     CarriedEntry,
+    CarriedRow,
     Freeze,
     Handover,
     ImportState,
@@ -87,9 +95,21 @@ def test_an_import_must_match_the_root_and_name_its_owner():
     richer = replace(ACCOUNT, value=encode(Account(3, -1, 5, 0)))
     bench.refuse(sign_import(bench, richer, [other]), Verdict.IMPORT_WRONG)
     bench.refuse(sign_import(bench, other), Verdict.IMPORT_WRONG)
+    bench.refuse(sign_import(bench, other, [ACCOUNT]), Verdict.IMPORT_WRONG)  # swaps the owners
     bench.refuse(sign_import(bench, ACCOUNT), Verdict.IMPORT_WRONG)  # would omit the rest
     bench.refuse(sign_import(bench, ACCOUNT, [other], owner="bob"), Verdict.IMPORT_WRONG)
     bench.accept(sign_import(bench, ACCOUNT, [other]))
+
+
+@pytest.mark.parametrize(
+    ("value", "verdict"), [(b"", Verdict.ACCEPTED), (encode(NO_BILL), Verdict.IMPORT_WRONG)]
+)
+def test_an_erased_row_of_an_archive_carries_no_value(value, verdict):
+    row = CarriedRow(CarriedEntry("bill/ann/2026-11", b"", value, []), "2026-11", 0, SALT)
+    link = Succession(NOTHING, compute_root([commit_to(row)], NOTHING), 1)
+    bench = Bench(replace(Bench().genesis, version=5, succession=link))
+    body, payload = ImportState("", [], NOTHING), CarriedEntries([], [row])
+    assert bench.told(bench.write(OPERATOR, Kind.IMPORT_STATE, body, payload)) == [verdict]
 
 
 @pytest.mark.parametrize(
@@ -97,6 +117,7 @@ def test_an_import_must_match_the_root_and_name_its_owner():
     [
         CarriedEntry("party/eve", b"", encode(Party(SALT, int(Role.OPERATOR), 0, 0)), []),
         CarriedEntry(f"party/{OPERATOR}", b"", encode(Party(SALT, int(Role.MEMBER), 0, 0)), []),
+        CarriedEntry("routes/lv1", SALT, encode(Routes([], [])), []),
         CarriedEntry("rules", b"", encode(RulesInForce(5)), []),
         CarriedEntry("bill/ann/2026-11", SALT, encode(NO_BILL), [(SALT, b"\x90")]),
         CarriedEntry("bill/ann", SALT, encode(NO_BILL), []),
