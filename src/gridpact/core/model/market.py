@@ -339,8 +339,8 @@ class SharedEnergy(Wire, frozen=True):
     """Energy supplied by members to members; the rest is exchanged with the grid."""
     contracted_wh: Natural
     """Part of `shared_wh` that contracts cover."""
-    turnover_nano: Natural
-    """Total that members pay each other for shared energy, excluding fees."""
+    turnover_nano: Int64
+    """Total that buyers pay sellers for shared energy, without fees; negative if the price is."""
     price_micro_per_kwh: Int64 | None
     """Price of shared energy without a contract; None if the tariff leaves no price band."""
 

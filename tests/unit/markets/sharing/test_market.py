@@ -9,6 +9,7 @@ import msgspec
 import pytest
 from tests.support.ledger_harness import LENGTH_S, MARKET, SLOT, TARIFF, Bench, genesis_with
 
+from gridpact.core.codec import decode
 from gridpact.core.model import (
     AccountMode,
     Phase,
@@ -16,6 +17,7 @@ from gridpact.core.model import (
     Reading,
     SharedEnergy,
     SlotPrices,
+    SlotTariff,
     Verdict,
 )
 from gridpact.ledger.app import genesis4
@@ -31,14 +33,14 @@ DYNAMIC = SharingRules(SharingKey.DYNAMIC, MIDDLE, [], [])
 UP_TO_METERED = (Phase.CLOSED, Phase.DELIVERED)
 
 
-def community(rules: SharingRules = DYNAMIC) -> Bench:
+def community(rules: SharingRules = DYNAMIC, prices: SlotTariff = TARIFF) -> Bench:
     """Ann and Ben take, Sun feeds in; the slot is delivered."""
     keys = SimulatedKeys(7)
     genesis = genesis_with(keys)
     markets = [Market(MARKET, LENGTH_S, "sharing", rules), *genesis.markets[1:]]
     bench = Bench(msgspec.structs.replace(genesis, markets=markets), keys)
     bench.join("ann", "ben", "sun", mode=AccountMode.POSTPAID)
-    bench.open()
+    bench.open(prices=prices)
     for phase in UP_TO_METERED:
         bench.move(phase)
     return bench
@@ -66,6 +68,14 @@ def test_a_slot_by_hand() -> None:
     assert shared == SharedEnergy(900, 1000, 900, 0, 900 * 180_000, 180_000)
     slot = bench.slot()
     assert (slot.grid_import_wh, slot.grid_export_wh) == (100, 0)
+
+
+def test_totals_at_a_negative_price_can_be_read_after_a_restart() -> None:
+    bench = community(prices=msgspec.structs.replace(TARIFF, feed_in_micro_per_kwh=-400_000))
+    report(bench, ann=(600, 0), ben=(400, 0), sun=(0, 900))
+    settle(bench)
+    stored = decode(SharedEnergy, bench.entry(shared_key(MARKET, SLOT)).encoded)
+    assert stored == SharedEnergy(900, 1000, 900, 0, 900 * -60_000, -60_000)
 
 
 def test_a_member_that_takes_and_feeds_in_shares_by_both_registers() -> None:
