@@ -7,6 +7,7 @@ import pytest
 from msgspec import inspect
 from msgspec.structs import replace
 from tests.support.bargain_harness import RULES as BARGAIN_RULES
+from tests.support.governance import WEEK_S, changes, read
 from tests.support.ledger_harness import (
     DAY,
     LENGTH_S,
@@ -25,6 +26,7 @@ from gridpact.core.model import AccountMode, BillLine, Phase, Side, Verdict
 from gridpact.ledger.app.transaction_types import KINDS, LEAVES
 from gridpact.ledger.days.balance import find_billing_violations
 from gridpact.ledger.days.types import BillDay, Membership, Participation, SetMembership
+from gridpact.ledger.governance.types import Enact, list_proposals
 from gridpact.ledger.orderbook.rules import book_market
 from gridpact.ledger.rules.genesis import PAPER_SCORING, Market
 from gridpact.ledger.rules.terms import ReadingSource
@@ -52,6 +54,8 @@ REGISTER_PARTICIPANT REGISTER_METER DEPOSIT PAYOUT""".split()  # noqa: SIM905
 """Kinds of earlier rules that behave differently in a real market."""
 DRAWN_KINDS = [Kind(kind) for kind, rule in KINDS.items() if rule.since >= 6]
 DRAWN_KINDS += [Kind[name] for name in OLDER_KINDS]
+DRAWN_KINDS.remove(Kind.FREEZE)  # it ends the chain, so it is sent last
+VALIDATOR = "val-1"
 ODD_DAYS = ("2026-13-45", "2023-02-30", "0000-00-00", "0001-01-01", "1969-12-31", "9999-12-31")
 SPARE_KEY = "spare"
 """Every drawn key is this party's, so that the test can sign after a replacement."""
@@ -93,19 +97,33 @@ class RandomBench(TimedBench):
 
     def send_random(self, count):
         for kind in self.rng.sample(DRAWN_KINDS, count):
-            rule, self.member = KINDS[kind], self.rng.choice(MEMBERS)
-            parties = (OPERATOR, PRICES, METERING, self.member, f"{self.member}.meter")
-            senders = [party for party in parties if self.party(party).roles & rule.roles]
-            try:
-                body, payload = (
-                    wire and decode(wire, encode(self.draw(describe(wire), "")))
-                    for wire in (rule.body, rule.payload)
-                )
-            except (CodecError, ValueError):
-                continue  # a check across fields rejects the value before execution
-            if senders:
-                self.send(self.write(self.rng.choice(senders), kind, body, payload))
+            self.send_drawn(kind)
         self.send_barrier()
+
+    def send_drawn(self, kind):
+        rule, self.member = KINDS[kind], self.rng.choice(MEMBERS)
+        parties = (OPERATOR, PRICES, METERING, self.member, f"{self.member}.meter")
+        senders = [party for party in parties if self.party(party).roles & rule.roles]
+        try:
+            body, payload = (
+                wire and decode(wire, encode(self.draw(describe(wire), "")))
+                for wire in (rule.body, rule.payload)
+            )
+        except (CodecError, ValueError):
+            return  # a check across fields rejects the value before execution
+        if kind == Kind.PROPOSE:
+            self.propose(body)
+        else:
+            self.send(self.write(self.rng.choice(senders or [VALIDATOR]), kind, body, payload))
+
+    def propose(self, body):
+        """Propose and enact each kind of change alone, as one invalid part would hide the rest."""
+        for name in ("terms", "roles", "keys", "admit", "remove"):
+            part = changes(**{name: getattr(body.changes, name)})
+            proposal = self.write(VALIDATOR, Kind.PROPOSE, replace(body, changes=part))
+            if self.send(proposal) == Verdict.ACCEPTED:
+                number = list_proposals(read(self))[-1].number
+                self.send(self.write(VALIDATOR, Kind.ENACT, Enact(number, part)))
 
     def draw(self, info, name):
         """Return a value of a type; most values suit the field's name, and the rest are extreme."""
@@ -144,6 +162,7 @@ class RandomBench(TimedBench):
             "number": [self.application.phase + 1],
             "version": [1 + self.application.phase],
             "since_s": [0],
+            "expires_s": [self.now_s + WEEK_S],
             "until_s": [2**40],
             "last_length_s": [LENGTH_S],
             "retail_micro_per_kwh": [300_000],
@@ -204,3 +223,4 @@ def test_execution_never_raises_and_keeps_the_balances(seed):
     for period in ("2023-11", "2023-12", "2024-01"):
         bench.send(bench.write(OPERATOR, Kind.BILL_DAY, BillDay(MARKET, DAY, period, 0)))
         bench.send_random(10)
+    bench.send_drawn(Kind.FREEZE)
