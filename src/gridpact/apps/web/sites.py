@@ -29,7 +29,7 @@ from gridpact.apps.web.setup.last_steps import LAST_STEPS
 from gridpact.apps.web.site import Part, Site
 from gridpact.apps.web.words import language_for
 from gridpact.community.office import LEDGER, SETTINGS, Office
-from gridpact.node.candidacy import require_started
+from gridpact.node.candidacy import CANDIDATE, read_candidate, require_started
 from gridpact.node.signer.keyfile import SigningKey
 
 
@@ -53,7 +53,9 @@ def open_site(
     require_started(path)
     if not (path / SETTINGS).is_file() and (path / LEDGER).is_dir():
         node = LedgerSource(path)
-        return build_site(MarketFolder(path, node), node.name, node.genesis.currency)
+        # All communities have the same chain name, and only the office knows their own.
+        name = read_candidate(path / CANDIDATE).name if (path / CANDIDATE).is_file() else node.name
+        return build_site(MarketFolder(path, node), name, node.genesis.currency)
     office = Office.open(path)
     name, currency = office.settings.name, office.settings.currency
     devices = Devices(path / DEVICES, name, office.genesis_hash, read_wall_clock_s, currency)

@@ -9,13 +9,16 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.governance.voting import list_awaiting_vote
 from gridpact.community.membership.keys import describe_pending_keys
-from gridpact.community.office import MARKET, node_command
+from gridpact.community.office import LEDGER, MARKET, node_command
+from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.timetable import Schedule, schedule_key
+from gridpact.node.client.submission import read_peer_status, runs_by_itself
 from gridpact.node.engine.clock import is_stepped
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.operations.duty import Overdue
 from gridpact.operations.overdue import read_overdue_work
+from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -44,6 +47,8 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
             yield f"the clock stands still; `{command}` moves it"
         else:
             yield f"! the node is not running; start it: {command}"
+    elif runs_by_itself(office.folder / LEDGER):
+        yield from _describe_network(office)
     yield from describe_pending_keys(office, people)
     for item in list_awaiting_vote(office.folder):
         command = shlex.join(["gridpact", "proposal", "list", str(office.folder)])
@@ -54,6 +59,16 @@ def describe_market(office: Office, people: Sequence[Person]) -> Iterator[str]:
     for what, since_s, responsible in list_overdue_work(office, people):
         since = f" since {format_time(since_s)}" if since_s else ""
         yield f"! overdue{since}: {what}; responsible: {responsible}"
+
+
+def _describe_network(office: Office) -> Iterator[str]:
+    advice = f"see `{shlex.join(['gridpact', 'doctor', str(office.folder)])}`"
+    if (peers := read_peer_status(office.folder)) is None:
+        yield f"! the node does not answer; {advice}"
+        return
+    seats = get_seats(office.genesis, EntriesView(office.genesis, office.entries))
+    if absent := sorted(set(seats.list_active()) - {peers.name, *peers.connected}):
+        yield f"! validators that cannot be reached: {', '.join(absent)}; {advice}"
 
 
 def list_overdue_work(office: Office, people: Sequence[Person]) -> list[Overdue]:

@@ -22,6 +22,7 @@ from gridpact.node.engine.identity import EMBEDDED, stored_engine
 from gridpact.node.privacy.erasure import Forgotten, final_slot, remove_closed
 from gridpact.node.replica.folders import LEDGER
 from gridpact.node.rpc import RemoteEngine, door_path
+from gridpact.node.rpc.messages import PeerStatus
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.runtime.loops import starts_a_loop
 from gridpact.node.signer.keyfile import SIGNATURE_BYTES, SigningKey
@@ -32,6 +33,7 @@ ANSWER_S = 30
 PROBE_S = 1.0
 """Interval at which a waiting command checks that its node still runs."""
 
+STATUS_S = 5.0
 ERASURE_S = 900
 """Timeout for an erasure, which rewrites the whole ledger."""
 
@@ -129,6 +131,23 @@ def erase_closed(ledger: Path, participant: str) -> Forgotten:
         raise StoreError(
             f"{ledger.parent}: its node does not answer; repeat the command"
         ) from error
+
+
+@starts_a_loop
+def read_peer_status(home: Path) -> PeerStatus | None:
+    """Return a running node's view of its network, or None if it does not answer."""
+
+    async def ask() -> PeerStatus:
+        engine = await RemoteEngine.connect([door_path(home)])
+        try:
+            return await engine.read_peers()
+        finally:
+            await engine.close()
+
+    try:
+        return asyncio.run(asyncio.wait_for(ask(), STATUS_S))
+    except TimeoutError:
+        return None
 
 
 async def _engine_of(ledger: Path) -> RemoteEngine | EmbeddedEngine:

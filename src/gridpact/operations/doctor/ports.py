@@ -22,7 +22,8 @@ _PROBLEMS = {
         "cannot be reached: {detail}",
         (
             "Ask its operator to start it and to open the port. If it has moved, put its new "
-            "address into node.json, under addresses."
+            "address into node.json, under addresses. If it is lost for good, replace it; see "
+            "`gridpact manual validators`."
         ),
     ),
     Outcome.NO_VALIDATOR: (

@@ -61,7 +61,7 @@ def invite(
     typer.echo(f"{invitee} can set a password with this link, once and within two weeks:")
     if is_local(url):
         typer.echo(
-            "Only this computer can open it; for others give the server's --url, see "
+            "Only this computer can open it; for others, or another port, give --url; see "
             "`gridpact manual serving`:"
         )
     typer.echo(f"{url.rstrip('/')}{path}")

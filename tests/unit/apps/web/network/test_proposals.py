@@ -52,7 +52,7 @@ def test_a_fellow_votes_from_its_own_folder(folder):
     site = open_site(home)
     with TestClient(make_app(site, ["testserver.local"])) as client:
         page = client.post(urlsplit(link).path, data={"password": "a long enough password"})
-        assert page.url.path == "/network"
+        assert (page.url.path, site.name) == ("/network", "validator-2")
         assert len(TaskBoard(site.folder).list_tasks(0)["/network"]) == 1
         assert "validator-2 (you) Approved" in words_of(press(client, page, "Approve"))
     site.accounts.close()
