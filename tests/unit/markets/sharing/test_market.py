@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import msgspec
 import pytest
-from tests.support.ledger_harness import LENGTH_S, MARKET, SLOT, TARIFF, Bench, genesis_with
+from tests.support.ledger_harness import LENGTH_S, MARKET, PRICES, SLOT, TARIFF, Bench, genesis_with
 
 from gridpact.core.codec import decode
 from gridpact.core.model import (
@@ -25,6 +25,7 @@ from gridpact.ledger.days.types import Participation, Share
 from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import shared_key
+from gridpact.ledger.rules.transactions import Kind, SetDayTariff
 from gridpact.markets.sharing.market import SHARING, divide, price_of
 from gridpact.markets.sharing.rules import ALWAYS_S, MIDDLE, SharingKey, SharingRules
 from gridpact.node import SimulatedKeys
@@ -40,8 +41,10 @@ def community(rules: SharingRules = DYNAMIC, prices: SlotTariff = TARIFF) -> Ben
     markets = [Market(MARKET, LENGTH_S, "sharing", rules), *genesis.markets[1:]]
     bench = Bench(msgspec.structs.replace(genesis, markets=markets), keys)
     bench.join("ann", "ben", "sun", mode=AccountMode.POSTPAID)
-    bench.open(prices=prices)
-    for phase in UP_TO_METERED:
+    bench.accept(
+        bench.write(PRICES, Kind.DAY_TARIFF, SetDayTariff(MARKET, SLOT, 1, LENGTH_S, prices, 0))
+    )
+    for phase in (Phase.OPEN, *UP_TO_METERED):
         bench.move(phase)
     return bench
 
