@@ -31,7 +31,7 @@ from gridpact.node.candidacy import (
 from gridpact.node.cometbft.config import COMETBFT, NODE_KEY, read_node_id, write_node_key
 from gridpact.node.duty_key import DUTY_KEY, DUTY_ROLES, SEALED_DUTY_KEY
 from gridpact.node.engine.identity import EMBEDDED
-from gridpact.node.replica.folders import GENESIS, LINK_KEY, SIGNER
+from gridpact.node.replica.folders import GENESIS, LINK_KEY, RETIRED, SIGNER
 from gridpact.node.replica.settings import NODE
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
@@ -46,8 +46,6 @@ if TYPE_CHECKING:
 
 OPERATOR = "operator"
 """Duty party and validator name of the office's own node."""
-RETIRED = "retired-{name}"
-"""Folder into which the files of a replaced validator are moved."""
 
 
 def create_candidate(

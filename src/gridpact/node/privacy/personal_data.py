@@ -27,6 +27,7 @@ from gridpact.node.storage.tables import LedgerTables, StoredTransaction
 
 NAMED_MAX = 8
 """Maximum number of participants listed in an error message."""
+_SHARED_KINDS = (Kind.ISSUE_CERTIFICATES, Kind.REPORT_OFFICIAL, Kind.CLEARING)
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +75,9 @@ def scan_payloads(store: LedgerTables, participant: str) -> Iterator[int | None]
     parties = {participant, *_meters_of(store, {}, participant, [])}
     devices: set[str] = set()
     bid_slots: set[tuple[str, int]] = set()
+    # A ledger from a snapshot lacks the registrations and bids that show whose these are.
+    base = store.base()
+    is_partial = base is not None and base.first > 1
     # One pass is enough, because registrations and bids precede the payloads that refer to them.
     for own in _read(store):
         body, kind = own.body, own.envelope.kind
@@ -87,6 +91,7 @@ def scan_payloads(store: LedgerTables, participant: str) -> Iterator[int | None]
             bid_slots.add(_slot_of(body))
         is_erased = (
             is_own
+            or (is_partial and kind in _SHARED_KINDS)
             or not parties.isdisjoint(_members_in_payload(own))
             or not devices.isdisjoint(_devices_in_payload(own))
             or (kind == Kind.CLEARING and _slot_of(body) in bid_slots)

@@ -33,6 +33,8 @@ LINK_KEY = "link.key"
 LEDGER = "ledger"
 SIGNER = "signer"
 """Files and folders of a validator, beside its settings."""
+RETIRED = "retired-{name}"
+"""Folder with the keys and the log of a validator that another has replaced in the same home."""
 
 
 def write_homes(

@@ -1,4 +1,4 @@
-"""Removal of an erased member's payloads from a replica's write-ahead log and traces."""
+"""Removal of an erased member's payloads from a replica's write-ahead logs and traces."""
 
 from __future__ import annotations
 
@@ -6,9 +6,12 @@ from pathlib import Path
 
 from gridpact.consensus.state_machine import Compact
 from gridpact.core.codec import decode
+from gridpact.core.files import sync_folder
 from gridpact.node.replica.blocks import Point
+from gridpact.node.replica.folders import RETIRED
 from gridpact.node.replica.host import Host
 from gridpact.node.replica.trace import delete_traces
+from gridpact.node.storage.tables import store_errors
 
 
 def purge_log(home: Path, height: int, compact: Compact | None, host: Host) -> bool:
@@ -33,4 +36,8 @@ def purge_log(home: Path, height: int, compact: Compact | None, host: Host) -> b
     if host.recorder is not None:
         host.recorder.stop("a member was erased")
     delete_traces(home)
+    with store_errors(home):
+        for log in home.glob(f"{RETIRED.format(name='*')}/*.wal"):
+            log.unlink()
+            sync_folder(log.parent)
     return True

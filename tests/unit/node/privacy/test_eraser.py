@@ -14,12 +14,15 @@ from tests.unit.node.replica.ledgers import execute_block, new_ledger, reopen
 from tests.unit.node.replica.test_validator import Network, until
 
 from gridpact.consensus.engines import REPLICA_ENGINES
+from gridpact.core.codec import encode
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.node.client.keys import SimulatedKeys
 from gridpact.node.privacy import eraser
 from gridpact.node.privacy.eraser import Eraser, read_erased
 from gridpact.node.replica import write_homes
-from gridpact.node.replica.folders import LEDGER
+from gridpact.node.replica.blocks import Point
+from gridpact.node.replica.folders import LEDGER, RETIRED
+from gridpact.node.replica.log_purge import purge_log
 from gridpact.node.storage.store import CACHE, DATABASE, LedgerStore
 from gridpact.node.verification.audit import audit_ledger
 from gridpact.operations.duty import Context, Overdue, Request, Wake
@@ -168,6 +171,16 @@ def test_a_ledger_that_replaces_the_erased_one_is_erased_too(node, tmp_path_fact
     assert find_files(node.home, ANN) != []
     assert node.erase()
     assert find_files(node.home, ANN) == []
+
+
+def test_the_log_of_a_replaced_validator_is_deleted_with_the_own(tmp_path):
+    (retired := tmp_path / RETIRED.format(name="operator")).mkdir()
+    (retired / "pbft.wal").write_bytes(ANN[0])
+    (retired / "link.key").touch()
+    snapshot, records = encode(Point(4, bytes(32))), SimpleNamespace(rewrite=list)
+    host = SimpleNamespace(read_snapshot=lambda: snapshot, records=records, recorder=None)
+    assert purge_log(tmp_path, 4, None, host)
+    assert [path.name for path in retired.iterdir()] == ["link.key"]
 
 
 class TracedNetwork(Network):

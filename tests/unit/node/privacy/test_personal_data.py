@@ -13,6 +13,7 @@ from tests.unit.node.replica.ledgers import execute_block, new_ledger
 from gridpact.core.model import Certificate
 from gridpact.ledger.rules.transactions import Barrier, Kind
 from gridpact.node.privacy.personal_data import scan_payloads, transactions_about
+from gridpact.node.storage.snapshot import restore_ledger, snapshot_ledger
 
 
 def test_shared_payloads_are_erased_but_not_exported(tmp_path):
@@ -45,3 +46,26 @@ def test_shared_payloads_are_erased_but_not_exported(tmp_path):
         exported = [item.row.sealed for item in transactions_about(store, entries, "ann")]
     assert erased == [sealed for _, sealed in (joining[0], *own, *shared)]
     assert exported == erased[: -len(shared)]
+
+
+def test_a_ledger_from_a_snapshot_erases_shared_payloads_of_earlier_devices(tmp_path):
+    bench = Bench()
+    (device, terms), (body, payload) = (
+        CERTIFICATE_BODIES[kind] for kind in (Kind.REGISTER_DEVICE, Kind.ISSUE_CERTIFICATES)
+    )
+    with closing(new_ledger(tmp_path / "ledger", bench)) as ledger:
+        execute_block(
+            ledger, [bench.register("ann"), bench.write(OPERATOR, Kind.BARRIER, Barrier(1))]
+        )
+        device = replace(device, owner="ann", device="roof")
+        execute_block(ledger, [bench.write(OPERATOR, Kind.REGISTER_DEVICE, device, terms)])
+        restore_ledger(snapshot_ledger(ledger.store.folder)[0], tmp_path / "restored", where="peer")
+        ledger.begin_with(tmp_path / "restored")
+        issue = bench.write(
+            OPERATOR, Kind.ISSUE_CERTIFICATES, body, replace(payload, devices=["roof"])
+        )
+        execute_block(ledger, [issue])
+        store = ledger.store
+        assert [store.sealed_payload(seq) for seq in scan_payloads(store, "ann") if seq] == [
+            issue[1]
+        ]
