@@ -11,6 +11,7 @@ from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.engine.signature_worker import verify_signature
 
 CHECKED_MAX = 100_000
+CHECKED_BYTES_MAX = 256 * 2**20
 """Cache size. The oldest entry is evicted, because some transactions are never committed."""
 
 
@@ -21,6 +22,7 @@ class CandidateCache:
         """Start empty; `application` returns the state with the senders' current keys."""
         self._application = application
         self._known: dict[bytes, Candidate] = {}
+        self._bytes = 0
 
     def readable(self, raw: bytes) -> Transaction | Verdict:
         """Decode a transaction, or return the verdict that rejects it."""
@@ -49,12 +51,17 @@ class CandidateCache:
             good = bool(key) and verify_signature(key, transaction.digest, signature)
         candidate = Candidate(transaction, sealed, key, good)
         if key:
-            if known is None and len(self._known) >= CHECKED_MAX:
-                del self._known[next(iter(self._known))]
+            self._bytes += _size(candidate) - _size(known)
             self._known[transaction_id] = candidate
+            while len(self._known) > CHECKED_MAX or self._bytes > CHECKED_BYTES_MAX:
+                self.forget([next(iter(self._known))])
         return candidate
 
     def forget(self, ids: Iterable[bytes]) -> None:
         """Remove transactions that will not be needed again."""
         for transaction_id in ids:
-            self._known.pop(transaction_id, None)
+            self._bytes -= _size(self._known.pop(transaction_id, None))
+
+
+def _size(candidate: Candidate | None) -> int:
+    return 0 if candidate is None else len(candidate.transaction.raw) + len(candidate.sealed)

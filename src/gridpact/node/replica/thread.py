@@ -10,8 +10,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import threading
-from collections import deque
-from collections.abc import Callable, Coroutine
+from collections import Counter, deque
+from collections.abc import Callable, Collection, Coroutine
 from concurrent.futures import Future
 from functools import partial
 from typing import Any
@@ -23,6 +23,10 @@ from gridpact.node.replica.host import Host, ReplicaOutput
 
 AT_ONCE = 16
 """Calls that the application's loop runs before it yields; each may execute a block."""
+BACKLOG_BYTES_MAX = 16 * 2**20
+"""Size of one peer's messages that may wait for the application's loop; more are dropped."""
+MESSAGE_COST_BYTES = 2**10
+"""The least that a message counts, for the objects with which it is queued."""
 StartedHost = tuple[
     Host, Callable[[str, int, bytes], object], Callable[[], Coroutine[Any, Any, None]]
 ]
@@ -55,6 +59,11 @@ class NetworkThread:
         """Counters of the peer connections, once they are set up."""
         self.statuses = StatusExchange(lambda: 0)
         """Replaced before `start` by the exchange that reports the ledger's height."""
+        self.voters: Collection[str] = ()
+        """The voters according to the ledger, which is behind the replica while it catches up."""
+        self._queued: Counter[str] = Counter()
+        self._handled: Counter[str] = Counter()
+        """Bytes of each peer's messages. Each thread writes only one of the two counters."""
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._run, name="network", daemon=True)
         self._home: _CallQueue | None = None
@@ -112,6 +121,10 @@ class NetworkThread:
         """Run a function in the thread, in order with events and frames."""
         self._call_thread(call)
 
+    def note_voters(self, voters: Collection[str]) -> None:
+        """Set `voters` in the thread, after the changes of peers that were scheduled before."""
+        self._call_thread(setattr, self, "voters", voters)
+
     async def ask(self, question: Callable[[Host], bool]) -> bool:
         """Run a function on the host, in its thread. An exception in it stops the thread."""
         answer: Future[bool] = Future()
@@ -131,13 +144,19 @@ class NetworkThread:
         self._call_home(self._tell_to, output)
 
     def received(self, peer: str, channel: int, data: bytes) -> None:
-        """Pass a peer's non-consensus message to the application's loop."""
-        self._call_home(self._received_to, peer, channel, data)
+        """Pass a peer's non-consensus message to the application's loop, unless it floods that."""
+        if self._queued[peer] - self._handled[peer] < BACKLOG_BYTES_MAX:
+            self._queued[peer] += max(len(data), MESSAGE_COST_BYTES)
+            self._call_home(self._handle, peer, channel, data)
 
     def failed(self, error: Exception) -> None:
         """Report a fatal error to the application's loop and stop the thread."""
         self._call_failed(error)
         self._end.set()
+
+    def _handle(self, peer: str, channel: int, data: bytes) -> None:
+        self._handled[peer] += max(len(data), MESSAGE_COST_BYTES)
+        self._received_to(peer, channel, data)
 
     def _call_home(self, call: Callable[..., object], *arguments: object) -> None:
         if self._home is not None:

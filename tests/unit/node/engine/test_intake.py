@@ -334,3 +334,15 @@ def test_repeated_rejection_refreshes_the_cached_outcome(
         assert await rig.intake.outcome(sha256(ann[0])) == refusal
 
     run(work)
+
+
+def test_the_cache_is_bounded_in_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A peer can forward any number of invalid transactions, each with a large payload."""
+    monkeypatch.setattr(candidates_module, "CHECKED_BYTES_MAX", 25_000)
+    bench = Bench()
+    checked = CandidateCache(lambda: bench.application)
+    envelopes = [bench.register(name)[0] for name in ("ann", "bob", "cyd")]
+    for raw in (*envelopes, envelopes[2]):
+        checked.candidate(raw, b"")
+        checked.candidate(raw, bytes(10_000))
+    assert list(checked._known) == [sha256(raw) for raw in envelopes[1:]]

@@ -111,6 +111,23 @@ def test_calls_cross_between_both_loops(run: Run) -> None:
     run(work)
 
 
+def test_one_peer_cannot_fill_the_queue_of_a_busy_application(
+    run: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("gridpact.node.replica.thread.BACKLOG_BYTES_MAX", 10_000)
+
+    async def work(rig: Rig) -> None:
+        await rig.thread.start()
+        for peer in "bbbbbbc":
+            rig.thread.received(peer, 2, bytes(4_000))
+        await rig.until(lambda: [peer for peer, *_ in rig.said[-1:]] == ["c"])
+        rig.thread.received("b", 2, b"again")
+        await rig.until(lambda: rig.said[-1][2] == b"again")
+        assert "".join(peer for peer, *_ in rig.said) == "bbbcb"
+
+    run(work)
+
+
 def test_startup_error_is_raised_by_start(run: Run) -> None:
     async def work(rig: Rig) -> None:
         rig.error = StoreError("the log is damaged")
