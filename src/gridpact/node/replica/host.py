@@ -102,6 +102,10 @@ class Host:
             timer.cancel()
         self._timers.clear()
 
+    def is_voter(self, name: str) -> bool:
+        """Return whether a validator has a vote, as far as the replica has reported."""
+        return any(name == voter for voter, _ in self._leadership.weights)
+
     def read_snapshot(self) -> bytes:
         """Return the data of the snapshot with which the log begins; see `View.snapshot`."""
         # The view of a protocol from another package need not inherit the method.

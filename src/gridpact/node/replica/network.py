@@ -85,10 +85,15 @@ async def make_network(
         shortened = partial(protocol.shortened, first)
         durable = Records(wal, signer, protocol.promises, position, shortened)
 
+        def send_frame(peer: str, channel: int, data: bytes) -> None:
+            # The replica can know of a removal long before the ledger, which drops the peer.
+            if peer not in thread.voters or host.is_voter(peer):
+                mesh.send(peer, channel, data)
+
         def send(peer: str, data: bytes) -> None:
             """Send a frame of the replica, unless the signer withheld its signature."""
             if begun.status is not Status.CATCHING_UP or not is_withheld(data):
-                mesh.send(peer, REPLICA, data)
+                send_frame(peer, REPLICA, data)
 
         host = Host(replica, protocol.view(replica), durable, send, thread.tell)
         host.recorder = recorder
@@ -135,7 +140,7 @@ async def make_network(
         _update_peers(roster.peers, mesh, keys)
         roster.changed = lambda peers: thread.schedule(partial(update_peers, peers))
         host.start()
-        return host, mesh.send, stack.pop_all().aclose
+        return host, send_frame, stack.pop_all().aclose
     raise AssertionError  # an exit stack swallows nothing
 
 

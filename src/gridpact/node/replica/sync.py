@@ -47,7 +47,8 @@ ANSWER_WAITS_S = 3.0
 """Timeout for a peer's response, after which the next peer is tried. A request to a peer that is
 down or not yet connected costs this long."""
 SNAPSHOT_WAITS_S = 30.0
-"""Timeout for the first chunk of an announced snapshot, and for the commit that signs its hash."""
+"""Timeout for the first chunk of an announced snapshot, and for the commit that signs its hash.
+It is also the time by which a transfer may fall behind one chunk per `ANSWER_WAITS_S`."""
 RETRY_S = 0.1
 """Delay before all peers are tried again, after none of them helped."""
 
@@ -90,10 +91,6 @@ class LedgerSync:
         """Deadline of the awaited response, as long as the peer may still extend it."""
         self._offered_parts: dict[str, int] = {}
         """Number of chunks in the snapshot that each peer offered last."""
-
-    def drop_snapshot(self) -> bool:
-        """Discard the snapshots being served; return False while another one is being taken."""
-        return self.server.drop_snapshots()
 
     def observe(self, output: Decide | Restore) -> None:
         """Note the block hash in a commit or checkpoint that arrives during a catch-up."""
@@ -261,11 +258,14 @@ class LedgerSync:
 
     async def _fetch_chunks(self, peer: str, first: SnapshotSent) -> bytes | None:
         """Return a snapshot's file, or None if the transfer breaks off."""
-        parts = [first.data]
+        parts, loop = [first.data], asyncio.get_running_loop()
+        # One slow block on the peer must not restart a transfer of a thousand chunks.
+        due_s = loop.time() + SNAPSHOT_WAITS_S
         while len(parts) < min(first.parts, PARTS_MAX):
             if len(parts[-1]) != sync_server.PART_BYTES:
                 raise _BadResponseError(f"a chunk of its snapshot has {len(parts[-1])} bytes")
-            answer = await self._ask(peer, PartAsked(first.height, len(parts)))
+            wait_s = min(SNAPSHOT_WAITS_S, due_s + len(parts) * ANSWER_WAITS_S - loop.time())
+            answer = await self._ask(peer, PartAsked(first.height, len(parts)), wait_s)
             if not isinstance(answer, SnapshotSent):
                 return None
             if (answer.height, answer.part) != (first.height, len(parts)):
@@ -273,12 +273,12 @@ class LedgerSync:
             parts.append(answer.data)
         return b"".join(parts)
 
-    async def _ask(self, peer: str, message: Wire) -> _Response | None:
+    async def _ask(self, peer: str, message: Wire, wait_s: float | None = None) -> _Response | None:
         self._asked = peer
         self._answer = asyncio.get_running_loop().create_future()
         self._send(peer, message)
         try:
-            async with asyncio.timeout(ANSWER_WAITS_S) as deadline:
+            async with asyncio.timeout(ANSWER_WAITS_S if wait_s is None else wait_s) as deadline:
                 self._deadline = deadline if isinstance(message, BlocksAsked) else None
                 return await self._answer
         except TimeoutError:

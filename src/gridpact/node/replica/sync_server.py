@@ -9,7 +9,7 @@ import structlog
 
 from gridpact.consensus.engines import protocol_of
 from gridpact.core.codec import Wire
-from gridpact.core.errors import StoreError
+from gridpact.core.errors import GridpactError
 from gridpact.node.replica.blocks import (
     BlocksSent,
     ProofsSent,
@@ -28,6 +28,11 @@ RECORDS_MAX = 1_000
 GAP_MAX = 2_000
 """A ledger that lacks more blocks than this is restored from a snapshot."""
 PART_BYTES = 512 * 2**10
+KEEP_S = 600.0
+"""Time after which a snapshot that its peer has stopped fetching is released."""
+PAUSE_FACTOR = 3
+"""The pause after a snapshot, as a multiple of its duration. Without one, a peer that keeps asking
+would occupy the processor, and hold the reader for whose end an erasure waits."""
 
 _log = structlog.get_logger(__name__)
 
@@ -41,12 +46,19 @@ class SyncServer:
         """(height, file contents) of the snapshot that each peer is fetching."""
         self._waiting: set[str] = set()
         """The peers for which a snapshot is being taken."""
+        self._unclaimed: set[str] = set()
+        """The peers that may have stopped waiting before their snapshot was ready."""
+        self._expiries: dict[str, asyncio.TimerHandle] = {}
         self._taking: asyncio.Task[None] | None = None
+        self._next_s = 0.0
+        """Time of the event loop before which no snapshot is begun."""
+        self._height_min = 0
 
-    def drop_snapshots(self) -> bool:
-        """Discard the snapshots being served; return False while another one is being taken."""
-        self.snapshots.clear()
-        return self._taking is None
+    def drop_snapshots(self, height: int) -> None:
+        """Discard the snapshots from before a height, including one that is being taken."""
+        self._height_min = height
+        for peer in [peer for peer, (at, _) in self.snapshots.items() if at < height]:
+            self._release(peer)
 
     def serve_blocks(self, peer: str, first: int) -> None:
         """Send the blocks from a height on, or a snapshot if they are too many or incomplete."""
@@ -55,6 +67,11 @@ class SyncServer:
         blocks = self._ledger.blocks(first, BLOCKS_MOST, BLOCKS_BYTES) if lacking <= GAP_MAX else []
         if blocks or lacking <= 0:
             self._send(peer, BlocksSent(blocks))
+            return
+        if peer in self._unclaimed:
+            # Years of archives take longer than a peer waits, so a new one would be late again.
+            self._unclaimed.remove(peer)
+            self._send_chunk(peer, 0)
             return
         self._send(peer, SnapshotBegun(first))
         self._waiting.add(peer)
@@ -83,24 +100,42 @@ class SyncServer:
     def serve_chunk(self, peer: str, height: int, part: int) -> None:
         """Send one chunk of a peer's snapshot, and release the snapshot after the last one."""
         snapshot_height, data = self.snapshots.get(peer, (-1, b""))
-        parts = -(-len(data) // PART_BYTES)
-        if snapshot_height != height or part >= parts:
+        if snapshot_height != height or part * PART_BYTES >= len(data):
             self._send(peer, BlocksSent([]))
             return
-        offset = part * PART_BYTES
+        self._unclaimed.discard(peer)
+        self._send_chunk(peer, part)
+
+    def _send_chunk(self, peer: str, part: int) -> None:
+        height, data = self.snapshots[peer]
+        parts, offset = -(-len(data) // PART_BYTES), part * PART_BYTES
         self._send(peer, SnapshotSent(height, part, parts, data[offset : offset + PART_BYTES]))
+        if expiry := self._expiries.pop(peer, None):
+            expiry.cancel()
         if part + 1 == parts:
-            del self.snapshots[peer]
+            self._release(peer)
+        else:
+            loop = asyncio.get_running_loop()
+            self._expiries[peer] = loop.call_later(KEEP_S, self._release, peer)
+
+    def _release(self, peer: str) -> None:
+        self.snapshots.pop(peer, None)
+        self._unclaimed.discard(peer)
 
     async def _take_snapshot(self) -> None:
+        loop = asyncio.get_running_loop()
+        await asyncio.sleep(self._next_s - loop.time())
+        started_s = loop.time()
         try:
             folder = self._ledger.store.folder
             data, record = await asyncio.to_thread(snapshot_ledger, folder, signed=True)
-            for peer in sorted(self._waiting):
+            for peer in sorted(self._waiting) if record.height >= self._height_min else ():
                 self.snapshots[peer] = (record.height, data)
-                self.serve_chunk(peer, record.height, 0)
-        except StoreError as error:
+                self._unclaimed.add(peer)
+                self._send_chunk(peer, 0)
+        except GridpactError as error:
             _log.warning("no snapshot", reason=str(error))
         finally:
+            self._next_s = loop.time() + PAUSE_FACTOR * (loop.time() - started_s)
             self._waiting.clear()
             self._taking = None

@@ -97,9 +97,7 @@ class ReplicaValidator(Validator):
         )
         self.engine.failed = self._on_failure
         self._network.statuses = self.engine.statuses
-        self.engine.advanced = lambda: self.roster.follow(
-            self.ledger.application, dict(self.engine.leadership.weights)
-        )
+        self.engine.advanced = self._follow_seats
         is_byzantine = protocol_of(self.settings.engine).finality is not Finality.CRASH
         trusted = trusted_by(home) if is_byzantine else None
         self.engine.catch_up = LedgerSync(
@@ -107,6 +105,8 @@ class ReplicaValidator(Validator):
         )
         super().__init__(self.settings.name, self.engine, self.engine.led_rounds.waited_for)
         self._home, self._genesis = home, genesis
+        if ENGINES[self.settings.engine].changes_seats:
+            self._network.voters = dict(self._weights())
         if not wal_path(home, self.settings.engine).exists():
             # A new log is filled by peers, which may not have erased everybody yet.
             (home / LEDGER / ERASED).unlink(missing_ok=True)
@@ -148,11 +148,18 @@ class ReplicaValidator(Validator):
 
     async def purge_log(self, height: int) -> bool:
         """Rewrite the log without the blocks up to a height, and delete traces and snapshots."""
-        sync = self.engine.catch_up
-        if self.engine.is_catching_up or (sync is not None and not sync.drop_snapshot()):
+        if self.engine.catch_up is not None:
+            self.engine.catch_up.server.drop_snapshots(height)
+        if self.engine.is_catching_up:
             return False
         compact = self.engine.retained.latest
         return await self._network.ask(partial(purge_log, self._home, height, compact))
+
+    def _follow_seats(self) -> None:
+        voters = dict(self.engine.leadership.weights)
+        self.roster.follow(self.ledger.application, voters)
+        if voters and ENGINES[self.settings.engine].changes_seats:
+            self._network.note_voters(voters)
 
     def _weights(self) -> Weights:
         """Return the next block's voting weights, from the ledger or, on old chains, `node.json`.

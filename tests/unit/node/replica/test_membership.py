@@ -16,6 +16,8 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.node.replica.test_validator import Network, until
 
 from gridpact.consensus.pbft.certificates import certifies_keys
+from gridpact.consensus.pbft.state_transfer import CATCH_UP
+from gridpact.consensus.state_machine import Reconfigure, TimerFired
 from gridpact.core.model import Role, Verdict
 from gridpact.ledger.anchoring.transactions import chain_key
 from gridpact.ledger.anchoring.types import SlaveChain
@@ -23,9 +25,13 @@ from gridpact.ledger.governance.types import Admission, Changes
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore, SimulatedKeys
 from gridpact.node.candidacy import ValidatorKeys
-from gridpact.node.replica import retained_blocks, sync, sync_server
+from gridpact.node.p2p import Mesh
+from gridpact.node.p2p.status import STATUS_CHANNEL
+from gridpact.node.replica import idle_timers, retained_blocks, sync, sync_server
+from gridpact.node.replica.blocks import BlocksAsked
 from gridpact.node.replica.folders import GENESIS, LEDGER
 from gridpact.node.replica.newcomers import write_seated_home
+from gridpact.node.replica.thread import NetworkThread
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.verification.anchoring import next_anchors
 from gridpact.node.verification.audit import audit_ledger
@@ -87,6 +93,17 @@ class Consortium(Network):
         return voters
 
 
+def run(network: Consortium, work) -> None:
+    async def guarded() -> None:
+        try:
+            async with asyncio.timeout(HANG_S):
+                await work
+        finally:
+            await network.stop(*network.running)
+
+    asyncio.run(guarded())
+
+
 @pytest.fixture(scope="module")
 def network(tmp_path_factory) -> Consortium:
     """The folders after each founder was removed as the primary. n3 and n4 got snapshots."""
@@ -103,19 +120,72 @@ def network(tmp_path_factory) -> Consortium:
         await network.agreed()
         await network.wait_until_idle()
 
-    async def guarded() -> None:
-        try:
-            async with asyncio.timeout(HANG_S):
-                await work()
-        finally:
-            await network.stop(*network.running)
-
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(retained_blocks, "PART_BLOCKS", 3)
         patch.setattr(sync_server, "GAP_MAX", 16)
         patch.setattr(sync, "ANSWER_WAITS_S", 1.0)
-        asyncio.run(guarded())
+        run(network, work())
     return network
+
+
+def test_a_validator_that_catches_up_sends_nothing_to_one_that_was_removed(tmp_path, monkeypatch):
+    network, recipients, to, send = Consortium(tmp_path), set(), sync.LedgerSync.to, Mesh.send
+
+    def record(mesh, peer, channel, data):
+        if mesh._own.name == "f3" and channel != STATUS_CHANNEL:
+            recipients.add(peer)
+        return send(mesh, peer, channel, data)
+
+    async def work() -> None:
+        may_fetch = asyncio.Event()
+
+        async def stall(self, point):
+            await may_fetch.wait()
+            await to(self, point)
+
+        await network.join("f1", "f2", "f4")
+        await network.adopt(governance.changes(remove=["f4"]), FOUNDERS)
+        await until(lambda: "f4" not in network.running["f1"].roster.others)
+        for name in ("ann", "bob", "cyd"):
+            await network.decide(network.bench.register(name), at="f1")
+        monkeypatch.setattr(sync.LedgerSync, "to", stall)
+        await network.join("f3")
+        late = network.running["f3"]
+        await until(lambda: late.engine.is_catching_up and not late._network._host.is_voter("f4"))
+        assert "f4" in late.roster.others
+        monkeypatch.setattr(Mesh, "send", record)
+        late.engine.catch_up.on_message("f4", BlocksAsked(1))
+        late._network.feed(TimerFired(CATCH_UP))
+        await late._network.ask(bool)
+        assert recipients == {"f1", "f2"}
+        may_fetch.set()
+        await until(lambda: late.roster.others == ["f1", "f2"])
+
+    monkeypatch.setattr(retained_blocks, "PART_BLOCKS", 2)
+    run(network, work())
+
+
+def test_a_removal_is_completed_if_all_stop_after_enact_and_the_leader_stays_away(
+    tmp_path, monkeypatch
+):
+    network, feed, remaining = Consortium(tmp_path), NetworkThread.feed, FOUNDERS[1:]
+
+    def drop_changes(thread, event):
+        if not isinstance(event, Reconfigure):
+            feed(thread, event)
+
+    async def work() -> None:
+        with monkeypatch.context() as patch:
+            patch.setattr(NetworkThread, "feed", drop_changes)
+            await network.join(*FOUNDERS)
+            await network.adopt(governance.changes(remove=["f1"]), FOUNDERS)
+            await network.stop(*FOUNDERS)
+        await network.start(*remaining)
+        await network.wait_for_voters(remaining)  # without any client's request
+        await network.decide(network.bench.register("ann"), at="f4")
+
+    monkeypatch.setattr(idle_timers, "IDLE_AFTER_MS", 1_000)
+    run(network, work())
 
 
 def open_store(network: Consortium, name: str) -> closing[LedgerStore]:

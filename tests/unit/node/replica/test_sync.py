@@ -432,13 +432,79 @@ def test_discarded_snapshot_restarts_the_transfer(
             nonlocal forgotten
             if isinstance(message, PartAsked) and not forgotten:
                 forgotten = 1
-                world.syncs[NEAR].drop_snapshot()
+                world.syncs[NEAR].server.drop_snapshots(7)
             return False
 
+        world.decide(blocks, FAR)
         world.lost = forget
         await world.catch_up(point)
         assert world.here.point == point
         assert BlocksSent([]) in world.got(BlocksSent)
+
+    run(work)
+
+
+def test_an_erasure_leaves_later_snapshots_alone(
+    run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The erasure may be waiting for the checkpoint of the very peer that fetches one."""
+    large_gap(monkeypatch)
+
+    async def work(world: World) -> None:
+        point = world.decide(blocks, NEAR)
+        world.lost = lambda *_: bool(world.syncs[NEAR].server.drop_snapshots(6))
+        await world.catch_up(point)
+        assert world.asked() == [NEAR]
+
+    run(work)
+
+
+def test_a_snapshot_that_outlasts_the_wait_is_fetched_at_the_next_turn(
+    run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    large_gap(monkeypatch)
+    late_s, taken = 1.5 * sync_module.SNAPSHOT_WAITS_S, []
+
+    async def take_slowly(function: Callable[..., object], folder: Path, signed: bool) -> object:
+        taken.append(folder.name)
+        assert len(taken) < 5, "every snapshot arrives while another peer is asked"
+        await asyncio.sleep(late_s)
+        return function(folder, signed=signed)
+
+    monkeypatch.setattr(asyncio, "to_thread", take_slowly)
+    monkeypatch.setattr(sync_server, "KEEP_S", 1.0)
+
+    async def work(world: World) -> None:
+        point = world.decide(blocks, NEAR, FAR)
+        await world.catch_up(point)
+        assert taken == [NEAR, FAR]
+        world.syncs[NEAR].on_message(HERE, BlocksAsked(1))
+        await world.until(lambda: HERE in world.syncs[FAR].server.snapshots)
+        assert taken == [NEAR, FAR], "the next one is begun only after a pause"
+        asyncio.get_running_loop().advance(sync_server.KEEP_S)
+        await asyncio.sleep(0.001)
+        assert not world.syncs[FAR].server.snapshots, "the unused one is released"
+
+    run(work)
+
+
+def test_one_late_chunk_does_not_restart_the_transfer(
+    run: Run, blocks: list[Block], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    large_gap(monkeypatch)
+
+    async def work(world: World) -> None:
+        def delay(sender: str, receiver: str, message: Wire) -> bool:
+            is_late = isinstance(message, SnapshotSent) and message.part == 1
+            if is_late:
+                arguments = sender, receiver, encode_message(message)
+                late_s = 3 * sync_module.ANSWER_WAITS_S
+                asyncio.get_running_loop().call_later(late_s, world._arrives, *arguments)
+            assert world.asked() == [NEAR]
+            return is_late
+
+        world.lost = delay
+        await world.catch_up(world.decide(blocks, NEAR))
 
     run(work)
 
