@@ -56,14 +56,14 @@ class Consortium:
         except GridpactError:
             return None
 
-    def wait_for_voters(self, *names):
+    def wait_for_voters(self, *names, absent=()):
         """Wait until the ledger and the replica of each of these validators have them as voters."""
 
         def is_done(name):
             active = self.read(name, lambda view: get_seats(view.genesis, view).list_active())
             lines = [line for line in self.read_log(name).splitlines() if '"weights"' in line]
             voters = json.loads(lines[-1])["weights"] if lines else ()
-            return set(active or ()) == set(voters) == set(names)
+            return set(active or ()) == set(voters) == {*names, *absent}
 
         self.processes.wait_until(lambda: all(map(is_done, names)))
 

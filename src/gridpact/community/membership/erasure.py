@@ -101,7 +101,16 @@ def describe_erasures(office: Office, member: str = "") -> Iterator[Message]:
     """Yield the outstanding steps of all erasures, or the full status of one member's erasure."""
     view = EntriesView(office.genesis, office.entries)
     former = [seat.name for seat in get_seats(office.genesis, view).former]
-    for erased, request in read_requests(view).items():
+    requests = read_requests(view)
+    # A backup from before the erasure brings the member back into the office's records.
+    for person in read_people(office.folder) if requests and not member else ():
+        if person.id in requests and not person.is_forgotten:
+            yield Message(
+                "{member} was erased on the ledger, but is still in the office's records. "
+                "Erase the member again.",
+                member=person.id,
+            )
+    for erased, request in requests.items():
         outstanding = list_outstanding(view, request)
         if member != erased and (member or not outstanding):
             continue
