@@ -184,7 +184,10 @@ def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bo
         raise InputError([Problem(str(home), f"has no {CANDIDATE}; {advice}")])
     candidate, genesis = read_candidate(home / CANDIDATE), read_genesis(genesis_path)
     if (home / GENESIS).is_file() and read_genesis(home / GENESIS) != genesis:
-        text = f"has joined another network than that of {genesis_path}; use a new folder"
+        text = (
+            f"has joined another network than that of {genesis_path}; run `gridpact community "
+            "candidate` with a new folder, and send the new file to the office"
+        )
         raise InputError([Problem(str(home), text)])
     if like is not None and not any((like / name).is_file() for name in (KNOWN_SEATS, GENESIS)):
         text = f"has no {KNOWN_SEATS}; name a folder with a copy of a running validator's"
@@ -217,7 +220,8 @@ def _check_founder(candidate: Candidate, genesis: Genesis, path: Path) -> bool:
     ):
         text = (
             f"has other keys under the name {own.name!r} than this folder; do not use it, and ask "
-            f"the office to found the network again with this folder's {CANDIDATE}"
+            f"the office to found the network again with this folder's {CANDIDATE}, or to give "
+            "it to `gridpact community move --replace-validators`"
         )
         raise InputError([Problem(str(path), text)])
     return True

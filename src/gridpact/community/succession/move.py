@@ -13,6 +13,7 @@ import shutil
 from contextlib import closing
 from typing import TYPE_CHECKING
 
+import msgspec
 from msgspec.structs import replace
 
 from gridpact.community.database.consistency import record_ledger_position
@@ -35,12 +36,20 @@ from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.updates import plan_reports
 from gridpact.community.settings import read_settings
 from gridpact.community.succession.parts import Parts
-from gridpact.community.succession.plan import Destination, Plan, plan_move
+from gridpact.community.succession.plan import Destination, Plan, check_validator_names, plan_move
 from gridpact.community.succession.rehearsal import COPY
-from gridpact.community.trading.validators import locate_local_validators
+from gridpact.community.trading.creation import assign_validators
+from gridpact.community.trading.validators import Consortium, locate_local_validators
 from gridpact.core.codec import decode, encode
 from gridpact.core.errors import InputError, Problem, StoreError, invariant
-from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, write_durably, written_aside
+from gridpact.core.files import (
+    OWNER_ONLY,
+    make_folder,
+    sync_folder,
+    write_atomically,
+    write_durably,
+    written_aside,
+)
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.kinds import Kind
 from gridpact.ledger.succession.types import (
@@ -52,8 +61,12 @@ from gridpact.ledger.succession.types import (
 )
 from gridpact.node.client.submission import author_of, runs_by_itself, send
 from gridpact.node.client.submitter import Author, Written
+from gridpact.node.cometbft.config import COMETBFT
 from gridpact.node.duty_key import DUTY_KEY, SEALED_DUTY_KEY
 from gridpact.node.engine.local import LiveLedger
+from gridpact.node.replica.folders import SIGNER
+from gridpact.node.replica.known_seats import KNOWN_SEATS
+from gridpact.node.replica.settings import NODE
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.storage.backup import copy_ledger
@@ -64,13 +77,19 @@ from gridpact.operations.tariffs import STOPPED
 from gridpact.operations.view import read_ledger
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from pathlib import Path
 
     from gridpact.ledger.rules.genesis import Genesis
     from gridpact.node.signer.keyfile import SigningKey
 
 _RETIRED, _COMMITTED = MOVE_MARKS
-_FILES, _FELLOWS, _PARTS = "files", "validators", "parts"
+_FILES, _FELLOWS, _PARTS, _OPTIONS = "files", "validators", "parts", "options"
+_REPLACEMENT = "replacement"
+"""Folder with the node's files for other validators, which supersede the installed ones."""
+_NODE_FILES = (LEDGER, NODE, KNOWN_SEATS, COMETBFT, SIGNER, "*.wal")
+"""Files of the office's validator that belong to one genesis, and may not all be overwritten."""
+_IMPORT_S = 120
 _PARTS_AT_ONCE = 8
 """Import transactions per block, which keeps a block below 2 MB."""
 _IMPORT_ATTEMPTS = 3
@@ -112,15 +131,56 @@ def _prepare(office: Office, destination: Destination, author: Author) -> Genesi
     files.mkdir()
     plan = plan_move(office, destination, files)
     genesis = replace(plan.genesis, previous=_freeze_copy(office, destination, plan, author))
-    consortium.write_folders(files, staging / _FELLOWS, genesis)
-    with closing(LedgerStore.create(files / LEDGER, genesis)) as store:
-        LiveLedger(store, consortium.engine)  # writes the first state
+    _write_node(files, staging / _FELLOWS, consortium, genesis)
+    write_durably(staging / _OPTIONS, msgspec.json.encode(destination.options))
     mode = (office.folder / SETTINGS).stat().st_mode & 0o777
     write_durably(files / SETTINGS, plan.settings.encode(), mode)
     write_durably(staging / _PARTS, encode(plan.parts), OWNER_ONLY)
     for path in staging.rglob("*"):
         if path.is_dir():
             sync_folder(path)
+    return genesis
+
+
+def _write_node(files: Path, fellows: Path, consortium: Consortium, genesis: Genesis) -> None:
+    consortium.write_folders(files, fellows, genesis)
+    with closing(LedgerStore.create(files / LEDGER, genesis)) as store:
+        LiveLedger(store, consortium.engine)  # writes the first state
+
+
+def read_options(folder: Path) -> list[str]:
+    """Return the options with which a committed move was begun."""
+    return msgspec.json.decode((folder / MOVE / _OPTIONS).read_bytes(), type=list[str])
+
+
+def replace_validators(folder: Path, consortium: Consortium, options: Sequence[str]) -> Genesis:
+    """Give a committed move other validators, and return the new genesis.
+
+    The frozen ledger does not name its successor, and the old genesis stays unusable without the
+    import, which only the office can sign.
+
+    Raises:
+        InputError: the move has no validators, the import has begun, or a name is taken.
+    """
+    staging = folder / MOVE
+    install_files(folder)
+    require_idle(folder)
+    with read_ledger(folder / LEDGER) as view:
+        pending, genesis = view.get(IMPORT, PendingImport), view.genesis
+    if not genesis.seats or pending is None or pending.imported:
+        text = "is too late; finish the move, and then use `gridpact proposal new`"
+        if not genesis.seats:
+            text = "does not apply, because this move has no validators; finish it, and move again"
+        raise InputError([Problem("--replace-validators", text)])
+    parts = decode(Parts, (staging / _PARTS).read_bytes()).parts
+    carried = [item.key for part in parts for item in part.body.parties]
+    if problems := list(check_validator_names(consortium, carried)):
+        raise InputError(problems)
+    genesis = assign_validators(genesis, consortium)
+    with written_aside(staging / _REPLACEMENT) as aside:
+        _write_node(aside, staging / _FELLOWS, consortium, genesis)
+    write_atomically(staging / _OPTIONS, msgspec.json.encode(options))
+    install_files(folder)
     return genesis
 
 
@@ -153,6 +213,11 @@ def install_files(folder: Path) -> None:
         sync_folder(folder / PREDECESSORS)
     if (staging / _FELLOWS).exists():
         _install_fellows(staging / _FELLOWS, locate_local_validators(folder.resolve()))
+    if (staging / _REPLACEMENT).exists():
+        for path in [path for pattern in _NODE_FILES for path in folder.glob(pattern)]:
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
+        sync_folder(folder)
+        (staging / _REPLACEMENT).replace(staging / _FILES)
     for name in (STOPPED, SEALED_DUTY_KEY, COPY):  # these describe the old ledger
         (folder / name).unlink(missing_ok=True)
     # Without its `node.json`, the embedded engine would write to a validator's ledger.
@@ -218,7 +283,7 @@ def _import_parts(folder: Path, author: Author) -> None:
         batch = parts[pending.imported : pending.imported + _PARTS_AT_ONCE]
         written = [Written(author, Kind.IMPORT_STATE, part.body, part.payload) for part in batch]
         # Validators may still commit the transactions of a killed run, in place of these.
-        if rejections := set(send(folder / LEDGER, written)) - {Verdict.ACCEPTED}:
+        if rejections := set(send(folder / LEDGER, written, _IMPORT_S)) - {Verdict.ACCEPTED}:
             failures += 1
             if failures == _IMPORT_ATTEMPTS:
                 raise StoreError(f"{folder}: the ledger refused the import: {min(rejections).name}")

@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from gridpact.community.office import Office
+    from gridpact.community.trading.validators import Consortium
 
 _DAY = timedelta(days=1)
 
@@ -52,6 +53,8 @@ class Destination(NamedTuple):
     """Whether the market continues with its terms and open slots, and only the nodes change."""
     certificates: str = ""
     """Scheme of green certificates that starts with the move."""
+    options: tuple[str, ...] = ()
+    """The options as they were given, with which a repeated command is compared."""
 
 
 class Plan(NamedTuple):
@@ -165,6 +168,11 @@ def _check_nodes(
     if destination.keeps_market and consortium.engine == EMBEDDED and not is_rehearsed:
         text = "nothing would change; name another --market, or validators"
         yield Problem("move", text)
+    yield from check_validator_names(consortium, keys)
+
+
+def check_validator_names(consortium: Consortium, keys: list[str]) -> Iterator[Problem]:
+    """Yield the validators whose name one of the carried entries gives to another party."""
     for node in consortium.list_parties():
         if party_key(node.party) in keys:
             yield Problem(node.party, "is the name of another party; choose another validator name")

@@ -151,8 +151,7 @@ def build_genesis(
     if rehearsal is None and founding.rehearsal_speed is not None and terms.timetable is not None:
         opening_s = terms.start_s - terms.timetable.open_s
         rehearsal = Rehearsal(opening_s, int(time.time()), founding.rehearsal_speed)
-    nodes = founding.consortium.list_parties()
-    return Genesis(
+    genesis = Genesis(
         version=genesis5.VERSION,
         app_version=RULES_VERSION,
         chain=MARKET,
@@ -160,13 +159,25 @@ def build_genesis(
         network=_copy_grid(founding.grid, folder) if founding.grid else "",
         previous=b"",
         markets=[market],
-        parties=[GenesisParty(OFFICE, office_key, int(_OFFICE_ROLES)), *nodes],
-        validators=[Validator(node.party, 1) for node in nodes],
+        parties=[GenesisParty(OFFICE, office_key, int(_OFFICE_ROLES))],
+        validators=[],
         limits=LIMITS,
-        fallback=FallbackRule(quorum=len(nodes) // 2 + 1, delay_s=SECONDS_PER_DAY),
+        fallback=FallbackRule(quorum=1, delay_s=SECONDS_PER_DAY),
         terms=[terms],
         rehearsal=rehearsal,
-        seats=founding.consortium.list_seats(),
+    )
+    return assign_validators(genesis, founding.consortium)
+
+
+def assign_validators(genesis: Genesis, consortium: Consortium) -> Genesis:
+    """Return a community's genesis with these validators, in place of any that it has."""
+    nodes = consortium.list_parties()
+    return replace(
+        genesis,
+        parties=[genesis.parties[0], *nodes],
+        validators=[Validator(node.party, 1) for node in nodes],
+        fallback=FallbackRule(quorum=len(nodes) // 2 + 1, delay_s=SECONDS_PER_DAY),
+        seats=consortium.list_seats(),
     )
 
 

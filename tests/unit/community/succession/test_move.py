@@ -9,6 +9,7 @@ from tests.support import trading_community
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, day_file, new_office, take
 from tests.support.trading_community import day, run
 from tests.unit.apps.cli.small_run import call
+from tests.unit.community.trading.test_validators import apply
 
 from gridpact.apps.web.sites import open_site
 from gridpact.community.backup import back_up
@@ -241,5 +242,24 @@ def test_a_move_onto_validators_shows_them_and_fails_until_the_node_runs(folder,
     assert "2 validators on pbft: 2 must run" in output
     assert f"{folder} is unchanged" in output
     assert "not frozen" not in output
-    outcome = call("community", "move", tmp_path / "trial")
+    outcome = call("community", "move", folder, *AUCTION, "--validator", file, *rehearsal)
     assert (outcome.code, "its validator does not run" in outcome.err) == (2, True)
+
+
+def test_an_unfinished_move_takes_other_validators_and_no_other_options(folder, tmp_path):
+    balances = read_balances(folder)
+    old, new = (apply(tmp_path / home, "werk", "--port", 7102) for home in ("old", "new"))
+    require_rejected(folder, "only to an unfinished move", *AUCTION, "--replace-validators")
+    run("community", "move", folder, *AUCTION, "--validator", old)
+    require_rejected(folder, "begun without --validator werk", *AUCTION, "--validator", new)
+    replacing = "--replace-validators", "--validator", new
+    require_rejected(folder, "begun without --slot-minutes 60", *replacing, "--slot-minutes", 60)
+    (folder / "pbft.wal").write_bytes(b"of the first genesis")
+    run("community", "move", folder, *replacing)
+    assert not (folder / "pbft.wal").exists()
+    for home in (folder, tmp_path / "new"):
+        run("community", "join", home, "--genesis", folder / "genesis.json")
+    (folder / "node.json").unlink()  # the embedded engine imports faster than two validators
+    assert "the move is finished" in run("community", "move", folder, "--validator", new)
+    assert read_balances(folder) == balances
+    assert not audit_ledger(folder / LEDGER).violations

@@ -256,6 +256,8 @@ def describe_nodes(folder: Path, consortium: Consortium, genesis: Genesis) -> It
         yield f"chain {genesis_hash(genesis).hex()}"
         yield f"send {folder / 'genesis.json'} to the fellow validators"
         yield "each runs `gridpact community join FOLDER --genesis genesis.json`, then its node"
+        if genesis.rehearsal is not None:
+            yield "! keys serve one network, so the real one needs new candidate folders and files"
         yield "start your own validator first:"
         yield f"  {node}"
     elif consortium.local_fellows:

@@ -27,10 +27,14 @@ if TYPE_CHECKING:
 
     from gridpact.community.office import Office
     from gridpact.community.succession.plan import Destination, Plan
+    from gridpact.community.trading.validators import Consortium
+    from gridpact.ledger.rules.genesis import Genesis
     from gridpact.node.signer.keyfile import SigningKey
 
 _MARKET_OPTIONS = {"start", "slot_minutes", "readings", "term", "rule", "carbon", "grid"}
 """Options that found a new market, even one of the same design."""
+_OF_THE_NODES = ("--validator ", "--local-validators ", "--engine ", "--host ", "--port ")
+_OF_THE_COMMAND = {"folder", "passphrase_file", "dry_run", "copy", "replace_validators"}
 
 
 def move(
@@ -52,6 +56,13 @@ def move(
         Path | None,
         typer.Option(metavar="FOLDER", help="With --rehearsal: move a copy in this new folder."),
     ] = None,
+    replace_validators: Annotated[
+        bool,
+        typer.Option(
+            "--replace-validators",
+            help="Give an unfinished move other fellows; name all of them with --validator.",
+        ),
+    ] = False,
     start: options.Start = None,
     slot_minutes: options.SlotMinutes = 15,
     readings: options.Readings = "files",
@@ -69,12 +80,13 @@ def move(
 ) -> None:
     """Freeze the ledger, and continue on a new one with another market or with validators.
 
-    Members, balances, invoices and numbering are carried over. Prices, slots and readings stay
-    as they are unless you give them. Run the command again to finish an interrupted move.
+    Members, balances, invoices and numbering are carried over. Prices stay as they are, and so
+    do the slots and readings of a market, unless you give them. Run the command again to finish an
+    interrupted move.
 
     Example: `gridpact community move sonnfeld --market auction --start 2026-12-01`
     """
-    from gridpact.community.office import alone, is_moving
+    from gridpact.community.office import is_moving
     from gridpact.community.succession.rehearsal import is_copy
 
     given = options.list_given(command)
@@ -85,17 +97,67 @@ def move(
         raise InputError([Problem("--copy", "is for rehearsals; add --rehearsal")])
     home = copy if copy is not None and (is_moving(copy) or is_copy(copy)) else folder
     if is_moving(home):
-        typer.echo(f"{home}: resuming the unfinished move, with its original options")
-        if dry_run:
-            typer.echo(DRY_RUN)
-            return
-        command.with_resource(alone(home))
-        if not _finish(home, unlock_office_key(home, passphrase_file)):
-            node = shlex.join(["gridpact", "node", str(home)])
-            text = f"its validator does not run; start `{node}`, and repeat this command"
-            raise InputError([Problem(str(home), text)])
+        _continue(command, home, passphrase_file, dry_run=dry_run)
+    elif replace_validators:
+        text = "applies only to an unfinished move; later, use `gridpact proposal new`"
+        raise InputError([Problem("--replace-validators", text)])
     else:
         _begin(command, open_office(home, command), copy, passphrase_file, dry_run=dry_run)
+
+
+def _list_choices(command: typer.Context) -> list[str]:
+    """Return the given options that shape the new ledger, with fingerprints for files."""
+    from gridpact.node.candidacy import read_candidate
+
+    choices = []
+    for name in sorted(options.list_given(command) - _OF_THE_COMMAND):
+        value = command.params[name]
+        for item in value if isinstance(value, list | tuple) else [value]:
+            if name == "validator":
+                fellow = read_candidate(Path(item))
+                choice = f"{fellow.name} ({fellow.to_admission().compute_fingerprint()})"
+            else:
+                choice = str(item).removesuffix(" 00:00:00")
+            choices.append(f"--{name.replace('_', '-')} {choice}")
+    return choices
+
+
+def _continue(
+    command: typer.Context, folder: Path, passphrase_file: Path | None, *, dry_run: bool
+) -> None:
+    from gridpact.community.office import alone, command_line
+    from gridpact.community.succession.move import read_options, replace_validators
+
+    begun, choices = read_options(folder), _list_choices(command)
+    if is_replacing := command.params["replace_validators"]:
+        if not command.params["validator"]:
+            raise InputError([Problem("--replace-validators", "needs --validator for each fellow")])
+        kept = [text for text in begun if not text.startswith(_OF_THE_NODES)]
+        begun = [*kept, *(text for text in choices if text.startswith(_OF_THE_NODES))]
+    if different := [text for text in choices if text not in begun]:
+        text = (
+            f"its move was begun without {', '.join(different)}; finish it with "
+            f"`{command_line('move', folder)}`. Only the validators can still change, with "
+            "--replace-validators"
+        )
+        raise InputError([Problem(str(folder), text)])
+    typer.echo(f"{folder}: continuing the move that was begun")
+    consortium = options.read_founding(command, "").consortium if is_replacing else None
+    for line in options.describe_validators(consortium) if consortium else ():
+        typer.echo(line)
+    if dry_run:
+        typer.echo(DRY_RUN)
+        return
+    command.with_resource(alone(folder))
+    key = unlock_office_key(folder, passphrase_file)
+    if consortium is not None:
+        genesis = replace_validators(folder, consortium, begun)
+        typer.echo("! a fellow that joined the earlier genesis needs a new candidate folder too")
+        _hand_over(folder, consortium, genesis, key)
+    elif not _finish(folder, key):
+        node = shlex.join(["gridpact", "node", str(folder)])
+        text = f"its validator does not run; start `{node}`, and repeat this command"
+        raise InputError([Problem(str(folder), text)])
 
 
 def _stop_trading(office: Office, given: set[str]) -> None:
@@ -123,7 +185,6 @@ def _begin(
     *,
     dry_run: bool,
 ) -> None:
-    from gridpact.community.office import command_line
     from gridpact.community.succession.move import begin_move, require_idle
     from gridpact.community.succession.plan import plan_move
     from gridpact.community.succession.rehearsal import make_copy, require_copy
@@ -148,10 +209,16 @@ def _begin(
     typer.echo(f"{office.folder}: the old ledger is frozen at block {genesis.previous.hex()}")
     if genesis.rehearsal is None:
         typer.echo("! older copies of this folder are not frozen; never use one again")
-    for line in options.describe_nodes(office.folder, destination.founding.consortium, genesis):
+    _hand_over(office.folder, destination.founding.consortium, genesis, key)
+
+
+def _hand_over(folder: Path, consortium: Consortium, genesis: Genesis, key: SigningKey) -> None:
+    from gridpact.community.office import command_line
+
+    for line in options.describe_nodes(folder, consortium, genesis):
         typer.echo(line)
-    if not _finish(office.folder, key):
-        typer.echo(f"once the validators run, finish with `{command_line('move', office.folder)}`")
+    if not _finish(folder, key):
+        typer.echo(f"once the validators run, finish with `{command_line('move', folder)}`")
 
 
 def _read_destination(command: typer.Context, office: Office) -> Destination:
@@ -169,7 +236,8 @@ def _read_destination(command: typer.Context, office: Office) -> Destination:
     if office.is_trading and "slot_minutes" not in given:
         founding = dataclasses.replace(founding, slot_minutes=office.market.slot_length_s // 60)
     keeps_market = market == present and not given & _MARKET_OPTIONS
-    return Destination(founding, keeps_market, command.params["certificates"] or "")
+    scheme = command.params["certificates"] or ""
+    return Destination(founding, keeps_market, scheme, tuple(_list_choices(command)))
 
 
 def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[str]:
@@ -180,6 +248,8 @@ def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[
         yield f"{office.market.mechanism} continues with its terms, orders and open slots"
     else:
         yield from options.describe_market(plan.genesis)
+        if not office.is_trading:
+            yield "the slot length is permanent; set --slot-minutes to that of your meter files"
         how = "pro rata" if office.is_trading else "with the present key and prices"
         yield f"days that are not traded before {plan.genesis.terms[0].first_day} are shared {how}"
     yield from options.describe_validators(destination.founding.consortium)

@@ -188,7 +188,10 @@ def _describe_expected_block(report: AuditReport) -> str:
 
 def _describe_predecessor(audit: PredecessorAudit) -> str:
     if audit.height is None:
-        return f"a frozen ledger that was not checked; copy it from the office to {audit.folder}"
+        return (
+            f"a frozen ledger that was not checked, because {audit.folder} is missing; audit the "
+            "office's folder, since a copy has all old readings and no erasure reaches it"
+        )
     expected = (
         f"; block {audit.expected_height} is the expected one" if audit.expected_height else ""
     )
