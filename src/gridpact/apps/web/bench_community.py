@@ -21,7 +21,7 @@ from gridpact.community.readings.settlement import settling
 from gridpact.community.readings.updates import find_updates, plan_reports
 from gridpact.community.settings import example
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
-from gridpact.lab.benches.community import SENDER
+from gridpact.lab.invoice_sender import add_sender
 from gridpact.markets.sharing.rules import SharingKey
 from gridpact.node.signer.keyfile import SigningKey, unlock
 
@@ -35,9 +35,7 @@ def write_community(folder: Path, days: int, members: int, today: date) -> None:
 
     It is made as the commands would, but without meter files and PDFs, which no timed page reads.
     """
-    settings = example("Village", "UTC", "en")
-    for field, value in SENDER.items():
-        settings = settings.replace(f'{field} = ""', f'{field} = "{value}"')
+    settings = add_sender(example("Village", "UTC", "en"))
     create(folder, settings, SharingKey.DYNAMIC, None)
     office, key = Office.open(folder), unlock(folder / KEY)
     points = [f"AT{number:031}" for number in range(members)]

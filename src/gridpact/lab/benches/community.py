@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from gridpact.lab.benches.day import Figures, processor_s, through_the_year
+from gridpact.lab.invoice_sender import fill_in_sender
 from gridpact.simulation.scenario import builtin_scenario, load_profiles
 
 if TYPE_CHECKING:
@@ -20,13 +21,6 @@ if TYPE_CHECKING:
 
 START = datetime(2025, 1, 1)  # noqa: DTZ001 (as files have it)
 """The profiles are from 2016, but a full year of them must start on the first of a month."""
-SENDER = {
-    "street": "Hauptplatz 1",
-    "town": "Wien",
-    "tax_number": "12 345/6789",
-    "iban": "AT611904300234573201",
-}
-"""Sender details that invoices require."""
 SLOT = timedelta(minutes=15)
 
 
@@ -60,10 +54,7 @@ def bench_community(days: int = 31) -> dict[str, Figures]:
             return seconds
 
         run("init", "--name", "Village", "--unsealed", "--time-zone", "UTC")
-        settings = (folder / "community.toml").read_text("utf-8")
-        for field, value in SENDER.items():
-            settings = settings.replace(f'{field} = ""', f'{field} = "{value}"')
-        (folder / "community.toml").write_text(settings, "utf-8")
+        fill_in_sender(folder / "community.toml")
         write_members(here / "members.csv", len(net_wh))
         run("members", here / "members.csv")
         paths = []

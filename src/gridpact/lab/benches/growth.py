@@ -17,8 +17,8 @@ from pathlib import Path
 from gridpact.community.agents import office_agents
 from gridpact.community.office import KEY, LEDGER, SETTINGS
 from gridpact.energy.tables.calendar import days_between
-from gridpact.lab.benches.community import SENDER
 from gridpact.lab.benches.day import Figures, processor_s
+from gridpact.lab.invoice_sender import fill_in_sender
 from gridpact.node.signer.keyfile import unlock
 from gridpact.node.storage.store import DATABASE, LedgerStore
 from gridpact.operations.service import NodeService
@@ -113,10 +113,7 @@ def _create_community(folder: Path) -> None:
     market = ("--market", "auction", "--slot-minutes", 60, "--term", "wait=10d")
     clock = ("--start", START, "--time-zone", "UTC", "--rehearsal", "stepped")
     _run("init", folder, "--name", "Village", "--unsealed", *market, *clock)
-    settings = (folder / SETTINGS).read_text("utf-8")
-    for field, value in SENDER.items():
-        settings = settings.replace(f'{field} = ""', f'{field} = "{value}"')
-    (folder / SETTINGS).write_text(settings, "utf-8")
+    fill_in_sender(folder / SETTINGS)
     rows = [
         (f"Member {number}", _name_point(number), *role)
         for number in range(MEMBERS)

@@ -14,7 +14,8 @@ from gridpact.community.trading.validators import OPERATOR
 from gridpact.core.model import Phase, SlotState
 from gridpact.lab.faults.rehearsal.consortium import Consortium, RehearsalError
 from gridpact.lab.faults.rehearsal.invoices import HOUR_S
-from gridpact.lab.faults.rehearsal.village import ZONE, Village, compute_start_s, fill_in_sender
+from gridpact.lab.faults.rehearsal.village import ZONE, Village, compute_start_s
+from gridpact.lab.invoice_sender import fill_in_sender
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.operations.view import read_ledger

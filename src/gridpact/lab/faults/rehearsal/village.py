@@ -14,13 +14,6 @@ from gridpact.lab.faults.rehearsal.invoices import DayReadings
 ZONE = "Europe/Vienna"
 LAST_DAY = date(2027, 2, 28)
 """Last trading day. February is short, so 30 days include a correction of a closed month."""
-SENDER = {
-    "street": "Hauptplatz 1",
-    "town": "Linz",
-    "tax_number": "12 345/6789",
-    "iban": "AT611904300234573201",
-}
-"""The settings without which no invoice is issued."""
 
 
 def compute_start_s(day: date) -> int:
@@ -108,11 +101,3 @@ class Village:
 def list_days(count: int) -> list[date]:
     """Return the trading days of a rehearsal."""
     return [LAST_DAY - timedelta(days=before) for before in reversed(range(count))]
-
-
-def fill_in_sender(settings: Path) -> None:
-    """Complete a new `community.toml`."""
-    text = settings.read_text("utf-8")
-    for name, value in SENDER.items():
-        text = text.replace(f'{name} = ""', f'{name} = "{value}"')
-    settings.write_text(text, "utf-8")
