@@ -25,7 +25,7 @@ from gridpact.node.p2p import Member, make_identity, write_key
 from gridpact.node.replica.folders import GENESIS, LEDGER, SIGNER
 from gridpact.node.replica.known_seats import read_known_seats, write_known_seats
 from gridpact.node.replica.newcomers import check_seat
-from gridpact.node.replica.settings import NODE, PORT_MAX, split_address
+from gridpact.node.replica.settings import NODE, PORT_MAX, check_addresses
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.folder import bind_key, make_key
 from gridpact.node.signer.keyfile import SEED_BYTES
@@ -184,10 +184,8 @@ def read_settings(home: Path) -> NodeSettings:
         settings = msgspec.json.decode(path.read_bytes(), type=NodeSettings)
     except (OSError, msgspec.MsgspecError) as error:
         raise InputError([Problem(str(path), f"no settings of a validator: {error}")]) from error
-    for name, address in settings.addresses.items():
-        if split_address(address) is None:
-            text = f"addresses.{name} {address!r} is not HOST:PORT, such as 10.0.0.2:7101"
-            raise InputError([Problem(str(path), text)])
+    if problems := [Problem(str(path), text) for text in check_addresses(settings.addresses)]:
+        raise InputError(problems)
     return settings
 
 

@@ -178,8 +178,13 @@ def find_invalid_values(settings: ReplicaSettings) -> Iterator[str]:
             yield f"{key} {value} is not in {minimum}..{maximum}; {remedy}"
     for key, host in hosts:
         if not is_host(host):
-            yield f"{key} {host!r} is no name or address of a machine; correct it"
-    for name, address in settings.addresses.items():
+            yield f"{key} {host!r} is not a host name or address; correct it"
+    yield from check_addresses(settings.addresses)
+
+
+def check_addresses(addresses: dict[str, str]) -> Iterator[str]:
+    """Yield a message for each entry of `addresses` that is not `HOST:PORT`."""
+    for name, address in addresses.items():
         if split_address(address) is None:
             yield f"addresses.{name} {address!r} is not HOST:PORT, such as 10.0.0.2:7101"
 

@@ -15,7 +15,7 @@ from gridpact.ledger.rules.seats import Seats, get_seats
 from gridpact.node import replica
 from gridpact.node.cometbft import folders as cometbft
 from gridpact.node.cometbft import payload_exchange
-from gridpact.node.cometbft.config import COMETBFT, read_founder_keys
+from gridpact.node.cometbft.config import COMETBFT, GENESIS_TIME_S, read_founder_keys
 from gridpact.node.cometbft.peers import list_nodes, open_roster
 from gridpact.node.p2p import Member
 from gridpact.node.replica.folders import GENESIS, LEDGER, LINK_KEY, read_genesis
@@ -24,7 +24,7 @@ from gridpact.node.storage.store import LedgerStore
 from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import read_ledger
 
-UNDATED_S = 1_577_836_800
+UNDATED_S = GENESIS_TIME_S
 """Header times up to 2020 are placeholders: 0 in version 0.1, and CometBFT's first block."""
 
 

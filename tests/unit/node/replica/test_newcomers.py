@@ -65,7 +65,7 @@ def test_newcomer_and_existing_validators_list_each_other(
         (lambda held: {"certificate": held.certificate}, "the same certificate"),
         (lambda held: {"public_key": held.public_key}, "the same public_key"),
         (lambda _: {"port": 0}, "port 0 is not in 1..65535"),
-        (lambda _: {"host": "a\0b"}, "no name or address of a machine"),
+        (lambda _: {"host": "a\0b"}, "not a host name or address"),
         (lambda _: {"public_key": "12"}, "not 64 hexadecimal digits"),
     ],
 )
