@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from gridpact.apps.cli.office import founding as options
+from gridpact.apps.cli.office import market_options as options
 from gridpact.apps.cli.office.commands import Folder, Passphrase, SharingKey, ask_twice, tell_code
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gridpact.apps.cli.office import founding as options
+from gridpact.apps.cli.office import market_options as options
 from gridpact.apps.cli.office.commands import (
     DRY_RUN,
     DryRun,

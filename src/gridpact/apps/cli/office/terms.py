@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
-from gridpact.apps.cli.office.founding import parse_assignments
+from gridpact.apps.cli.office.market_options import parse_assignments
 from gridpact.core.errors import InputError, Problem
 
 

@@ -76,7 +76,7 @@ def new(
 
     Example: `gridpact proposal new sonnfeld --term network_fee=4 --from 2027-04-01`
     """
-    from gridpact.apps.cli.office.founding import parse_assignments
+    from gridpact.apps.cli.office.market_options import parse_assignments
     from gridpact.community.governance.drafts import ProposalDraft
     from gridpact.community.governance.voting import submit_proposal
     from gridpact.node.candidacy import read_candidate
