@@ -17,6 +17,7 @@ from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
 from time import perf_counter
+from typing import Literal, cast
 
 import msgspec
 
@@ -231,7 +232,7 @@ class _Run:
         """Yield transactions that approve four proposals and enact the first one."""
         load = self._load
         names = [validator.party for validator in self._genesis.validators]
-        grant = RoleChange(load.members[0], Role.AUDITOR.value, 1)
+        grant = RoleChange(load.members[0], cast("Literal[64]", Role.AUDITOR.value), 1)
         changes = msgspec.structs.replace(NO_CHANGES, roles=[grant])
         for number in range(1, 5):
             yield load.sign(names[0], Kind.PROPOSE, Propose(changes, 0, INT64_MAX, ""))
