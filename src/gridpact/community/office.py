@@ -265,7 +265,7 @@ class Office:
             if has_duties(folder):
                 text = (
                     f"has no {SETTINGS}, because a fellow validator keeps no office; use "
-                    "`gridpact doctor` or `gridpact proposal list` with this folder"
+                    "`gridpact doctor`, `gridpact proposal` or `gridpact serve` with this folder"
                 )
             raise InputError([Problem(str(folder), text)])
         if is_moving(folder):

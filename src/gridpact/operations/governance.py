@@ -6,18 +6,38 @@ from collections.abc import Iterator
 
 from gridpact.core.model import Party
 from gridpact.ledger.app.transaction_types import rules_of
-from gridpact.ledger.governance.types import Changes, Enact, TakeSeat, list_proposals
-from gridpact.ledger.governance.validation import Obstacle, count_missing_approvals, find_obstacle
+from gridpact.ledger.governance.types import NO_CHANGES, Changes, Enact, TakeSeat, list_proposals
+from gridpact.ledger.governance.validation import (
+    Obstacle,
+    change_parties,
+    change_seats,
+    count_missing_approvals,
+    find_obstacle,
+)
+from gridpact.ledger.rules.essential_roles import ESSENTIAL_ROLES
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.operations.duty import Context, Request, Step, Wake
 from gridpact.operations.view import LedgerView
+
+STANDBY_OPTIONS = (
+    "--grant NAME=operator --grant NAME=price-authority --grant NAME=metering-operator"
+)
+"""The options of `gridpact proposal new` that let a validator run the market."""
 
 
 def check_changes(view: LedgerView, changes: Changes) -> Obstacle | None:
     """Return the reason why the ledger would reject these changes now, or None."""
     parties = {key.partition("/")[2]: party for key, party in view.scan("party/", Party).items()}
     return find_obstacle(rules_of(view.genesis), view, parties, changes)
+
+
+def list_market_runners(view: LedgerView, changes: Changes = NO_CHANGES) -> list[str]:
+    """Return the validators that have all roles to run the market, after valid changes."""
+    parties = {key.partition("/")[2]: party for key, party in view.scan("party/", Party).items()}
+    parties = change_parties(parties, changes)
+    names = change_seats(get_seats(view.genesis, view), changes).list_connected()
+    return [name for name in names if all(parties[name].roles & role for role in ESSENTIAL_ROLES)]
 
 
 def enact_proposals(context: Context) -> Iterator[Step]:

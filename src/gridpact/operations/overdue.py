@@ -13,8 +13,10 @@ from gridpact.core.errors import StoreError
 from gridpact.core.files import write_atomically
 from gridpact.core.model import Role
 from gridpact.ledger.rules.genesis import Market
+from gridpact.node.client.submission import runs_by_itself
 from gridpact.node.engine.clock import compute_market_time_s, is_stepped
 from gridpact.node.replica.folders import LEDGER
+from gridpact.node.rpc.server import door_path, is_listening
 from gridpact.operations.duty import Context, Job, Overdue, Request
 from gridpact.operations.erasures import list_unconfirmed_erasures
 from gridpact.operations.metering import list_missing_readings
@@ -53,6 +55,17 @@ def read_overdue_work(folder: Path) -> list[Overdue]:
             what = f"correct the clock: it is {lag_s} s behind the last block"
             overdue.append(Overdue(what, now_s, "operator"))
         return overdue
+
+
+def report_overdue_work(folder: Path) -> list[Overdue]:
+    """Return the overdue work for people; a stopped validator's ledger cannot tell what it is."""
+    if not runs_by_itself(folder / LEDGER) or is_listening(door_path(folder)):
+        return read_overdue_work(folder)
+    with read_ledger(folder / LEDGER) as view:
+        height = view.store.height()
+        since_s = view.store.record(height).time_s if height else read_market_time_s(view)
+    what = "start this validator; its copy of the ledger ends here, but the others may have gone on"
+    return [Overdue(what, since_s, "node"), *_load_failures(folder)]
 
 
 def _compute_tolerance_s(view: LedgerView) -> int:

@@ -24,7 +24,7 @@ from gridpact.ledger.governance.types import (
 from gridpact.ledger.governance.validation import count_missing_approvals
 from gridpact.ledger.rules.seats import get_seats
 from gridpact.ledger.rules.terms import MarketTerms, TermsHistory
-from gridpact.operations.governance import check_changes
+from gridpact.operations.governance import check_changes, list_market_runners
 from gridpact.operations.overdue import read_market_time_s
 
 if TYPE_CHECKING:
@@ -69,6 +69,8 @@ class ProposalSummary:
     effective: datetime | None
     """Earliest time of enactment; None if it takes effect as soon as it is approved."""
     expires: datetime
+    ends_standby: bool = False
+    """Whether an open proposal would leave no second validator that can run the market."""
 
     @property
     def is_open(self) -> bool:
@@ -108,7 +110,14 @@ def _summarize(view: StoreView, proposal: ChangeProposal, now_s: int) -> Proposa
         obstacle.text if obstacle else "",
         datetime.fromtimestamp(request.effective_s, zone) if request.effective_s else None,
         datetime.fromtimestamp(request.expires_s, zone),
+        is_open and not obstacle and _ends_standby(view, request.changes),
     )
+
+
+def _ends_standby(view: StoreView, changes: Changes) -> bool:
+    if not (changes.remove or changes.roles):
+        return False
+    return len(list_market_runners(view, changes)) <= 1 < len(list_market_runners(view))
 
 
 def _describe(changes: Changes) -> Iterator[Message]:

@@ -17,7 +17,7 @@ from gridpact.node.engine.clock import is_stepped
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.operations.duty import Overdue
-from gridpact.operations.overdue import read_overdue_work
+from gridpact.operations.overdue import report_overdue_work
 from gridpact.operations.view import EntriesView
 
 if TYPE_CHECKING:
@@ -81,5 +81,5 @@ def list_overdue_work(office: Office, people: Sequence[Person]) -> list[Overdue]
 
     return [
         Overdue(insert_names(what), since_s, insert_names(responsible))
-        for what, since_s, responsible in read_overdue_work(office.folder)
+        for what, since_s, responsible in report_overdue_work(office.folder)
     ]

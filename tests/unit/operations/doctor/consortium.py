@@ -136,7 +136,7 @@ class Consortium:
 
 
 def examine(folder: Path, *checks: str) -> list[str]:
-    """Run the doctor, and return the problems of these checks, or of all but NTP's."""
+    """Run the doctor, and return the problems of these checks, or of all that no real clock decides."""
     outcome = call("doctor", folder, "--json")
     findings = outcome.json["findings"]
     has_error = any(finding["level"] == "error" for finding in findings)
@@ -146,5 +146,5 @@ def examine(folder: Path, *checks: str) -> list[str]:
         f"{finding['level']}: {finding['message']}"
         for finding in findings
         if finding["level"] != "ok"
-        and (finding["check"] in checks if checks else finding["check"] != "ntp")
+        and (finding["check"] in checks if checks else finding["check"] not in {"ntp", "overdue"})
     ]

@@ -30,6 +30,7 @@ from tests.unit.operations.doctor.consortium import (
     examine,
 )
 
+from gridpact.core.model import Role
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.core.version import __version__
 from gridpact.ledger.governance.types import Admission, RoleChange
@@ -42,6 +43,7 @@ from gridpact.node.replica.validator import ReplicaValidator
 from gridpact.node.runtime.ports import free_ports
 from gridpact.node.signer.recovery import Recovery
 from gridpact.operations.doctor import clocks, disk
+from gridpact.operations.overdue import report_overdue_work
 
 STOPPED = "warning: The node is stopped."
 A_CHANGE = governance.changes(roles=[RoleChange(C, 2, 1)])
@@ -215,6 +217,23 @@ def test_the_remedy_for_readable_keys_works(net):
 def test_a_signer_that_waits_for_permission(net):
     Recovery(net.home / "signer").note_behind((0, 1), (0, 9))
     assert matches(examine(net.home, "signer"), "error: The signer stays silent")
+
+
+def test_the_loss_of_the_standby_is_announced_and_then_reported(net):
+    change = governance.changes(roles=[RoleChange(OWN, int(Role.PRICE_AUTHORITY), 0)])
+    assert examine(net.home, "standby") == []
+    net.propose(change)
+    assert "it leaves no standby" in run("proposal", "list", net.home)
+    net.adopt(change)
+    assert matches(examine(net.home, "standby"), "There is no standby")
+
+
+def test_only_a_running_validator_knows_the_overdue_work(net, monkeypatch):
+    net.propose(A_CHANGE, int(time.time()) + 2 * SECONDS_PER_DAY)
+    assert "the others may have gone on" in report_overdue_work(net.home)[0].what
+    assert examine(net.home, "overdue") == []
+    monkeypatch.setattr("gridpact.operations.doctor.diagnosis.is_listening", lambda _: True)
+    assert any("set the tariff" in problem for problem in examine(net.home, "overdue"))
 
 
 def test_a_removed_seat(net):

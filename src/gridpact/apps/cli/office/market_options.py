@@ -237,6 +237,7 @@ def describe_validators(consortium: Consortium) -> Iterator[str]:
         f"{count} validators on {consortium.engine}: {quorum} must run, "
         f"and {compute_threshold(count)} must approve a proposal"
     )
+    yield f"{names[1]} is the standby, which runs the market if the office's node fails"
     if consortium.candidates:
         yield f"  {names[0]} at {consortium.host}:{consortium.port} is the office's node"
         for fellow in consortium.candidates:

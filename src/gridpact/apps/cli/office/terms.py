@@ -3,13 +3,19 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
 from gridpact.apps.cli.office.market_options import parse_assignments
 from gridpact.core.errors import InputError, Problem
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from gridpact.ledger.rules.terms import MarketTerms
 
 
 def terms(
@@ -42,16 +48,20 @@ def terms(
     from gridpact.apps.cli.validators.proposals import print_proposals
     from gridpact.community.governance.drafts import ProposalDraft
     from gridpact.community.governance.voting import submit_proposal
+    from gridpact.community.office import SETTINGS
     from gridpact.community.tariffs.prices import cents_text
-    from gridpact.community.trading.terms import format_terms, warn_of_low_prices
+    from gridpact.community.trading.terms import warn_of_low_prices
     from gridpact.community.trading.terms_update import plan_terms
     from gridpact.ledger.rules.seats import get_seats
-    from gridpact.node.duty_key import DUTY_KEY
+    from gridpact.node.duty_key import DUTY_KEY, has_duties
     from gridpact.node.signer.keyfile import unlock_with
     from gridpact.operations.view import EntriesView
 
     if first_day is not None and not changes:
         raise InputError([Problem("--from", "needs a change, such as retail=29")])
+    if not changes and has_duties(folder) and not (folder / SETTINGS).is_file():
+        _print_terms(_read_validator_terms(folder))
+        return
     office = open_office(folder, command if changes else None)
     office.require_trading()
     view = EntriesView(office.genesis, office.entries)
@@ -64,14 +74,7 @@ def terms(
         values, key = parse_assignments(changes), open_key(office, passphrase_file)
         office.finish(key)
         office.write(plan_terms(office, values, first_day.date() if first_day else None), key)
-    previous: dict[str, str] = {}
-    for dated in office.terms.terms:
-        values = format_terms(dated)
-        changed = [f"{name}={text}" for name, text in values.items() if previous.get(name) != text]
-        if changed:
-            typer.echo(f"from {dated.first_day}: {' '.join(changed)}")
-        previous = values
-    typer.echo("prices are in cents per kWh")
+    _print_terms(office.terms.terms)
     settings = office.settings
     today = datetime.fromtimestamp(office.now_s(), settings.zone).date()
     gross = settings.get_comparison(today).retail
@@ -82,3 +85,28 @@ def terms(
     coming = (dated for dated in office.terms.terms if dated.start_s >= current_s)
     for warning in dict.fromkeys(text for dated in coming for text in warn_of_low_prices(dated)):
         typer.echo(f"! {warning}")
+
+
+def _print_terms(history: Sequence[MarketTerms]) -> None:
+    from gridpact.community.trading.terms import format_terms
+
+    previous: dict[str, str] = {}
+    for dated in history:
+        values = format_terms(dated)
+        changed = [f"{name}={text}" for name, text in values.items() if previous.get(name) != text]
+        if changed:
+            typer.echo(f"from {dated.first_day}: {' '.join(changed)}")
+        previous = values
+    typer.echo("prices are in cents per kWh")
+
+
+def _read_validator_terms(folder: Path) -> Sequence[MarketTerms]:
+    from gridpact.ledger.rules.terms import TermsHistory, terms_key
+    from gridpact.node.candidacy import require_started
+    from gridpact.node.replica.folders import LEDGER
+    from gridpact.operations.view import read_ledger
+
+    require_started(folder)
+    with read_ledger(folder / LEDGER) as view:
+        history = view.get(terms_key(view.genesis.markets[0].market), TermsHistory)
+        return view.genesis.terms if history is None else history.terms

@@ -139,6 +139,7 @@ def reject(folder: Folder, number: Number, key: Key = None, as_json: Json = Fals
 def print_proposals(summaries: list[ProposalSummary], *, as_json: bool = False) -> None:
     """Print proposals as text, or as one JSON object."""
     from gridpact.core.text.amounts import counted
+    from gridpact.operations.governance import STANDBY_OPTIONS
 
     if as_json:
         print_json({"proposals": [_to_json(summary) for summary in summaries]})
@@ -160,6 +161,9 @@ def print_proposals(summaries: list[ProposalSummary], *, as_json: bool = False) 
         lines = [f"{name}: {text}" for name, text in facts.items() if text]
         for line in (*item.changes, *lines):
             typer.echo(f"  {line}")
+        if item.ends_standby:
+            typer.echo("  ! it leaves no standby, so the market stops if one node fails")
+            typer.echo(f"    appoint one in this or another proposal: {STANDBY_OPTIONS}")
 
 
 def _to_json(item: ProposalSummary) -> dict[str, object]:
@@ -185,5 +189,7 @@ def _open_key(folder: Path, path: Path | None) -> SigningKey:
     require_started(folder)
     if path is None and not (folder / DUTY_KEY).is_file():
         text = f"has no {DUTY_KEY}; name a validator's folder, or its party's key with --key"
+        if nearby := sorted(folder.glob(f"*/{DUTY_KEY}")):
+            text = f"has no {DUTY_KEY}; name a validator's folder, such as {nearby[0].parent}"
         raise InputError([Problem(str(folder), text)])
     return unlock_with(path or folder / DUTY_KEY, prompt=ask)

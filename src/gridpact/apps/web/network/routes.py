@@ -20,7 +20,8 @@ from gridpact.ledger.rules.seats import get_seats
 from gridpact.node.duty_key import has_duties
 from gridpact.node.rpc.messages import PeerStatus
 from gridpact.operations.erasures import list_outstanding, read_requests
-from gridpact.operations.overdue import read_overdue_work
+from gridpact.operations.governance import list_market_runners
+from gridpact.operations.overdue import report_overdue_work
 from gridpact.operations.view import StoreView
 
 LATEST_BLOCKS = 8
@@ -44,11 +45,12 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         # Bills are proved under the last block that has transactions.
         latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
         summaries, voter = summarize_proposals(view), proposals.find_voter(request, view)
+        runners = list_market_runners(view)
         joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view)
     is_auditor, is_replicated = context.role in audit.AUDITORS, ENGINES[validators.engine].network
     overdue = None
     if is_auditor and has_duties(folder.path):  # The details can name members and files.
-        items = read_overdue_work(folder.path)
+        items = report_overdue_work(folder.path)
         overdue = [(item, datetime.fromtimestamp(item.since_s, zone)) for item in items]
     return render(
         request,
@@ -66,6 +68,7 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         proposals=summaries,
         voter=voter,
         joining=joining,
+        runners=runners,
         erasures=erasures if is_auditor else [],
     )
 

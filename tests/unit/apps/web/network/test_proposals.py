@@ -49,6 +49,7 @@ def test_a_fellow_votes_from_its_own_folder(folder):
     link = run("community", "invite", home, "anna@example.org", "--role", "office").split()[-1]
     (home / "node.json").unlink()
     shutil.copytree(folder / "ledger", home / "ledger")
+    assert "network_fee=5" in run("community", "terms", home)
     site = open_site(home)
     with TestClient(make_app(site, ["testserver.local"])) as client:
         page = client.post(urlsplit(link).path, data={"password": "a long enough password"})
