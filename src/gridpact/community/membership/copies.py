@@ -57,6 +57,8 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
 
     Call it before the member's metering points leave the database, since they identify the files.
     """
+    from gridpact.community.readings.formats import erase_points
+
     folder = office.folder
     others = {key_of(h.point) for p in people if p.id != person.id for h in p.member.points}
     points = {key_of(holding.point) for holding in person.member.points}
@@ -75,6 +77,7 @@ def erase_copies(office: Office, person: Person, people: Sequence[Person]) -> No
     if remaining or (folder / REMAINING).exists():
         write_list(folder / REMAINING, remaining)
     _erase_operator_points(folder, points - others)
+    erase_points(folder, points - others)
     for path in (folder / "differences").glob("*.csv"):
         _erase_differences(path, person.member, others)
 

@@ -5,13 +5,15 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from gridpact.core.errors import InputError, Problem, shown
-from gridpact.core.files import make_folder, write_atomically
+from gridpact.core.files import make_folder, read_text, write_atomically
 from gridpact.core.text.translation import Message
 from gridpact.energy.metering.catalogue import dump_profile, load_profile
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
     from pathlib import Path
 
     from gridpact.energy.metering.profile import FormatProfile
@@ -82,6 +84,30 @@ def forget_format(folder: Path, name: str) -> None:
         )
         raise InputError([Problem(FORMATS, message)])
     paths[name].unlink()
+
+
+def erase_points(folder: Path, points: Collection[str]) -> None:
+    """Remove metering points, given as by `key_of`, from the profiles that imports confirmed."""
+    # A file may punctuate a point in any way, but `z1` must not match another member's `z10`.
+    spellings = [r"[\W_]*".join(map(re.escape, point)) for point in points if point]
+
+    def is_erased(text: str) -> bool:
+        text = text.casefold()
+        return any(re.search(rf"(?<![^\W_]){item}(?![^\W_])", text) for item in spellings)
+
+    for name, path in list_format_files(folder).items():
+        if not (_CONFIRMED.fullmatch(name) and is_erased(read_text(path))):
+            continue
+        old = load_profile(path)
+        signature = tuple(column for column in old.recognise.columns if not is_erased(column))
+        columns = tuple(rule for rule in old.columns if not is_erased(f"{rule.name}/{rule.meter}"))
+        recognise = replace(old.recognise, columns=signature)
+        text = dump_profile(replace(old, sender=name, columns=columns, recognise=recognise))
+        # The other columns keep their confirmed meaning. Without any, it would claim all files.
+        if columns and not is_erased(text):
+            write_atomically(path, text.encode())
+        else:
+            path.unlink()
 
 
 def describe_columns(profile: FormatProfile) -> list[str]:

@@ -11,9 +11,13 @@ from gridpact.community.json_lists import write_list
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.erasure import describe_erasures, forget
 from gridpact.community.office import KEY
+from gridpact.community.readings.formats import load_formats, remember_formats
 from gridpact.community.readings.inbox import reject_file
+from gridpact.community.readings.meter_files import PointFinder
 from gridpact.community.readings.operator_points import OperatorPoints, keep_points, latest_points
 from gridpact.core.errors import InputError
+from gridpact.energy.metering.reader import read_with_gaps
+from gridpact.energy.metering.types import ReadOptions
 from gridpact.node.signer.keyfile import unlock
 
 HEAD = TABLE.replace(";von\n", ";von;Straße;IBAN;Mandatsdatum;Kontoinhaber\n").replace(
@@ -79,3 +83,23 @@ def test_comparisons_with_the_grid_operator_lose_only_the_members_rows(office):
     forget(office, "Ben Kern", unlock(office.folder / KEY))
     assert path.read_text("utf-8-sig").splitlines() == rows
     assert list(latest_points(office.folder).energy) == [ADA]
+
+
+def test_confirmed_formats_lose_the_members_column_and_keep_the_others(office, tmp_path):
+    join(office, f"{TABLE}Ben Kern;{BEN};Verbrauch;\n")
+    shared, own = day_file(tmp_path, FIRST, ben=True), tmp_path / "ben.csv"
+    rows = "".join(f"01.11.2026 {hour:02}:00;1,25\n" for hour in range(24))
+    own.write_text(f"Zeit;{BEN} Verbrauch (kWh)\n{rows}")
+    for path in (shared, own):
+        assert remember_formats(office.folder, read_formats(office, path))
+    forget(office, "Ben Kern", unlock(office.folder / KEY))
+    (kept,) = (office.folder / "formats").iterdir()
+    assert BEN not in kept.read_text()
+    assert [item.basis for item in read_formats(office, day_file(tmp_path, FIRST))] == ["confirmed"]
+
+
+def read_formats(office, path):
+    finder = PointFinder([person.member for person in read_people(office.folder)])
+    known = list(load_formats(office.folder).values())
+    options = ReadOptions(office.settings.time_zone, {}, known, meter_of=finder.identify_column)
+    return read_with_gaps([path], options).formats

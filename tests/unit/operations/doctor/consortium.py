@@ -136,7 +136,7 @@ class Consortium:
 
 
 def examine(folder: Path, *checks: str) -> list[str]:
-    """Run the doctor, and return the problems of these checks, or of all that no real clock decides."""
+    """Run the doctor, and return the problems of these checks, or of all but the real clock's."""
     outcome = call("doctor", folder, "--json")
     findings = outcome.json["findings"]
     has_error = any(finding["level"] == "error" for finding in findings)

@@ -340,6 +340,7 @@ def forget(
     from gridpact.apps.web.erasure import remove_forgotten
     from gridpact.community.membership.erasure import describe_erasures
     from gridpact.community.membership.erasure import forget as forget_member
+    from gridpact.community.office import command_line
     from gridpact.core.text.amounts import counted
 
     office = open_office(folder, command)
@@ -350,6 +351,8 @@ def forget(
     else:
         typer.echo(f"forgot {name} in the office's records, and closed the account")
         typer.echo("each validator now erases its copy; `community status` shows the progress")
+        again = command_line("forget", folder, erasure.member)
+        typer.echo(f"`{again}` shows who has confirmed, also afterwards")
     for line in describe_erasures(office, erasure.member):
         typer.echo(line)
     if erasure.documents:
@@ -358,8 +361,8 @@ def forget(
             f"{erasure.until}"
         )
     typer.echo(
-        "Delete the member's rows from the member table, or `members` registers the "
-        "member again. Backups still contain the data."
+        "Delete the member's rows from the member table: `members` rejects them, or without a "
+        "member number registers the member again. Backups still contain the data."
     )
 
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from datetime import datetime
-from typing import Any
+from datetime import datetime, tzinfo
+from typing import Any, NamedTuple
 
 from litestar import Response, get
 from litestar.concurrency import sync_to_thread
@@ -46,7 +46,7 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
         latest_filled = summarize_block(view.store, (view.store.last_filled() or (0,))[0], zone)
         summaries, voter = summarize_proposals(view), proposals.find_voter(request, view)
         runners = list_market_runners(view)
-        joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view)
+        joining, erasures = get_seats(view.genesis, view).joining, _list_erasures(view, zone)
     is_auditor, is_replicated = context.role in audit.AUDITORS, ENGINES[validators.engine].network
     overdue = None
     if is_auditor and has_duties(folder.path):  # The details can name members and files.
@@ -73,11 +73,29 @@ def _render_network(request: WebRequest, peers: PeerStatus | None) -> Response[A
     )
 
 
-def _list_erasures(view: StoreView) -> list[tuple[str, list[str], list[str]]]:
-    """Return the member, confirmed and outstanding validators of recent and unfinished erasures."""
-    requests = sorted(read_requests(view).items(), key=lambda item: -item[1].height)
-    rows = [(member, item.confirmed, list_outstanding(view, item)) for member, item in requests]
-    return [row for index, row in enumerate(rows) if index < LATEST_ERASURES or row[2]]
+class _Erasure(NamedTuple):
+    member: str
+    requested: datetime
+    confirmed: list[str]
+    outstanding: list[str]
+    former: list[str]
+    """Removed validators that have not confirmed, and that receive no request."""
+
+
+def _list_erasures(view: StoreView, zone: tzinfo | None) -> list[_Erasure]:
+    """Return the recent and the unfinished erasures, the latest first."""
+    former = [seat.name for seat in get_seats(view.genesis, view).former]
+    rows = [
+        _Erasure(
+            member,
+            datetime.fromtimestamp(item.requested_s, zone),
+            item.confirmed,
+            list_outstanding(view, item),
+            [name for name in former if name not in item.confirmed],
+        )
+        for member, item in sorted(read_requests(view).items(), key=lambda pair: -pair[1].height)
+    ]
+    return [row for index, row in enumerate(rows) if index < LATEST_ERASURES or row.outstanding]
 
 
 NETWORK = Part(

@@ -8,12 +8,18 @@ from urllib.parse import urlsplit
 import pytest
 from litestar.testing import TestClient
 from tests.support.consortium import found_consortium, key_of
-from tests.support.trading_community import day, run
+from tests.support.trading_community import admit, day, run
 from tests.unit.apps.web.office_client import clicking, ended, press, words_of
 
 from gridpact.apps.web.app import make_app
 from gridpact.apps.web.office.task_board import TaskBoard
 from gridpact.apps.web.sites import open_site
+from gridpact.community.office import KEY
+from gridpact.ledger.rules.erasures import NameErasure
+from gridpact.ledger.rules.kinds import Kind
+from gridpact.node.client.submission import send
+from gridpact.node.client.submitter import Author, Written
+from gridpact.node.signer.keyfile import unlock_with
 
 NEW = "/network/proposals/new"
 
@@ -85,3 +91,20 @@ def test_saving_the_market_terms_makes_a_proposal(folder):
         page = ended(client, client.post(path, data=form | {"since": str(day(9))}))
         assert "must now approve proposal 1" in page.text
     assert "Change the retail price from 32 ct/kWh to 31 ct/kWh" in run("proposal", "list", folder)
+
+
+def test_the_office_sees_which_validators_have_confirmed_an_erasure(folder):
+    admit(folder)
+    run("community", "forget", folder, "Ben Kern")
+    for name, key, kind in (
+        ("office", folder / KEY, Kind.REQUEST_ERASURE),
+        ("validator-2", key_of(folder, 2), Kind.CONFIRM_ERASURE),
+    ):
+        author = Author(name, unlock_with(key).sign)
+        assert send(folder / "ledger", [Written(author, kind, NameErasure("m3"), None)]) == [0]
+    with clicking(folder) as client:
+        assert "copies at operator, validator-2" in words_of(client.get("/office/members/m1/erase"))
+        text = "Confirmed by validator-2. Waiting for operator, validator-3, validator-4."
+        assert text in words_of(client.get("/network"))
+        client.cookies.pop("session")
+        assert "Erased members" not in words_of(client.get("/network"))
