@@ -29,7 +29,9 @@ def find_vacated_role(
         active: the validators that have an active seat after the change.
     """
     founders = {validator.party for validator in genesis.validators}
-    for role in ESSENTIAL_ROLES:
+    # A day that becomes final without its carbon allocation can never get one.
+    has_carbon = any(market.carbon is not None for market in genesis.markets)
+    for role in (*ESSENTIAL_ROLES, Role.GRID_COMPANY) if has_carbon else ESSENTIAL_ROLES:
         holders = {name for name, party in after.items() if party.roles & role}
         # Where the validators' nodes perform a role, a holder without a node, such as the office,
         # would not keep the market running.

@@ -32,7 +32,7 @@ from tests.support.timetables import TERMS, with_terms
 
 from gridpact.consensus.engines import ENGINES
 from gridpact.core.errors import StoreError
-from gridpact.core.model import Role, Verdict
+from gridpact.core.model import CarbonRules, Role, Verdict
 from gridpact.ledger.app import executor
 from gridpact.ledger.governance import support
 from gridpact.ledger.governance.handlers import (
@@ -283,6 +283,16 @@ def test_an_office_does_not_replace_the_last_validator_that_operates_the_market(
     newcomer = {"admit": [admission(bench, "e")], "roles": [RoleChange("e", int(Role.OPERATOR), 1)]}
     bench.refuse(propose(bench, "a", changes(remove=["d"], **newcomer)), Verdict.ROLE_VACANT)
     adopt(bench, changes(remove=["d"], roles=[RoleChange("a", int(Role.OPERATOR), 1)]))
+
+
+def test_a_market_with_carbon_keeps_a_validator_that_allocates_it():
+    genesis = decided_by("abcd", SimulatedKeys(7))
+    roles = int(Role.VALIDATOR | Role.GRID_COMPANY)
+    parties = [replace(p, roles=roles) if p.party == "d" else p for p in genesis.parties]
+    for carbon, verdict in ((None, Verdict.ACCEPTED), (CarbonRules(0, 1), Verdict.ROLE_VACANT)):
+        markets = [replace(genesis.markets[0], carbon=carbon)]
+        bench = Bench(replace(genesis, parties=parties, markets=markets), engine="pbft")
+        assert bench.told(propose(bench, "a", changes(remove=["d"]))) == [verdict]
 
 
 @pytest.mark.parametrize("engine", ENGINES)
