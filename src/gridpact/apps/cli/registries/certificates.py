@@ -303,6 +303,21 @@ def _group_by_device(certified: Iterable[CertifiedPeriod]) -> dict[str, Periods]
     return {device: Periods(periods) for device, periods in intervals.items()}
 
 
+def _find_signer(draft: Draft, issuer: str, signing: SigningKey | int) -> str:
+    """Return a zone's issuer, or in a real market whichever issuer has the key."""
+    from gridpact.core.model import Role
+    from gridpact.ledger.rules.essential_roles import read_parties
+
+    # The zone names the node that opened it, which may since have lost its seat.
+    if not isinstance(signing, int) and any(
+        key.startswith("terms/") for key in draft.state.entries
+    ):
+        for name, party in read_parties(draft).items():
+            if party.roles & Role.ISSUER and party.public_key == signing.public:
+                return name
+    return issuer
+
+
 def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: SigningKey | int) -> bool:
     """Sign and submit reports; return whether they are already in effect."""
     from gridpact.core.model import OPERATOR
@@ -314,7 +329,10 @@ def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: Signin
     if not reports:
         return True
     entries = draft.state.entries
-    authors = {issuer: author(entries, issuer, signing) for issuer in {r.issuer for r in reports}}
+    issuers = {report.issuer for report in reports}
+    authors = {
+        name: author(entries, _find_signer(draft, name, signing), signing) for name in issuers
+    }
     written = [
         Written(authors[report.issuer], Kind.REPORT_OFFICIAL, report.body, report.payload)
         for report in reports

@@ -10,9 +10,11 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+from tests.support.trading_invoices import report, start, trade
 from tests.test_docs import status
 from tests.unit.apps.cli.small_run import SCENARIO, call, write_scenario
 
+from gridpact.community.office import KEY, LEDGER
 from gridpact.ledger.rules.transactions import Claim, Kind
 from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys
 from gridpact.node.client import submission
@@ -62,6 +64,20 @@ def test_export_import_and_compare_agree(run: Path, form: str) -> None:
     again = call("certificates", "import", run, file, "--seed", SEED)
     assert (again.code, "nothing new" in again.out) == (0, True)
     assert call("audit", run).code == 0
+
+
+@pytest.mark.slow
+def test_in_a_real_market_any_issuer_signs(tmp_path: Path) -> None:
+    folder = start(tmp_path, "auction", "--certificates", "granular")
+    trade(folder, 30, 12)
+    report(folder, 29)
+    trade(folder, 31, 2)
+    file, ledger = tmp_path / "official.csv", folder / LEDGER
+    assert call("certificates", "export", "m1", ledger, "-o", file).code == 0
+    file.write_text(file.read_text().replace("internal claim", "official").replace("false", "true"))
+    done = call("certificates", "import", ledger, file, "--key", folder / KEY, "--json")
+    assert (done.code, done.err) == (0, "")
+    assert done.json["devices"] == 1
 
 
 def test_what_changes_nothing_is_refused_by_name(run: Path, tmp_path: Path) -> None:
