@@ -13,7 +13,7 @@ from gridpact.community.membership.applications import erase_applications
 from gridpact.community.membership.copies import erase_copies, list_remaining
 from gridpact.community.membership.directory import person_named, read_people
 from gridpact.community.office import LEDGER, MARKET, Task
-from gridpact.community.periods.issue_log import issued_documents
+from gridpact.community.periods.issue_log import issued_documents, list_unreplaced, plans
 from gridpact.community.succession.personal_data import erase_from_predecessors
 from gridpact.community.trading.connections import remove_bus
 from gridpact.core.errors import InputError, Problem
@@ -159,6 +159,15 @@ def list_obstacles(office: Office, person: Person) -> Iterator[Message]:
             day=last_day,
             end=last_day + timedelta(days=office.settings.correction_days + 1),
         )
+    closed = plans(office)
+    for period in closed:
+        for bill, document in list_unreplaced(closed, period):
+            if bill.member == person.id:
+                yield Message(
+                    "{number} is cancelled and has no replacement yet. Close {period} again first.",
+                    number=document.number,
+                    period=period,
+                )
     account = office.value(account_key(person.id), Account)
     bills = {key.split("/")[2] for key in office.entries if key.startswith(f"bill/{person.id}/")}
     if office.is_trading:  # slots post to daily bills, which are copied onto those of periods

@@ -14,6 +14,7 @@ from gridpact.community.periods.issue_log import DOCUMENTS, Numbering, plans, re
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.ledger.rules.keys import closure_key
 
 if TYPE_CHECKING:
     from datetime import date
@@ -31,7 +32,8 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
     Returns:
         the PDF of the cancellation, and the document's period.
     Raises:
-        InputError: there is no such document, it is a cancellation, or a close was interrupted.
+        InputError: there is no such document, it is a cancellation, its member is erased, or a
+            close was interrupted.
     """
     require_confirmed_restore(office)
     office.finish(key)
@@ -61,6 +63,9 @@ def cancel(office: Office, number: str, key: SigningKey, today: date) -> tuple[P
     bill = next((bill for bill in closed[period] if bill.bill == name), None)
     new_bills = []
     if bill is None:
+        if closure_key(old.member) in office.entries:  # the ledger could not record its number
+            text = Message("Its member has been erased, so it can no longer be cancelled.")
+            raise InputError([Problem(number, text)])
         require_issued(office)
         numbering = Numbering(office, today)
         sequence = numbering.next_sequence

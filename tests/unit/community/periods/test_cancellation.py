@@ -142,6 +142,24 @@ def test_a_new_document_has_corrections_that_the_next_ones_then_lack(office: Off
     assert audit_ledger(office.folder / LEDGER).ok
 
 
+def test_erasure_waits_for_a_replacement_and_ends_cancellations(office: Office) -> None:
+    month(office)
+    key = unlock(office.folder / KEY)
+    close(office, "2026-11", key, TODAY)
+    end_days(office, key, date(2027, 6, 1))
+    cancel(office, "2026-0001", key, TODAY)
+    # Her account is even now, but her energy would never be billed.
+    with pytest.raises(InputError, match="2026-0001 is cancelled and has no replacement"):
+        forget(office, "Ada Moser", key)
+    close(office, "2026-11", key, TODAY)
+    book(office, [statement(office.folder.parent, ("2026-0001", "28,80"))], key, BOOKED)
+    forget(office, "Ada Moser", key)
+    # The ledger could not record this number, so the next document would get it again.
+    with pytest.raises(InputError, match="has been erased"):
+        cancel(office, "2026-0004", key, TODAY)
+    assert cancel(office, "2026-0002", key, TODAY)[0].name == "2026-0005.pdf"
+
+
 def test_a_correction_is_announced_for_the_document_that_will_have_it(office: Office) -> None:
     """Ada's November is cancelled before her price changes; Sun earns what it did."""
     month(office)
