@@ -14,6 +14,7 @@ from gridpact.core.model import Role
 from gridpact.node.candidacy import read_candidate
 from gridpact.node.duty_key import open_duty_author
 from gridpact.node.replica import read_peers
+from gridpact.node.rpc.messages import PeerStatus
 from gridpact.node.signer import show
 
 FELLOWS = {"stadtwerk": 7102, "gemeinde": 7103}
@@ -196,3 +197,10 @@ def test_mixed_up_files_and_folders_are_named(network):
 
 def test_an_office_on_validators_invites_people_like_any_other(network):
     assert "/invitation/" in run("community", "invite", network / "c", "anna", "--role", "office")
+
+
+def test_the_status_names_validators_that_cannot_be_reached(network, monkeypatch):
+    peers = PeerStatus(0, "operator", "operator", is_well=True, connected=["stadtwerk"])
+    monkeypatch.setattr("gridpact.community.trading.status.is_listening", lambda _: True)
+    monkeypatch.setattr("gridpact.community.trading.status.read_peer_status", lambda _: peers)
+    assert "cannot be reached: gemeinde;" in run("community", "status", network / "c")
