@@ -5,7 +5,7 @@ from __future__ import annotations
 from gridpact.core.codec import Int64, Name, Natural, Wire
 from gridpact.ledger.days.types import CommunityDay, Day, Issued, day_key, issued_key
 from gridpact.ledger.kernel.archive import Archive, archive_key
-from gridpact.ledger.rules.terms import StateReader
+from gridpact.ledger.rules.terms import StateReader, is_date
 
 PERIOD_NAMESPACES = ("bill", "issued")
 """Archived namespaces with keys `<namespace>/<owner>/<period>`."""
@@ -75,5 +75,6 @@ def is_bill_closed(state: StateReader, market: str, owner: str, period: str) -> 
     return (
         state.get(issued_key(owner, period), Issued) is not None
         or state.get(archive_key(period), Archive) is not None
-        or is_day_archived(state, market, period)  # a period named like a day shares its bills
+        # A period named like a day shares its bills. Other names may merely sort among the days.
+        or (is_date(period) and is_day_archived(state, market, period))
     )
