@@ -1,0 +1,30 @@
+"""Checks of the market's work: who can do it, and what is overdue."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from gridpact.ledger.rules.seats import get_seats
+from gridpact.node.replica.folders import LEDGER
+from gridpact.operations.doctor.findings import Finding
+from gridpact.operations.governance import STANDBY_OPTIONS, list_market_runners
+from gridpact.operations.overdue import read_overdue_work
+from gridpact.operations.view import read_ledger
+
+_OVERDUE_SHOWN = 5
+
+
+def check_duties(folder: Path, *, is_running: bool) -> Iterator[Finding]:
+    """Report a missing standby, and the overdue work that a running node sees."""
+    with read_ledger(folder / LEDGER) as view:
+        runners, seats = list_market_runners(view), get_seats(view.genesis, view)
+    if len(runners) > 1:
+        yield Finding("standby", "ok", f"The market can be run by {', '.join(runners)}.")
+    elif len(seats.active) > 1:
+        message = "There is no standby: the market stops if one node fails."
+        remedy = f"Appoint one with `gridpact proposal new FOLDER {STANDBY_OPTIONS}`."
+        yield Finding("standby", "warning", message, remedy)
+    for item in read_overdue_work(folder)[:_OVERDUE_SHOWN] if is_running else ():
+        remedy = f"Responsible is {item.responsible}; see `gridpact manual running-a-node`."
+        yield Finding("overdue", "warning", f"Overdue: {item.what}.", remedy)
