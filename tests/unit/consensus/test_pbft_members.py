@@ -11,6 +11,7 @@ from gridpact.consensus.pbft.certificates import proof_bytes, read_proof
 from gridpact.consensus.pbft.messages import Proof, Question
 from gridpact.consensus.pbft.protocol import PBFT, PbftProtocol
 from gridpact.consensus.pbft.reconfiguration import Change, change_bytes, read_change
+from gridpact.consensus.pbft.state import PATIENCE
 from gridpact.consensus.sdbft.hardened.protocol import HARDENED
 from gridpact.consensus.state_machine import (
     Decide,
@@ -21,6 +22,7 @@ from gridpact.consensus.state_machine import (
     Received,
     Reconfigure,
     Refused,
+    TimerFired,
 )
 from gridpact.lab.simulator.faults import links_between
 from gridpact.lab.simulator.host import Host
@@ -167,6 +169,17 @@ def test_a_replica_that_left_its_view_alone_still_names_the_leader() -> None:
     assert PBFT.view(alone.replica).leadership().leader == "b"
     propose(world, b"block")
     assert watch.payloads == [b"block"]
+
+
+def test_a_replica_that_left_its_view_alone_names_the_leader_while_blocks_keep_coming() -> None:
+    world, _ = world_of("abcd")
+    alone = world.hosts[3]
+    for _ in range(2):  # it polls its peers at the first timeout
+        world.step(alone, TimerFired(PATIENCE))
+    assert PBFT.view(alone.replica).leadership().leader == ""
+    propose(world, b"block")
+    assert alone.replica.state.entered is None
+    assert PBFT.view(alone.replica).leadership().leader == "a"
 
 
 def test_a_removed_peer_is_forgotten_only_once_it_has_lost_its_vote() -> None:

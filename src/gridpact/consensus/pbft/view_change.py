@@ -28,12 +28,16 @@ class ViewChanger:
         """The (view, height) at which the timeout was extended for validation, or for catch-up."""
         self._repeated = -1
         """The last view for which the view change timed out without a quorum."""
+        self._left_height = state.height
+        """The height at which this replica last left a view, or the height at startup."""
 
     @property
     def is_alone(self) -> bool:
-        """Whether this replica's view change has timed out with too few to make others join."""
+        """Whether this replica's view change is stuck, with too few to make others join."""
         state = self._state
-        is_stuck = state.entered is None and self._repeated == state.view
+        # Each commit restarts the timer, so on a busy chain the view change never times out.
+        is_overtaken = state.height > self._left_height
+        is_stuck = state.entered is None and (self._repeated == state.view or is_overtaken)
         return is_stuck and not state.members.has_honest(self._list_supporters())
 
     def _list_supporters(self) -> list[str]:
@@ -78,6 +82,7 @@ class ViewChanger:
         state = self._state
         state.view, state.entered = view, None
         state.changes += 1
+        self._left_height = state.height
         # Durable before the `ViewChange` is sent. A vote in the old view after a restart could
         # commit a block that the new view does not know of.
         state.persist(Left(view, state.height))

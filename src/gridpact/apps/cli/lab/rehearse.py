@@ -24,7 +24,7 @@ def rehearse(
     days: Annotated[int, typer.Option(min=1, max=90, help="Number of trading days.")] = 30,
     members: Annotated[int, typer.Option(min=3, max=99, help="Number of members.")] = 20,
     speed: Annotated[
-        int, typer.Option(min=200, max=2500, help="Speed of the clock; 1800 runs a day in 48 s.")
+        int, typer.Option(min=200, max=3000, help="Speed of the clock; 1800 runs a day in 48 s.")
     ] = 2000,
     seed: Annotated[int, typer.Option(min=0, help="Random seed.")] = 1,
     out: Annotated[
