@@ -56,6 +56,8 @@ def list_labelled(client, *tabs):
 
 def test_every_setting_has_a_labelled_field(office, trading):
     names = {table: list_labelled(office, *tabs) for table, tabs in TABS.items()}
+    moved = "sharing_until = 2026-01-31\n" + text_of(trading)  # as `community move` writes it
+    (trading / SETTINGS).write_text(moved, encoding="utf-8")
     with clicking(trading) as market:
         names[""] |= list_labelled(market, "")
         assert list_labelled(market, "/market") >= set(KEYS)

@@ -27,6 +27,7 @@ from gridpact.apps.web.office.settings.market_fields import (
     DESIGNS,
     SHARING_FROM,
     SHARING_KEY,
+    SHARING_UNTIL,
 )
 from gridpact.apps.web.office.settings.steps import list_step_rows
 from gridpact.apps.web.request_context import WebRequest, get_context
@@ -68,6 +69,8 @@ def build_general_groups(office: Office, translator: Translator) -> list[Group]:
     if office.is_trading:
         (fixed if settings.certificates else editable).append(CERTIFICATES)
         editable.append(SHARING_FROM)
+        if settings.sharing_until is not None:
+            fixed.append(SHARING_UNTIL)
     else:
         fixed.append(SHARING_KEY)
     return [

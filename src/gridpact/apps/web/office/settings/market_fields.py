@@ -64,6 +64,7 @@ SHARING_FROM = Field(
     Day(),
     Message("Optional. Days before the market's first day are then shared by consumption."),
 )
+SHARING_UNTIL = Field("sharing_until", Message("Last day before the move to the market"), Day())
 READINGS = Field(
     "readings",
     Message("Readings that are billed"),
