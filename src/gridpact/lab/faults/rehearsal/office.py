@@ -109,7 +109,8 @@ class RehearsalOffice:
         await self._run("members", self._village.write_table(self._files / "members.csv"))
         if self._read_time_s() >= compute_start_s(self.days[0]):
             raise RehearsalError(f"the founding took more than {OPENING_S} s; use an idle machine")
-        # The agents forecast from this day.
+        # The agents forecast from this day, which on a fast machine has not begun yet.
+        await self.sleep_until(compute_start_s(self.days[0] - DAY))
         await self._run("import", self._village.write_file(self._files, self.days[0] - DAY))
         for member, limit in self._village.list_limits():
             await self._run("instruct", member, "--set", limit)
