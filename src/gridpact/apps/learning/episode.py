@@ -10,7 +10,7 @@ from gridpact.core.model import Reading, Settlement
 from gridpact.simulation.runner.genesis import list_tariffs
 from gridpact.simulation.runner.market_agents import MemberMeter
 from gridpact.simulation.runner.metering import MeterValues
-from gridpact.simulation.runner.population import Population, Position
+from gridpact.simulation.runner.population import Population, Positions
 from gridpact.simulation.scenario import prices_of
 
 if TYPE_CHECKING:
@@ -94,7 +94,7 @@ class Episode:
             cut_wh[self._rows[cut.buyer]] += cut.curtailed_wh
         # Under metered settlement, sharing needs no trade, so households deliver as scheduled.
         matched_wh = ordered_wh if self.scenario.settlement is Settlement.METERED else traded_wh
-        positions = list(map(Position, ordered_wh, matched_wh, cut_wh))
+        positions = Positions(ordered_wh, matched_wh, cut_wh)
         delivered = self.population.deliver(index, expected_wh, positions)
 
         actual = in_time = self._name_readings(self._values.read_actual(index))

@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
+import numpy as np
+
 from gridpact.markets.order_book.agents.households import OrderBookPlayers
-from gridpact.markets.order_book.agents.orders import OrderSender, Quoter
+from gridpact.markets.order_book.agents.orders import OrderSender
+from gridpact.simulation.runner.quoter import Quoter
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.core.model import PlacedOrder, Profiles, Scenario, SlotPrices
+    from gridpact.core.model import Profiles, Scenario, SlotPrices
+    from gridpact.simulation.agents.quote_strategies import QuoteColumns
     from gridpact.simulation.runner.market_agents import Agreed
     from gridpact.simulation.runner.outbox import Outbox
-    from gridpact.simulation.runner.population import Population
+    from gridpact.simulation.runner.population import Energies, Population
 
 
 class Decision(NamedTuple):
@@ -45,18 +48,17 @@ class SteeredQuoter(Quoter):
     script: Sequence[Decisions] = ()
     """The decisions by slot index."""
 
-    def quote(self, index: int, wanted_wh: Sequence[int], prices: SlotPrices) -> list[PlacedOrder]:
+    def quote_columns(self, index: int, wanted_wh: Energies, prices: SlotPrices) -> QuoteColumns:
         """Return the quotes; a decision keeps the member's limit price and submission time."""
         decisions = self.script[index] if index < len(self.script) else {}
-        energies_wh = list(wanted_wh)
+        energies_wh = np.array(wanted_wh, np.int64)
         for row, decision in decisions.items():
             energies_wh[row] = decision.energy_wh
-        return [
-            quote
-            if (decided := decisions.get(self._rows[quote.participant_id])) is None
-            else replace(quote, price_micro_per_kwh=decided.price_micro_per_kwh)
-            for quote in super().quote(index, energies_wh, prices)
-        ]
+        quotes = super().quote_columns(index, energies_wh, prices)
+        for number, row in enumerate(quotes.row.tolist()):
+            if row in decisions:
+                quotes.price_micro_per_kwh[number] = decisions[row].price_micro_per_kwh
+        return quotes
 
 
 class _SteeredSender(OrderSender, SteeredQuoter):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.simulation.runner.market_agents import Delivered, MemberMeter, Outcome
-from gridpact.simulation.runner.population import NO_POSITION, Population
+from gridpact.simulation.runner.population import Population
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -49,9 +49,7 @@ class HomePlayers:
 
     def deliver_offline(self, index: int) -> Delivered:
         """Let every home follow its plan in a slot in which it does not trade."""
-        population = self._population
-        positions = [NO_POSITION] * len(self._members)
-        return population.deliver(index, population.orders_wh(index), positions)
+        return self._population.deliver(index, self._population.orders_wh(index))
 
     def _cut_wh(self, cuts: Sequence[TradeCut]) -> list[int]:
         """Return each member's total curtailed energy, as seller or buyer."""

@@ -10,9 +10,10 @@ from collections.abc import Mapping, Sequence
 from enum import IntEnum
 from functools import cache
 from itertools import chain
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from gridpact.core.codec import tagged_hash
+import numpy as np
+
 from gridpact.core.model import (
     METERING_OPERATOR,
     Member,
@@ -24,6 +25,7 @@ from gridpact.core.model import (
     SlotReadings,
     SlotState,
 )
+from gridpact.core.units import PERMILLE
 from gridpact.ledger.rules.keys import position_key, slot_key
 from gridpact.ledger.rules.transactions import (
     BatchPayload,
@@ -34,15 +36,17 @@ from gridpact.ledger.rules.transactions import (
     SlotReading,
 )
 from gridpact.node.client.submitter import Written
+from gridpact.simulation.agents.draws import draw, hash_members
 from gridpact.simulation.runner.outbox import Outbox
 
 if TYPE_CHECKING:
+    from numpy.typing import NDArray
+
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.runner.market_agents import MemberMeter, Players
 
 _TAG = b"gridpact/late/v1"
 _QUALITIES = {int(quality): quality for quality in Quality}
-DRAW_BITS = 64
 EXPIRY_S = 7 * 86_400
 """Time after the start of its slot at which a reading transaction expires, in seconds."""
 
@@ -76,64 +80,85 @@ class MeteredMembers(Protocol):
     substitute_wh: IntArray
 
 
+class ReadingColumns(NamedTuple):
+    """Readings as arrays of shape (meters, slots)."""
+
+    quality: NDArray[np.uint8]
+    import_wh: IntArray
+    export_wh: IntArray
+
+    def list_readings(self) -> list[list[SlotReading]]:
+        """Return the readings by slot and then by meter."""
+        return [
+            list(map(SlotReading, map(_QUALITIES.__getitem__, quality), import_wh, export_wh))
+            for quality, import_wh, export_wh in zip(*(c.T.tolist() for c in self), strict=True)
+        ]
+
+
 class MeterValues:
     """The values that the simulated meters report, including the substitutes for late ones."""
 
     def __init__(self, scenario: Scenario, profiles: Profiles, players: MeteredMembers) -> None:
         self._scenario, self._profiles, self._players = scenario, profiles, players
-        self._late: dict[int, set[int]] = {}
-        """Rows of the members with a late reading, by slot index; drawn on demand for the day."""
+        self._quality = profiles.quality[:, profiles.history :]
+        self._ids = [member.participant_id.encode() for member in scenario.members]
+        self._rows = np.array([meter.row for meter in players.meters], np.int64)
+        """Row of each meter's member."""
+        self._with_registers = [
+            (number, meter.row)
+            for number, meter in enumerate(players.meters)
+            if scenario.members[meter.row].registers
+        ]
+
+    def read_columns(self, first: int, end: int) -> tuple[ReadingColumns, ReadingColumns]:
+        """Return the readings of delivered slots at settlement, and the actual ones.
+
+        At settlement, substitutes stand in for the late readings. If none is late, both results
+        are the same object.
+        """
+        actual = self._measure(first, end)
+        late = self._draw_late(first, end)[self._rows]
+        if not late.any():
+            return actual, actual
+        substitute_wh = self._players.substitute_wh[:, first:end]
+        in_time = ReadingColumns(
+            np.where(late, np.uint8(Quality.SUBSTITUTED), actual.quality),
+            np.where(late, np.maximum(0, -substitute_wh), actual.import_wh),
+            np.where(late, np.maximum(0, substitute_wh), actual.export_wh),
+        )
+        return in_time, actual
 
     def read_in_time(self, index: int) -> list[SlotReading]:
         """Return each meter's reading right after a slot, with substitutes for late ones."""
-        readings = self.read_actual(index)
-        for number, (row, _) in enumerate(self._players.meters):
-            if self._is_late(row, index):
-                readings[number] = self._substitute(number, index)
-        return readings
-
-    def _substitute(self, number: int, index: int) -> SlotReading:
-        """Return the substitute value for a meter's reading of a slot."""
-        return _reading_from_net(
-            int(self._players.substitute_wh[number, index]), Quality.SUBSTITUTED
-        )
+        return self.read_columns(index, index + 1)[0].list_readings()[0]
 
     def read_actual(self, index: int) -> list[SlotReading]:
         """Return each meter's actual reading for a slot."""
-        profiles, members = self._profiles, self._scenario.members
-        quality = profiles.quality[:, profiles.history + index].tolist()
-        metered_wh = self._players.metered_wh[:, index].tolist()
-        return [
-            SlotReading(
-                _QUALITIES[quality[row]], *registers_wh(members[row], profiles, row, index, net_wh)
-            )
-            for (row, _), net_wh in zip(self._players.meters, metered_wh, strict=True)
-        ]
+        return self._measure(index, index + 1).list_readings()[0]
 
-    def _is_late(self, row: int, index: int) -> bool:
-        late = self._late.get(index)
-        if late is None:
-            late = self._late[index] = self._draw_late(index)
-        return row in late
+    def _measure(self, first: int, end: int) -> ReadingColumns:
+        net_wh = self._players.metered_wh[:, first:end]
+        import_wh, export_wh = np.maximum(0, -net_wh), np.maximum(0, net_wh)
+        if self._with_registers:
+            numbers, rows = np.array(self._with_registers).T
+            columns = slice(self._profiles.history + first, self._profiles.history + end)
+            recorded = self._profiles.load_wh[rows, columns], self._profiles.pv_wh[rows, columns]
+            import_wh[numbers], export_wh[numbers] = _move_registers(*recorded, net_wh[numbers])
+        return ReadingColumns(self._quality[self._rows, first:end], import_wh, export_wh)
 
-    def _draw_late(self, index: int) -> set[int]:
-        """Draw the late members from (seed, slot, member).
+    def _draw_late(self, first: int, end: int) -> NDArray[np.bool_]:
+        """Draw the late readings from (seed, slot, member), with shape (members, slots).
 
         A reading that is already a substitute in the input data is never late, because no measured
         value could follow it.
         """
-        permille = self._scenario.metering.late_permille
-        if not permille:
-            return set()
-        moment = self._scenario.seed.to_bytes(8, "big")
-        moment += self._profiles.slots[index].start_s.to_bytes(8, "big")
-        quality = self._profiles.quality[:, self._profiles.history + index].tolist()
-        return {
-            row
-            for row, member in enumerate(self._scenario.members)
-            if quality[row] != Quality.SUBSTITUTED
-            and _draw(moment + member.participant_id.encode()) * 1000 >> DRAW_BITS < permille
-        }
+        late = np.zeros((len(self._ids), end - first), np.bool_)
+        if permille := self._scenario.metering.late_permille:
+            for column, slot in enumerate(self._profiles.slots[first:end]):
+                words = hash_members(_TAG, self._scenario.seed, slot.start_s, self._ids)
+                late[:, column] = draw(words[0], PERMILLE) < permille
+            late &= self._quality[:, first:end] != int(Quality.SUBSTITUTED)
+        return late
 
 
 class Metering(MeterValues):
@@ -150,6 +175,8 @@ class Metering(MeterValues):
         """The external meters, or None if all meters are simulated."""
         self._real: set[int] = set()
         """Rows of the members with an external meter; only that device may sign with its key."""
+        self._late: dict[int, set[int]] = {}
+        """Rows of the members with a late reading, by slot index; drawn on demand for the day."""
 
     def waits_s(self, start_s: int) -> int:
         """Return how many seconds after a slot's end settlement waits for external readings."""
@@ -194,7 +221,7 @@ class Metering(MeterValues):
 
     def of_day(self, first: int, end: int) -> list[Written]:
         """Return the metering operator's batches for a day, one per meter."""
-        by_meter = zip(*map(self.read_in_time, range(first, end)), strict=True)
+        by_meter = zip(*self.read_columns(first, end)[0].list_readings(), strict=True)
         return [
             self._batch(number, first, list(readings), 1)
             for number, readings in enumerate(by_meter)
@@ -218,6 +245,16 @@ class Metering(MeterValues):
                 )
         self._late = {}
         return transactions
+
+    def _is_late(self, row: int, index: int) -> bool:
+        if index not in self._late:
+            self._late[index] = set(np.flatnonzero(self._draw_late(index, index + 1)).tolist())
+        return row in self._late[index]
+
+    def _substitute(self, number: int, index: int) -> SlotReading:
+        """Return the substitute value for a meter's reading of a slot."""
+        net_wh = int(self._players.substitute_wh[number, index])
+        return SlotReading(Quality.SUBSTITUTED, max(0, -net_wh), max(0, net_wh))
 
     def _reading(
         self, sender: str, number: int, index: int, seen: SlotReading, version: int = 1
@@ -246,10 +283,6 @@ class Metering(MeterValues):
         return self._scenario.members[row].participant_id, meter_id
 
 
-def _draw(data: bytes) -> int:
-    return int.from_bytes(tagged_hash(_TAG, data)[:8], "big")
-
-
 def registers_wh(
     member: Member, profiles: Profiles, row: int, index: int, net_wh: int
 ) -> tuple[int, int]:
@@ -260,13 +293,20 @@ def registers_wh(
     if not member.registers:
         return max(0, -net_wh), max(0, net_wh)
     column = profiles.history + index
-    import_wh, export_wh = int(profiles.load_wh[row, column]), int(profiles.pv_wh[row, column])
-    # Charging reduces export before it adds import; discharging reduces import first.
+    import_wh, export_wh = profiles.load_wh[row, column], profiles.pv_wh[row, column]
+    if net_wh != export_wh - import_wh:
+        import_wh, export_wh = _move_registers(import_wh, export_wh, net_wh)
+    return int(import_wh), int(export_wh)
+
+
+def _move_registers(
+    import_wh: IntArray, export_wh: IntArray, net_wh: IntArray | int
+) -> tuple[IntArray, IntArray]:
+    """Adjust recorded imports and exports to the net energy that simulated devices leave."""
     moved_wh = net_wh - (export_wh - import_wh)
-    if moved_wh >= 0:
-        return max(0, import_wh - moved_wh), export_wh + max(0, moved_wh - import_wh)
-    return import_wh + max(0, -moved_wh - export_wh), max(0, export_wh + moved_wh)
-
-
-def _reading_from_net(net_wh: int, quality: Quality) -> SlotReading:
-    return SlotReading(quality, max(0, -net_wh), max(0, net_wh))
+    # Charging reduces export before it adds import; discharging reduces import first.
+    both_ways_wh = np.minimum(
+        import_wh - np.maximum(0, moved_wh), export_wh + np.minimum(0, moved_wh)
+    )
+    both_ways_wh = np.maximum(0, both_ways_wh)
+    return both_ways_wh + np.maximum(0, -net_wh), both_ways_wh + np.maximum(0, net_wh)

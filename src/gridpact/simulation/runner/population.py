@@ -5,8 +5,7 @@ Rows are members in scenario order and columns are traded slots. Net energy is p
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
 
@@ -33,26 +32,19 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
     from gridpact.simulation.agents.home_state import Run
 
+Energies: TypeAlias = "Sequence[int] | IntArray"
+"""Energy of each member in one slot, in Wh."""
 
-@dataclass(frozen=True, slots=True)
-class Position:
-    """Ordered, matched and curtailed energy of a member in one slot."""
 
-    ordered_wh: int
+class Positions(NamedTuple):
+    """Ordered, matched and curtailed energy of all members in one slot."""
+
+    ordered_wh: Energies
     """Ordered energy; positive for an offer, negative for a bid."""
-    matched_wh: int
+    matched_wh: Energies
     """Energy that was matched or needs no counterparty, with the same sign."""
-    curtailed_wh: int
+    curtailed_wh: Energies
     """Part of the matched energy that the grid could not carry; never negative."""
-
-    @property
-    def undelivered_wh(self) -> int:
-        """Unmatched plus curtailed energy, with the sign of the order."""
-        cut_wh = self.curtailed_wh if self.ordered_wh > 0 else -self.curtailed_wh
-        return self.ordered_wh - self.matched_wh + cut_wh
-
-
-NO_POSITION = Position(0, 0, 0)
 
 
 class Population:
@@ -71,6 +63,8 @@ class Population:
             for row, name in enumerate(member.participant_id for member in scenario.members)
             if name in homes
         }
+        # Feed-in given by register readings is historical and cannot be reduced.
+        self._can_spill = np.array([not member.registers for member in scenario.members])
         self._learned: LearnedForecast | None = None
         if scenario.forecasting is Forecasting.LEARNED:
             zone = parse_zone(scenario.time_zone)
@@ -171,25 +165,30 @@ class Population:
         return (None, 0) if home is None else (home.home.battery, home.planner.stored_uwh // 10**6)
 
     def deliver(
-        self, index: int, expected_wh: Sequence[int], positions: Sequence[Position]
+        self, index: int, expected_wh: Energies, positions: Positions | None = None
     ) -> Delivered:
         """Simulate the physical delivery of a slot.
 
         A curtailed seller reduces its feed-in by the curtailed energy: its battery absorbs as much
         as it can and the remaining PV output is spilled. A curtailed buyer still draws its full
-        demand.
+        demand. Without positions, nobody has traded.
         """
         column = self._profiles.history + index
-        load_wh: list[int] = self._profiles.load_wh[:, column].tolist()
-        pv_wh: list[int] = self._profiles.pv_wh[:, column].tolist()
+        pv_wh, base_load_wh = self._profiles.pv_wh[:, column], self._profiles.load_wh[:, column]
+        ordered_wh, matched_wh, curtailed_wh = (
+            np.zeros((3, len(pv_wh)), np.int64) if positions is None else map(np.asarray, positions)
+        )
+        selling = ordered_wh > 0
+        undelivered_wh = ordered_wh - matched_wh + np.where(selling, curtailed_wh, -curtailed_wh)
+        net_wh = self.metered_wh[:, index]
+        net_wh[:] = pv_wh - base_load_wh
+        load_wh: list[int] = base_load_wh.tolist()
         start_s = self._profiles.slots[index].start_s
-        net_wh = [pv - load for pv, load in zip(pv_wh, load_wh, strict=True)]
         spilled_wh = 0
         charged_wh, discharged_wh, left_uwh = ([0] * len(load_wh) for _ in range(3))
         for row, home in self._homes.items():
-            undelivered_wh = positions[row].undelivered_wh
             slot = home.planner.deliver(
-                start_s, load_wh[row], pv_wh[row], unmatched_wh=undelivered_wh
+                start_s, load_wh[row], pv_wh.item(row), unmatched_wh=undelivered_wh.item(row)
             )
             home.add(slot)
             net_wh[row] = slot.net_wh
@@ -198,19 +197,22 @@ class Population:
             charged_wh[row], discharged_wh[row] = slot.charged_wh, slot.discharged_wh
             left_uwh[row] = slot.stored_uwh
             spilled_wh += slot.spilled_wh
-        for row, position in enumerate(positions):
-            # Feed-in given by register readings is historical and cannot be reduced.
-            fed_in = self._scenario.members[row].registers
-            if position.curtailed_wh and position.ordered_wh > 0 and not fed_in:
-                allowed_wh = max(0, expected_wh[row] - position.curtailed_wh)
-                over_wh = max(0, min(net_wh[row] - allowed_wh, position.curtailed_wh, pv_wh[row]))
-                net_wh[row] -= over_wh
-                spilled_wh += over_wh
-                if row in self._homes:
-                    self._homes[row].spilled_wh += over_wh
-        self.metered_wh[:, index] = net_wh
+        if curtailed_wh.any():
+            allowed_wh = np.maximum(0, expected_wh - curtailed_wh)
+            over_wh = np.minimum(net_wh - allowed_wh, np.minimum(curtailed_wh, pv_wh))
+            over_wh = np.where(selling & self._can_spill, np.maximum(0, over_wh), 0)
+            net_wh -= over_wh
+            spilled_wh += int(over_wh.sum())
+            for row, home in self._homes.items():
+                home.spilled_wh += over_wh.item(row)
         return Delivered(
-            net_wh, load_wh, sum(pv_wh), charged_wh, discharged_wh, left_uwh, spilled_wh
+            net_wh.tolist(),
+            load_wh,
+            int(pv_wh.sum()),
+            charged_wh,
+            discharged_wh,
+            left_uwh,
+            spilled_wh,
         )
 
     def forecast_errors(self) -> ForecastErrors:

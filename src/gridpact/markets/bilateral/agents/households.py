@@ -31,7 +31,7 @@ from gridpact.markets.bilateral.terms import (
 from gridpact.simulation.runner.contract_totals import contracted_trades
 from gridpact.simulation.runner.household_agents import HomePlayers
 from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome
-from gridpact.simulation.runner.population import Position
+from gridpact.simulation.runner.population import Positions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -233,10 +233,7 @@ class BilateralPlayers(HomePlayers):
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
         """Execute the households' schedules, as far as the line limits allow."""
-        positions = [
-            Position(expected, expected, cut_wh)
-            for expected, cut_wh in zip(self._expected_wh, self._cut_wh(cuts), strict=True)
-        ]
+        positions = Positions(self._expected_wh, self._expected_wh, self._cut_wh(cuts))
         return self._population.deliver(index, self._expected_wh, positions)
 
     def outcome(self) -> Outcome:

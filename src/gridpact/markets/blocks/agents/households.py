@@ -24,7 +24,6 @@ from gridpact.markets.requests.suggested_price import band_of
 from gridpact.simulation.agents import quotes
 from gridpact.simulation.runner.household_agents import HomePlayers
 from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome
-from gridpact.simulation.runner.population import NO_POSITION
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -168,8 +167,7 @@ class BlockPlayers(HomePlayers):
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
         """Execute the households' schedules; the meters determine the settled volumes."""
-        nothing = [NO_POSITION] * len(self.meters)
-        return self._population.deliver(index, self._expected_wh, nothing)
+        return self._population.deliver(index, self._expected_wh)
 
     def outcome(self) -> Outcome:
         """Return the block results, the households' results and the forecast accuracy."""

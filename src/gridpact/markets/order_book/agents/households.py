@@ -16,7 +16,7 @@ from gridpact.markets.order_book.agents.strategies import UserStrategies
 from gridpact.simulation.runner.contract_totals import contracted_trades
 from gridpact.simulation.runner.household_agents import HomePlayers
 from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome, Trade
-from gridpact.simulation.runner.population import Position
+from gridpact.simulation.runner.population import Positions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -104,12 +104,7 @@ class OrderBookPlayers(HomePlayers):
         """Execute the households' schedules, as far as their trades and the line limits allow."""
         # Under metered settlement, sharing needs no trade, so households deliver as scheduled.
         matched_wh = self._ordered_wh if self._shared else self._traded_wh
-        positions = [
-            Position(ordered, matched, cut_wh)
-            for ordered, matched, cut_wh in zip(
-                self._ordered_wh, matched_wh, self._cut_wh(cuts), strict=True
-            )
-        ]
+        positions = Positions(self._ordered_wh, matched_wh, self._cut_wh(cuts))
         delivered = self._population.deliver(index, self._expected_wh, positions)
         self._strategies.record_slot(self._ordered_wh, self._trades, delivered.net_wh)
         return delivered

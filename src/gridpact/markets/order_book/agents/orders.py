@@ -1,4 +1,4 @@
-"""Submission of a slot's open or sealed orders, and adaptation of quotes to the results."""
+"""Submission of a slot's open or sealed orders."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.codec import encode, sha256
-from gridpact.core.model import PlacedOrder, Quoting, Verdict
+from gridpact.core.model import PlacedOrder, Verdict
 from gridpact.core.registry import MARKETS
 from gridpact.core.units import MS_PER_S
 from gridpact.ledger.rules.keys import position_key
@@ -20,7 +20,7 @@ from gridpact.ledger.rules.transactions import (
 )
 from gridpact.node.client.submitter import Written
 from gridpact.operations.agents.quoting import quoted_by_limits
-from gridpact.simulation.agents import first_shade, next_shade, quotes
+from gridpact.simulation.runner.quoter import Quoter
 from gridpact.simulation.runner.unfunded_orders import DryAccounts
 
 if TYPE_CHECKING:
@@ -39,39 +39,13 @@ class _SealedOrder(NamedTuple):
     salt: bytes
 
 
-class Quoter:
-    """Quotes for all members and adapts their bid shading."""
-
-    def __init__(self, scenario: Scenario, profiles: Profiles) -> None:
-        self._scenario, self._profiles = scenario, profiles
-        self._rows = {m.participant_id: row for row, m in enumerate(scenario.members)}
-        self._shades = {
-            member.participant_id: first_shade(member.agent.shade_max_percent)
-            for member in scenario.members
-            if member.agent.quoting is Quoting.ADAPTIVE
-        }
-
-    def quote(self, index: int, wanted_wh: Sequence[int], prices: SlotPrices) -> list[PlacedOrder]:
-        """Return the quotes for each member's wanted energy, which is positive for an offer."""
-        scenario, slot = self._scenario, self._profiles.slots[index]
-        shades, payer = self._shades or None, scenario.fee_payer
-        return quotes(scenario.members, wanted_wh, prices, slot, scenario.seed, shades, payer)
-
-    def learn(self, ordered_wh: Sequence[int], traded_wh: Sequence[int]) -> None:
-        """Update the bid shading of adaptive members from their ordered and traded energy."""
-        for name, shade in self._shades.items():
-            row = self._rows[name]
-            max_percent = self._scenario.members[row].agent.shade_max_percent
-            ordered, traded = abs(ordered_wh[row]), abs(traded_wh[row])
-            self._shades[name] = next_shade(shade, max_percent, ordered, traded)
-
-
 class OrderSender(Quoter):
     """Submits the members' quotes as orders."""
 
     def __init__(self, scenario: Scenario, profiles: Profiles, outbox: Outbox) -> None:
         super().__init__(scenario, profiles)
         self._outbox = outbox
+        self._rows = {m.participant_id: row for row, m in enumerate(scenario.members)}
         self._pending: list[_SealedOrder] = []
         self.standing: Standing | None = None
         self.reprice: Callable[[list[PlacedOrder]], list[PlacedOrder]] = list

@@ -24,7 +24,7 @@ from gridpact.markets.requests.terms import RequestBody, RequestPayload, SupplyC
 from gridpact.simulation.runner.contract_totals import contracted_trades
 from gridpact.simulation.runner.household_agents import HomePlayers
 from gridpact.simulation.runner.market_agents import Agreed, Delivered, Outcome, Trade
-from gridpact.simulation.runner.population import Position
+from gridpact.simulation.runner.population import Positions
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -197,16 +197,13 @@ class RequestPlayers(HomePlayers):
 
     def deliver(self, index: int, cuts: Sequence[TradeCut]) -> Delivered:
         """Execute the households' schedules, as far as the line limits allow."""
-        positions = []
-        for expected, sold, lost_wh in zip(
-            self._expected_wh, self._sold_wh, self._cut_wh(cuts), strict=True
-        ):
-            if expected <= 0:
-                positions.append(Position(expected, expected, lost_wh))
-            elif self._config.spill:
-                positions.append(Position(expected, expected, lost_wh + expected - sold))
-            else:  # a battery keeps what nobody bought, as far as it can
-                positions.append(Position(expected, sold, lost_wh))
+        matched_wh, lost_wh = list(self._expected_wh), self._cut_wh(cuts)
+        for row, (expected, sold) in enumerate(zip(self._expected_wh, self._sold_wh, strict=True)):
+            if expected > 0 and self._config.spill:
+                lost_wh[row] += expected - sold
+            elif expected > 0:  # A battery keeps what nobody bought, as far as it can.
+                matched_wh[row] = sold
+        positions = Positions(self._expected_wh, matched_wh, lost_wh)
         return self._population.deliver(index, self._expected_wh, positions)
 
     def outcome(self) -> Outcome:

@@ -16,7 +16,6 @@ from gridpact.markets.sharing.settings import rules_of
 from gridpact.simulation.runner.household_agents import HomePlayers
 from gridpact.simulation.runner.market_agents import NOTHING_COMPARED, Agreed, Delivered, Outcome
 from gridpact.simulation.runner.metering import registers_wh
-from gridpact.simulation.runner.population import NO_POSITION
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -57,7 +56,7 @@ class SharingPlayers(HomePlayers):
         This slot's metered energy becomes the substitute value for a late reading in the next slot.
         """
         nothing = [0] * len(self.meters)
-        delivered = self._population.deliver(index, nothing, [NO_POSITION] * len(self.meters))
+        delivered = self._population.deliver(index, nothing)
         if index + 1 < len(self._profiles.slots):
             self.substitute_wh[:, index + 1] = self.metered_wh[:, index]
         return delivered

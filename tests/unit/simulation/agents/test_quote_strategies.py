@@ -50,7 +50,9 @@ def member(name: str, quoting: Quoting | str, shade: int = 0) -> Member:
 def test_plugin_quote_outside_the_band_is_rejected(
     kept: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("gridpact.operations.agents.quoting.load", lambda _: lambda *_: kept)
+    monkeypatch.setattr(
+        "gridpact.simulation.agents.quote_strategies.load", lambda _: lambda *_: kept
+    )
     with pytest.raises(InputError, match=r"lea:keep: returned .*; allowed: a whole number from 0"):
         quotes([member("ada", "lea:keep")], [1], PRICES, SLOT, seed=3)
 

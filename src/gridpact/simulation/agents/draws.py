@@ -1,0 +1,38 @@
+"""Random numbers for all members of a slot at once, as hashes of (seed, slot, participant).
+
+A member's numbers depend neither on the other members nor on their order, and involve no floats.
+"""
+
+from __future__ import annotations
+
+from hashlib import sha256
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from numpy.typing import NDArray
+
+    from gridpact.core.quantize import IntArray
+
+_HALF_BITS, _HALF_MASK = np.uint64(32), np.uint64(2**32 - 1)
+
+
+def hash_members(tag: bytes, seed: int, start_s: int, ids: Iterable[bytes]) -> NDArray[np.uint64]:
+    """Return each participant's `tagged_hash` as four big-endian words, with shape (4, ids)."""
+    prefix = bytes([len(tag)]) + tag + seed.to_bytes(8, "big") + start_s.to_bytes(8, "big")
+    digests = b"".join([sha256(prefix + name).digest() for name in ids])
+    return np.frombuffer(digests, ">u8").reshape(-1, 4).T.astype(np.uint64)
+
+
+def draw(words: NDArray[np.uint64], choices: IntArray | int) -> IntArray:
+    """Map each word to a number from 0 to `choices` - 1, which must be below 2^32.
+
+    The result is word x choices // 2^64, so it is uniform up to `choices` / 2^64.
+    """
+    factor = np.asarray(choices, np.uint64)
+    # Multiply by halves, because the full product does not fit 64 bits.
+    carry = (words & _HALF_MASK) * factor >> _HALF_BITS
+    return ((words >> _HALF_BITS) * factor + carry >> _HALF_BITS).astype(np.int64)

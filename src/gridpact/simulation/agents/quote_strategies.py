@@ -1,0 +1,221 @@
+"""Quoting strategies: each member's bid or offer for a slot, from its forecast and the tariff."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple, SupportsIndex
+
+import numpy as np
+
+from gridpact.core.errors import InputError, InvariantError, Problem
+from gridpact.core.model import FeePayer, PlacedOrder, Quoting, Side
+from gridpact.core.registry import load
+from gridpact.core.units import MS_PER_S
+from gridpact.core.user_functions import call_user_function, describe_slot
+from gridpact.ledger.settlement.network_fees import price_limits
+from gridpact.simulation.agents.draws import draw, hash_members
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from gridpact.core.model import Member, Slot, SlotPrices
+    from gridpact.core.quantize import IntArray
+
+_TAG = b"gridpact/quote/v1"
+SHADE_STEPS_PER_PERCENT = 10_000
+"""Shading is measured in millionths of the price band."""
+BAND_STEPS = 100 * SHADE_STEPS_PER_PERCENT
+"""The full price band, in millionths."""
+ADAPTIVE_STEP = 2 * SHADE_STEPS_PER_PERCENT
+"""Maximum change of an adaptive shade after one order: 2 % of the band."""
+
+
+class QuoteColumns(NamedTuple):
+    """The quotes of a slot as parallel arrays, sorted by participant id."""
+
+    row: IntArray
+    """Row of the quoting member."""
+    energy_wh: IntArray
+    """Positive for an offer and negative for a bid; never 0."""
+    price_micro_per_kwh: IntArray
+    limit_micro_per_kwh: IntArray
+    submitted_ms: IntArray
+
+    def list_orders(self, members: Sequence[Member]) -> list[PlacedOrder]:
+        """Return the quotes as orders of the members in their rows."""
+        return [
+            PlacedOrder(
+                participant_id=members[row].participant_id,
+                side=Side.OFFER if energy_wh > 0 else Side.BID,
+                energy_wh=abs(energy_wh),
+                limit_micro_per_kwh=limit,
+                price_micro_per_kwh=price,
+                submitted_ms=submitted_ms,
+            )
+            for row, energy_wh, price, limit, submitted_ms in zip(
+                *(column.tolist() for column in self), strict=True
+            )
+        ]
+
+
+class QuoteStrategies:
+    """The strategies and learned shades of some members; `quotes` describes the arguments."""
+
+    def __init__(
+        self,
+        members: Sequence[Member],
+        seed: int,
+        payer: FeePayer,
+        shades: Mapping[str, int] | None = None,
+    ) -> None:
+        self._members, self._seed, self._payer = members, seed, payer
+        names = [member.participant_id for member in members]
+        self._ids = [name.encode() for name in names]
+        self._by_id = np.array(sorted(range(len(names)), key=names.__getitem__), np.int64)
+        self._max_percent = np.array([m.agent.shade_max_percent for m in members], np.int64)
+        self._is_plugin = np.array([isinstance(m.agent.quoting, str) for m in members], np.bool_)
+        self._adaptive = np.flatnonzero([m.agent.quoting is Quoting.ADAPTIVE for m in members])
+        # A shade is a learned part, which is 0 unless adaptive, plus a draw from some choices.
+        self._choices = np.array([_count_choices(member) for member in members], np.int64)
+        self._learned = np.zeros(len(members), np.int64)
+        for row in self._adaptive.tolist():
+            initial = first_shade(members[row].agent.shade_max_percent)
+            self._learned[row] = (shades or {}).get(names[row], initial)
+
+    def quote(self, net_wh: IntArray, prices: SlotPrices, slot: Slot) -> QuoteColumns:
+        """Return the quotes for each member's net energy, which is positive for a surplus."""
+        lowest, buyer_limit = price_limits(self._payer, prices)
+        seller_limit = max(0, lowest)
+        band = buyer_limit - seller_limit
+        if band <= 0:
+            return QuoteColumns(*np.empty((5, 0), np.int64))
+        if len(net_wh) != len(self._ids):
+            raise ValueError(f"{len(net_wh)} net energies for {len(self._ids)} members")
+        rows = self._by_id[net_wh[self._by_id] != 0]
+        energy_wh = net_wh[rows]
+        ids = map(self._ids.__getitem__, rows.tolist())
+        words = hash_members(_TAG, self._seed, slot.start_s, ids)
+        shades = self._learned[rows] + draw(words[0], self._choices[rows])
+        plugins = self._is_plugin[rows].nonzero()[0]
+        # Plug-ins may keep state, so they are called in the order of the members.
+        for number in sorted(plugins.tolist(), key=rows.__getitem__):
+            member, chance = self._members[rows[number]], int(shades[number])
+            shades[number] = _request_shade(member, int(energy_wh[number]), slot, chance)
+        move, selling = band * shades // BAND_STEPS, energy_wh > 0
+        open_ms = slot.length_s * MS_PER_S
+        return QuoteColumns(
+            row=rows,
+            energy_wh=energy_wh,
+            price_micro_per_kwh=np.where(selling, seller_limit + move, buyer_limit - move),
+            limit_micro_per_kwh=np.where(selling, seller_limit, buyer_limit),
+            submitted_ms=slot.start_s * MS_PER_S - open_ms + draw(words[1], open_ms),
+        )
+
+    def learn(
+        self, ordered_wh: Sequence[int] | IntArray, traded_wh: Sequence[int] | IntArray
+    ) -> None:
+        """Apply `next_shade` to the adaptive members, given all members' signed energies."""
+        rows = self._adaptive
+        if len(rows):
+            ordered, traded = np.abs(ordered_wh)[rows], np.abs(traded_wh)[rows]
+            shades, max_percent = self._learned[rows], self._max_percent[rows]
+            self._learned[rows] = _adapt_shades(shades, max_percent, ordered, traded)
+
+
+def first_shade(shade_max_percent: int) -> int:
+    """Return an adaptive member's initial shade: half its maximum, in millionths of the band.
+
+    >>> first_shade(60)
+    300000
+    """
+    return shade_max_percent * SHADE_STEPS_PER_PERCENT // 2
+
+
+def next_shade(shade: int, shade_max_percent: int, ordered_wh: int, traded_wh: int) -> int:
+    """Return the adaptive shade after the result of one order.
+
+    The shade rises by 2 % of the band after a full fill, falls by 2 % after no fill, and is
+    interpolated for a partial fill, so it converges to where half of the energy trades. Without an
+    order it is unchanged.
+
+    Args:
+        shade: the previous shade, in millionths of the band.
+        shade_max_percent: the maximum shade.
+        ordered_wh: energy of the order; 0 if there was none.
+        traded_wh: matched part of the order.
+
+    >>> next_shade(300_000, 60, 100, 100), next_shade(300_000, 60, 100, 25)
+    (320000, 290000)
+
+    Ours.
+    """
+    columns = np.array([[shade], [shade_max_percent], [ordered_wh], [traded_wh]], np.int64)
+    return int(_adapt_shades(*columns)[0])
+
+
+def _adapt_shades(
+    shades: IntArray, max_percent: IntArray, ordered_wh: IntArray, traded_wh: IntArray
+) -> IntArray:
+    wrong = (traded_wh < 0) | (traded_wh > ordered_wh)
+    if wrong.any():
+        raise InvariantError(f"{traded_wh[wrong][0]} of {ordered_wh[wrong][0]} Wh traded")
+    # Without an order, the numerator is 0.
+    change = ADAPTIVE_STEP * (2 * traded_wh - ordered_wh) // np.maximum(ordered_wh, 1)
+    return np.minimum(np.maximum(shades + change, 0), max_percent * SHADE_STEPS_PER_PERCENT)
+
+
+def quotes(
+    members: Sequence[Member],
+    net_wh: Iterable[int],
+    prices: SlotPrices,
+    slot: Slot,
+    seed: int,
+    shades: Mapping[str, int] | None = None,
+    payer: FeePayer = FeePayer.BUYER,
+) -> list[PlacedOrder]:
+    """Return the quotes of all members for one slot, sorted by participant id.
+
+    The limit is the member's private reservation price, at which trading equals the outside option:
+    the feed-in tariff for a seller and the retail tariff for a buyer. It is adjusted by the
+    member's share of the network fee.
+
+    A truthful quote equals the limit. Other strategies move it towards the other side's limit by a
+    share of the band between the two: a random share up to `shade_max_percent` if shaded, any share
+    if random, and the current learned share if adaptive. A member with an expected net energy of
+    zero does not quote. Submission times are random within one slot length before the slot starts.
+
+    Args:
+        net_wh: expected net energy of each member, positive for a surplus.
+        prices: the tariff of the slot; nobody quotes unless retail minus the fee exceeds feed-in.
+        shades: shades of adaptive members by id, in millionths of the band, from `next_shade`; a
+            missing member starts at `first_shade`.
+    """
+    energies_wh = np.array([int(energy_wh) for energy_wh in net_wh], np.int64)
+    strategies = QuoteStrategies(members, seed, payer, shades)
+    return strategies.quote(energies_wh, prices, slot).list_orders(members)
+
+
+def _count_choices(member: Member) -> int:
+    """Return the number of values, from 0, that the random part of a member's shade can take."""
+    match member.agent.quoting:
+        case Quoting.TRUTHFUL | Quoting.ADAPTIVE:
+            return 1
+        case Quoting.SHADED:
+            return member.agent.shade_max_percent * SHADE_STEPS_PER_PERCENT + 1
+        case Quoting.RANDOM:
+            return BAND_STEPS + 1
+        case _:
+            return BAND_STEPS
+
+
+def _request_shade(member: Member, energy_wh: int, slot: Slot, chance: int) -> int:
+    """Call a member's plug-in with a random number, and return the shade that it chooses."""
+    path = str(member.agent.quoting)
+    shade = call_user_function(
+        load(path),
+        lambda: f"{path} for {member.participant_id} in {describe_slot(slot.start_s)}",
+        *(energy_wh, slot.start_s, chance),
+    )
+    if not isinstance(shade, SupportsIndex) or not 0 <= int(shade) <= BAND_STEPS:
+        text = f"returned {shade!r}; allowed: a whole number from 0 to {BAND_STEPS:,}"
+        raise InputError([Problem(path, text)])
+    return int(shade)

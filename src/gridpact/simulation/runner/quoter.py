@@ -1,0 +1,36 @@
+"""The quotes of a scenario's members, slot by slot."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.simulation.agents.quote_strategies import QuoteColumns, QuoteStrategies
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.model import PlacedOrder, Profiles, Scenario, SlotPrices
+    from gridpact.simulation.runner.population import Energies
+
+
+class Quoter:
+    """Quotes for all members and adapts their bid shading."""
+
+    def __init__(self, scenario: Scenario, profiles: Profiles) -> None:
+        self._scenario, self._profiles = scenario, profiles
+        self._strategies = QuoteStrategies(scenario.members, scenario.seed, scenario.fee_payer)
+
+    def quote_columns(self, index: int, wanted_wh: Energies, prices: SlotPrices) -> QuoteColumns:
+        """Return the quotes for each member's wanted energy, which is positive for an offer."""
+        slot = self._profiles.slots[index]
+        return self._strategies.quote(np.asarray(wanted_wh, np.int64), prices, slot)
+
+    def quote(self, index: int, wanted_wh: Sequence[int], prices: SlotPrices) -> list[PlacedOrder]:
+        """Return `quote_columns` as orders."""
+        return self.quote_columns(index, wanted_wh, prices).list_orders(self._scenario.members)
+
+    def learn(self, ordered_wh: Energies, traded_wh: Energies) -> None:
+        """Update the bid shading of adaptive members from their ordered and traded energy."""
+        self._strategies.learn(ordered_wh, traded_wh)
