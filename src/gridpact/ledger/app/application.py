@@ -11,7 +11,7 @@ A replica starts from genesis or, with `restore`, from a snapshot (`ledger.kerne
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import cast
 
 import msgspec
@@ -97,6 +97,21 @@ class BlockResult:
     state_map: StateMap
     archived: Sequence[ArchivedEntry] = ()
     """Deleted entries that the store keeps in the archive."""
+
+
+@dataclass(slots=True)
+class OpenBlock:
+    """The effects of a block's transactions so far; the fields are those of `BlockResult`."""
+
+    decided_by: EngineState
+    """The validator set from before the block, whose transactions may change it."""
+    time_s: int
+    receipts: list[Receipt] = field(default_factory=list)
+    payload_hashes: list[bytes] = field(default_factory=list)
+    changes: dict[str, Entry | None] = field(default_factory=dict)
+    documents: list[Document] = field(default_factory=list)
+    events: list[Event] = field(default_factory=list)
+    archived: list[ArchivedEntry] = field(default_factory=list)
 
 
 class Application(Executor):
@@ -212,7 +227,7 @@ class Application(Executor):
             Draft(self.state, self.phase), self.rules, transaction.body, payload
         )
 
-    def _validate_candidate(self, candidate: Candidate, last_nonce: int | None) -> Verdict:
+    def validate_candidate(self, candidate: Candidate, last_nonce: int | None) -> Verdict:
         """Validate a candidate for the next block: first its payload, then `check_tx`."""
         verdict = judge_payload(candidate.transaction, candidate.sealed, self.rules)
         return verdict if verdict != _ACCEPTED else self.check_tx(candidate, last_nonce)
@@ -250,7 +265,7 @@ class Application(Executor):
             envelope = candidate.transaction.envelope
             if self.is_early(candidate.transaction, time_s):
                 continue
-            if self._validate_candidate(candidate, nonces.get(envelope.sender)) != _ACCEPTED:
+            if self.validate_candidate(candidate, nonces.get(envelope.sender)) != _ACCEPTED:
                 continue
             nonces[envelope.sender] = envelope.nonce
             chosen.append(candidate)
@@ -277,7 +292,7 @@ class Application(Executor):
             ):
                 return False
             envelope = candidate.transaction.envelope
-            if self._validate_candidate(candidate, nonces.get(envelope.sender)) != Verdict.ACCEPTED:
+            if self.validate_candidate(candidate, nonces.get(envelope.sender)) != Verdict.ACCEPTED:
                 return False
             nonces[envelope.sender] = envelope.nonce
         return True
@@ -297,26 +312,36 @@ class Application(Executor):
         invariant(
             _match_proposal(candidates, proposal), "these are not the proposal's transactions"
         )
-        decided_by = self.engine_state  # read before the block can change the validator set
-        receipts: list[Receipt] = []
-        changes: dict[str, Entry | None] = {}
-        documents: list[Document] = []
-        events: list[Event] = []
-        archived: list[ArchivedEntry] = []
-        payload_hashes: list[bytes] = []
+        block = self.open_block(proposal.time_s)
         for candidate in candidates:
-            if isinstance(candidate, Unreadable):
-                receipts.append(Receipt(candidate.transaction_id, int(candidate.verdict), b""))
-                payload_hashes.append(b"")
-                continue
-            verdict, draft, postings = self.execute(candidate, proposal.time_s)
-            changes.update(draft.writes)
-            documents.extend(draft.documents)
-            events.extend(draft.events)
-            archived.extend(draft.archived)
-            receipts.append(Receipt(candidate.transaction.id, int(verdict), postings))
-            payload_hashes.append(candidate.transaction.envelope.payload_hash)
-        state_map = self.state_map.updated(_contents(changes))
+            self.execute_in(block, candidate)
+        return self.seal_block(block, proposal)
+
+    def open_block(self, time_s: int) -> OpenBlock:
+        """Begin the next block, with this header time."""
+        return OpenBlock(self.engine_state, time_s)
+
+    def execute_in(
+        self, block: OpenBlock, candidate: Candidate | Unreadable
+    ) -> Mapping[str, Entry | None]:
+        """Execute a transaction as the next one of a block, and return its writes."""
+        if isinstance(candidate, Unreadable):
+            block.receipts.append(Receipt(candidate.transaction_id, int(candidate.verdict), b""))
+            block.payload_hashes.append(b"")
+            return {}
+        verdict, draft, postings = self.execute(candidate, block.time_s)
+        block.changes.update(draft.writes)
+        block.documents += draft.documents
+        block.events += draft.events
+        block.archived += draft.archived
+        block.receipts.append(Receipt(candidate.transaction.id, int(verdict), postings))
+        block.payload_hashes.append(candidate.transaction.envelope.payload_hash)
+        return draft.writes
+
+    def seal_block(self, block: OpenBlock, proposal: Proposal) -> BlockResult:
+        """Compute the roots and the record of an executed block, given its proposal."""
+        decided_by, receipts = block.decided_by, block.receipts
+        state_map = self.state_map.updated(_contents(block.changes))
         engine = engine_root(msgspec.structs.replace(decided_by, height=proposal.height))
         record = Record(
             version=FORMAT_VERSION,
@@ -327,7 +352,7 @@ class Application(Executor):
             proposal=proposal_hash(proposal),
             transactions=len(receipts),
             transactions_root=transactions_root(proposal.transactions),
-            payloads_root=payloads_root(payload_hashes),
+            payloads_root=payloads_root(block.payload_hashes),
             receipts_root=receipts_root(receipts),
             market_root=state_map.root,
             engine_root=engine,
@@ -335,7 +360,15 @@ class Application(Executor):
             engine=decided_by.engine,
             state_root=state_root(state_map.root, engine),
         )
-        return BlockResult(record, receipts, changes, documents, events, state_map, archived)
+        return BlockResult(
+            record,
+            receipts,
+            block.changes,
+            block.documents,
+            block.events,
+            state_map,
+            block.archived,
+        )
 
     def commit(self, result: BlockResult) -> None:
         """Make an executed block the current state, once it is durable."""

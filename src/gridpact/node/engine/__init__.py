@@ -1,1 +1,1 @@
-"""The engine interface, and the engines that run in one process: embedded and memory."""
+"""The engine interface, and the engines that run in one process: embedded, batch and memory."""

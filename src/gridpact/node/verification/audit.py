@@ -8,7 +8,7 @@ erased, replay starts at a later state, the base, and `history` checks the block
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import closing
 from pathlib import Path
 
@@ -275,9 +275,17 @@ class _Replay:
             self.report_violation(
                 f"{where}: contains a transaction that no honest replica would have voted for"
             )
-        result = self.application.finalize_block(proposal, candidates)
+        block = self.application.open_block(record.time_s)
+        unchecked: dict[str, Entry | None] = {}
+        for candidate in candidates:
+            unchecked.update(self.application.execute_in(block, candidate))
+            # One block may take a slot through all its phases, so its end state is not enough.
+            if CLOCK in unchecked:
+                self._check_balances(where, unchecked)
+                unchecked.clear()
+        result = self.application.seal_block(block, proposal)
         self._compare_block(where, record, rows, result)
-        self._check_balances(where, result)
+        self._check_balances(where, unchecked)
         self.application.commit(result)
         self.report.transactions += len(rows)
         self.counts["blocks"] += 1
@@ -336,18 +344,18 @@ class _Replay:
         for document in result.documents:
             self.documents.setdefault(document.series, []).append(document)
 
-    def _check_balances(self, where: str, result: BlockResult) -> None:
-        """Check at the block's barriers that money, energy and certificates balance."""
+    def _check_balances(self, where: str, changes: Mapping[str, Entry | None]) -> None:
+        """Check that money, energy and certificates balance after these changes."""
         slots = {
             key: entry.value
-            for key, entry in result.changes.items()
+            for key, entry in changes.items()
             if entry is not None and isinstance(entry.value, SlotState)
         }
         state = self.application.state
         if IMPORT in state.entries:  # a part of the carried state is still missing
             return
         # Every barrier advances the clock, even if it changes no slot.
-        is_barrier = CLOCK in result.changes or IMPORT in result.changes
+        is_barrier = CLOCK in changes or IMPORT in changes
         for text in balance_violations(state) if is_barrier else ():
             self.report_violation(f"{where}: {text}")
         for key, slot in slots.items():
@@ -356,17 +364,16 @@ class _Replay:
             if residual:
                 self.report_violation(f"{where}: {key} is unbalanced by {residual} Wh")
         if any(
-            entry is not None and isinstance(entry.value, SlotCarbon)
-            for entry in result.changes.values()
+            entry is not None and isinstance(entry.value, SlotCarbon) for entry in changes.values()
         ):
             for text in carbon_residuals(state):
                 self.report_violation(f"{where}: {text}")
         for mechanism in MECHANISMS.values():
-            for text in mechanism.audit(state, result.changes):
+            for text in mechanism.audit(state, changes):
                 self.report_violation(f"{where}: {text}")
-        for text in find_billing_violations(state, result.changes):
+        for text in find_billing_violations(state, changes):
             self.report_violation(f"{where}: {text}")
-        days = days_of(result.changes)
+        days = days_of(changes)
         certified = certificate_residuals(state, days)
         for text in certified + beyond_capacity(self.application.rules, state, days):
             self.report_violation(f"{where}: {text}")

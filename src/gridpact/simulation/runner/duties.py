@@ -25,6 +25,7 @@ from gridpact.ledger.rules.keys import CLOCK, party_key, slot_key
 from gridpact.ledger.rules.timetable import CARBON_WAIT_S, DayPlan
 from gridpact.ledger.rules.transactions import MovePhase
 from gridpact.node import EmbeddedEngine
+from gridpact.node.engine.batch import BatchEngine
 from gridpact.node.engine.memory import MemoryEngine
 from gridpact.operations.clocks import SteppedClock
 from gridpact.operations.duty import Assignment, Context, Duty, Job, Request, Step
@@ -62,7 +63,7 @@ class SimulatedDuties:
         self._plan: DayPlan
         engine, keys = outbox.engine, outbox.wallet.keys
         self._view: LedgerView
-        if isinstance(engine, EmbeddedEngine | MemoryEngine):
+        if isinstance(engine, BatchEngine | EmbeddedEngine | MemoryEngine):
             self._view = StateView(engine.application.rules.genesis, engine.application.state)
         else:
             genesis = simulated_genesis(scenario.name, scenario.currency, self._market, keys, 1)

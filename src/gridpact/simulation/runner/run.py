@@ -16,7 +16,8 @@ from gridpact.core.model import Profiles, RunResult, Scenario, SlotResult
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.user_functions import using_rule
 from gridpact.ledger.rules.voting import DELEGATED, ELECTED_MIN
-from gridpact.node import EmbeddedEngine, EnginePort, LedgerStore, SimulatedKeys, Wallet
+from gridpact.node import EnginePort, LedgerStore, SimulatedKeys, Wallet
+from gridpact.node.engine.batch import BatchEngine, BatchWallet, batch_engine
 from gridpact.node.engine.identity import EMBEDDED
 from gridpact.node.engine.memory import MemoryEngine, UnsignedWallet
 from gridpact.node.launcher import NETWORK, hosted
@@ -95,7 +96,7 @@ def run_scenario(
         summary=ended - traded,
     )
     if execution_s is not None:
-        result.timings_s["ledger"] = execution_s - trader.outbox.clearing_s
+        result.timings_s["ledger"] = max(0.0, execution_s - trader.outbox.clearing_s)
     _log.info("run", receipts=result.receipts, sizes=result.sizes, timings_s=result.timings_s)
     return result
 
@@ -120,12 +121,12 @@ async def _trade(
     program = (sys.executable, "-m", module, str(scenario.seed)) if module else ()
     keys = SimulatedKeys(scenario.seed)
     genesis = genesis_of(scenario, keys, validators, checks_carbon=is_checked)
-    async with hosted(engine_name, folder, genesis, program=program) as engine:
-        if isinstance(engine, EmbeddedEngine):
-            engine.store.sync_late()
-        wallet_type = UnsignedWallet if isinstance(engine, MemoryEngine) else Wallet
-        wallet = wallet_type(keys, engine.genesis_hash)
-        trader = DayTrader(engine, scenario, profiles, wallet, players=players)
+    async with (
+        batch_engine(folder, genesis)
+        if engine_name == EMBEDDED
+        else hosted(engine_name, folder, genesis, program=program)
+    ) as engine:
+        trader = DayTrader(engine, scenario, profiles, _make_wallet(keys, engine), players=players)
         if module:
             homes = {v.party: folder.with_name(NETWORK) / v.party for v in genesis.validators}
             if is_checked:
@@ -134,8 +135,14 @@ async def _trade(
                 trader.outbox.solver_homes = homes
         trader.outbox.trade_log = log
         slots = await trader.trade(progress)
-        execution_s = engine.execution_s if isinstance(engine, EmbeddedEngine) else None
-        return trader, slots, execution_s
+    return trader, slots, engine.execution_s if isinstance(engine, BatchEngine) else None
+
+
+def _make_wallet(keys: SimulatedKeys, engine: EnginePort) -> Wallet:
+    if isinstance(engine, BatchEngine):
+        return BatchWallet(keys, engine)
+    wallet_type = UnsignedWallet if isinstance(engine, MemoryEngine) else Wallet
+    return wallet_type(keys, engine.genesis_hash)
 
 
 @contextmanager

@@ -65,8 +65,8 @@ def test_audit_against_another_root_fails(finished_run: Run, root: str) -> None:
 def test_audit_names_the_block_of_an_older_record(finished_run: Run, root: str) -> None:
     """By its hash, or by the code that documents print."""
     with closing(LedgerStore.open(finished_run.folder / "ledger", writable=False)) as store:
-        last, older = store.height(), record_hash(store.record(2))
-    told = f"expected     record of block 2; the ledger has since grown by {last - 2} blocks"
+        last, older = store.height(), record_hash(store.record(1))
+    told = "expected     record of block 1; the ledger has since grown by 1 block"
     for text in (older.hex(), code_of(older)):
         done = call("audit", finished_run.folder, "--root", text)
         assert (done.code, done.out.splitlines()[3]) == (0, told)
