@@ -15,11 +15,12 @@ from hypothesis import strategies as st
 from gridpact.core.codec import sha256, tagged_hash
 from gridpact.core.model import TieRule
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.ledger.orderbook.matching import Matching, build_matching
+from gridpact.ledger.orderbook.matching import Matching
 from gridpact.ledger.orderbook.orders import Orders
 from gridpact.ledger.orderbook.reference import (
     Quote,
     Trade,
+    build_matching,
     match_stage,
     pairs,
     quotes,

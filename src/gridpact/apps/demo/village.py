@@ -160,11 +160,6 @@ def read_registers_wh(load_name: str, time_s: int) -> tuple[int, int]:
 
 
 def _read_wh(unit: simbench.GridUnit, intervals: IntArray) -> IntArray:
-    share_ppm = _read_profiles()[unit.profile].take(intervals, mode="wrap")
+    share_ppm = simbench.read_profiles()[0][unit.profile].take(intervals, mode="wrap")
     energy_wh: IntArray = simbench.energy_wh([unit.nominal_w], share_ppm[np.newaxis])[0]
     return energy_wh
-
-
-@cache
-def _read_profiles() -> dict[str, IntArray]:
-    return simbench.read_profiles()[0]

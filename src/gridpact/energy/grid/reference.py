@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import warnings
+from functools import cache
 from importlib import resources
 from typing import TYPE_CHECKING
 
@@ -60,11 +61,15 @@ def load_network(reference: str, base: Path) -> Network:
     return load_pgm_json(text, reference)
 
 
+@cache
+def _load_built_in(reference: str) -> Network:
+    return load_csv_folder(resources.files("gridpact").joinpath("data", "lv_rural2"), reference)
+
+
 def _load_simbench(code: str, reference: str) -> Network:
     """Load the built-in grid, or another SimBench grid from the `simbench` package."""
     if code == BUILT_IN:
-        folder = resources.files("gridpact").joinpath("data", "lv_rural2")
-        return load_csv_folder(folder, reference)
+        return _load_built_in(reference)
     try:
         import simbench
     except ImportError as error:

@@ -14,16 +14,16 @@ import numpy as np
 from gridpact.core.errors import InvariantError
 from gridpact.core.jit import should_compile
 from gridpact.core.model import TieRule
-from gridpact.ledger.orderbook import reference
+from gridpact.ledger.orderbook import merit_order
 from gridpact.ledger.orderbook.orders import Orders, both_columns, check_books
 from gridpact.ledger.settlement.partners import partners
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
-COMPILED_ORDERS_MIN = 2_000
+COMPILED_ORDERS_MIN = 50_000
 """Orders of both sides from which a book is matched by compiled code. At this size, a day of 96
-slots takes about as long in Python as importing numba and loading the cached kernel."""
+slots takes about as long on arrays as importing numba and loading the cached kernel."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -188,32 +188,15 @@ def preferred(
     return Trades(stage, offer_rows, bid_rows, energies_wh, sums.astype(np.int64))
 
 
-def build_matching(
-    trades: list[reference.Trade], sellers: list[reference.Quote], buyers: list[reference.Quote]
-) -> Matching:
-    """Convert the trades and remaining quotes of plain Python matching to arrays."""
-    rows = [
-        (t.stage, t.seller.row, t.buyer.row, t.energy_wh, t.price_sum_micro_per_kwh) for t in trades
-    ]
-    table = np.array(rows, np.int64).reshape(-1, 5)
-    return Matching(
-        trades=Trades(*(np.ascontiguousarray(column) for column in table.T)),
-        remaining_offer_wh=np.array([quote.energy_wh for quote in sellers], np.int64),
-        remaining_bid_wh=np.array([quote.energy_wh for quote in buyers], np.int64),
-    )
-
-
 def _match(bids: Orders, offers: Orders, tie: TieRule, *, by_turn: bool) -> Matching:
     # Not `len`, which fails on a malformed column before either path can report it.
     size = np.size(bids.price_micro_per_kwh) + np.size(offers.price_micro_per_kwh)
     if should_compile(size, COMPILED_ORDERS_MIN):
         return _match_compiled(bids, offers, tie, by_turn=by_turn)
-    sellers, buyers = reference.quotes(bids, offers, tie, by_turn=by_turn)
-    if by_turn:
-        trades = reference.match_in_turn(sellers, buyers, tie)
-    else:
-        trades = reference.match_stage(sellers, buyers, tie, stage=1)
-    return build_matching(trades, sellers, buyers)
+    trades, offer_left, bid_left = merit_order.match(
+        *check_books(bids, offers), tie, by_turn=by_turn
+    )
+    return Matching(Trades(np.ones(len(trades[0]), np.int64), *trades), offer_left, bid_left)
 
 
 def _match_compiled(bids: Orders, offers: Orders, tie: TieRule, *, by_turn: bool) -> Matching:

@@ -156,10 +156,11 @@ _BOUNDS = (
     ("rank", 0, QUANTITY_MAX, "number the orders by their sorted ids, from 0"),
 )
 """Name, minimum, maximum and remedy for the error message of each column."""
+_LOWS, _HIGHS = np.array([bounds[1:3] for bounds in _BOUNDS], np.int64).T[:, :, np.newaxis]
 
 
-def check_books(bids: Orders, offers: Orders) -> None:
-    """Check both sides against all rules of `Orders`.
+def check_books(bids: Orders, offers: Orders) -> tuple[Columns, Columns]:
+    """Check both sides against all rules of `Orders`, and return `both_columns`.
 
     The kernel checks the same rules in one pass (`kernels.within_bounds`, `kernels.sort_by_rank`),
     after which this function is needed only for the error messages.
@@ -173,6 +174,7 @@ def check_books(bids: Orders, offers: Orders) -> None:
     _check_values("offers", offer_columns, problems)
     if problems:
         raise InputError(problems)
+    return bid_columns, offer_columns
 
 
 def both_columns(bids: Orders, offers: Orders) -> tuple[Columns, Columns]:
@@ -218,21 +220,26 @@ def _columns(side: str, orders: Orders, problems: list[Problem]) -> Columns | No
 def _check_values(side: str, columns: Columns, problems: list[Problem]) -> None:
     """Append a problem for each invalid row of one side and for excessive total energy."""
     price, energy, limit, _, rank = columns
-    for (name, low, high, remedy), values in zip(_BOUNDS, columns, strict=True):
-        why = f"is not in {low}..{high}; {remedy}"
-        _list_rows(f"{side}.{name}", values, (values < low) | (values > high), why, problems)
+    table = np.array(columns)
+    outside = (table < _LOWS) | (table > _HIGHS)
+    if np.count_nonzero(outside):
+        for (name, low, high, remedy), values, wrong in zip(_BOUNDS, columns, outside, strict=True):
+            why = f"is not in {low}..{high}; {remedy}"
+            _list_rows(f"{side}.{name}", values, wrong, why, problems)
     if side == "bids":
         worse = limit < price
         why = "is the bid's maximum but is below its price; raise it or lower the price"
     else:
         worse = limit > price
         why = "is the offer's minimum but is above its price; lower it or raise the price"
-    _list_rows(f"{side}.limit_micro_per_kwh", limit, worse, why, problems)
-    in_order = np.argsort(rank, kind="stable")
-    repeated = np.zeros(len(rank), np.bool_)
-    repeated[in_order[1:]] = rank[in_order[1:]] == rank[in_order[:-1]]
-    why = "is the rank of another order of this side; give every order its own"
-    _list_rows(f"{side}.rank", rank, repeated, why, problems)
+    if np.count_nonzero(worse):
+        _list_rows(f"{side}.limit_micro_per_kwh", limit, worse, why, problems)
+    if len(set(rank.tolist())) < len(rank):
+        in_order = np.argsort(rank, kind="stable")
+        repeated = np.zeros(len(rank), np.bool_)
+        repeated[in_order[1:]] = rank[in_order[1:]] == rank[in_order[:-1]]
+        why = "is the rank of another order of this side; give every order its own"
+        _list_rows(f"{side}.rank", rank, repeated, why, problems)
     total = sum(energy.tolist())
     if total > ENERGY_TOTAL_MAX:
         fact = f"{total} Wh altogether; at most {ENERGY_TOTAL_MAX} Wh fit one clearing"

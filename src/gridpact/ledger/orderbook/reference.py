@@ -1,17 +1,19 @@
-"""Matching in plain Python: the path for small books, and the reference for the compiled one.
+"""Matching in plain Python: the reference for `merit_order` and `kernels`.
 
-It is written for readability, and shares only the order validation with the compiled version.
+It is written for readability, and shares only the order validation with them.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections import deque
 from dataclasses import dataclass
-from itertools import accumulate, groupby
+from itertools import groupby
+
+import numpy as np
 
 from gridpact.core.model import TieRule
 from gridpact.core.units import split_by_largest_remainder
+from gridpact.ledger.orderbook.matching import Matching, Trades
 from gridpact.ledger.orderbook.orders import Orders, check_books
 
 
@@ -40,15 +42,10 @@ class Trade:
     price_sum_micro_per_kwh: int
 
 
-def quotes(
-    bids: Orders, offers: Orders, tie: TieRule, *, by_turn: bool = False
-) -> tuple[list[Quote], list[Quote]]:
-    """Check a book; return the quotes of its sellers and of its buyers, row by row.
-
-    With `by_turn`, buyers take turns by submission time, whatever the tie rule is.
-    """
+def quotes(bids: Orders, offers: Orders, tie: TieRule) -> tuple[list[Quote], list[Quote]]:
+    """Check a book; return the quotes of its sellers and of its buyers, row by row."""
     check_books(bids, offers)
-    return _quotes(offers, tie), _quotes(bids, TieRule.TIME if by_turn else tie)
+    return _quotes(offers, tie), _quotes(bids, tie)
 
 
 def match_stage(
@@ -73,19 +70,17 @@ def match_stage(
     return _execute(pairs(sellers, sold, buyers, bought), stage)
 
 
-def match_in_turn(sellers: list[Quote], buyers: list[Quote], tie: TieRule) -> list[Trade]:
-    """Let each buyer, in turn, take the cheapest offers within its price; reduce the quotes."""
-    sellers = _queue_sellers(sellers)
-    buyers = sorted(buyers, key=lambda quote: quote.turn)
-    prices = [seller.price_micro_per_kwh for seller in sellers]
-    supply_wh = [0, *accumulate(seller.energy_wh for seller in sellers)]
-    volume, bought = 0, []
-    for buyer in buyers:
-        # Earlier buyers took the cheapest `volume` Wh, which may be all that this one can afford.
-        affordable_wh = supply_wh[bisect_right(prices, buyer.price_micro_per_kwh)] - volume
-        bought.append(min(buyer.energy_wh, max(affordable_wh, 0)))
-        volume += bought[-1]
-    return _execute(pairs(sellers, allocate_fills(sellers, volume, tie), buyers, bought), stage=1)
+def build_matching(trades: list[Trade], sellers: list[Quote], buyers: list[Quote]) -> Matching:
+    """Convert the trades and remaining quotes of plain Python matching to arrays."""
+    rows = [
+        (t.stage, t.seller.row, t.buyer.row, t.energy_wh, t.price_sum_micro_per_kwh) for t in trades
+    ]
+    table = np.array(rows, np.int64).reshape(-1, 5)
+    return Matching(
+        trades=Trades(*(np.ascontiguousarray(column) for column in table.T)),
+        remaining_offer_wh=np.array([quote.energy_wh for quote in sellers], np.int64),
+        remaining_bid_wh=np.array([quote.energy_wh for quote in buyers], np.int64),
+    )
 
 
 def _queue_sellers(sellers: list[Quote]) -> list[Quote]:

@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.core.units import floor_divide
-from gridpact.ledger.orderbook.matching import build_matching
-from gridpact.ledger.orderbook.reference import match_stage, quotes
+from gridpact.ledger.orderbook.reference import build_matching, match_stage, quotes
 
 if TYPE_CHECKING:
     from gridpact.core.model import TieRule

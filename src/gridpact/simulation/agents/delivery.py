@@ -1,12 +1,13 @@
 """Dispatch of one home in one slot, applying the plan to the actual load and PV output.
 
-`flow` computes a slot without side effects, and `settle` applies the result to the home's state.
+`dispatch` computes a slot without side effects, and `settle` applies it to the home's state.
 All arithmetic uses integers.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from gridpact.core.model.assets import HomeSlot, Shortfall
 from gridpact.simulation.agents.loads import slot_limits_wh
@@ -20,50 +21,75 @@ if TYPE_CHECKING:
 
 BATTERY = "battery"
 """Device name of the battery in shortfall records."""
+_NO_BATTERY = Step(0, 0, 0, 0, 0)
 
 
-class Flows(NamedTuple):
-    """Energy flows of a home in one slot."""
+@dataclass(slots=True)
+class Dispatch:
+    """Operation of a home's devices in one slot."""
 
-    slot: HomeSlot
-    end_s: int
-    """End of the slot, in Unix seconds."""
+    flexible_wh: int
     runs_wh: dict[Key, int]
     vehicles: dict[Key, Step]
+    battery: Step
+    net_wh: int
+    """Net energy at the meter, after any spill; positive for export."""
 
 
-def flow(
-    state: HomeState,
-    plan: HomePlan,
-    number: int,
-    slot: Slot,
-    *,
-    load_wh: int,
-    pv_wh: int,
-    unmatched_wh: int,
-    due_uwh: int,
-) -> Flows:
-    """Compute one slot of the plan for the given load and generation.
+def dispatch(
+    state: HomeState, plan: HomePlan, number: int, slot: Slot, base_wh: int, unmatched_wh: int
+) -> Dispatch:
+    """Operate the devices in one slot of the plan.
+
+    Args:
+        base_wh: generation minus the base load from the profile.
+        unmatched_wh: unmatched part of the home's order; positive for an offer, negative for a bid.
+    """
+    flexible_wh = plan.flexible_wh[number]
+    surplus_wh = base_wh - flexible_wh
+    runs_wh = {}
+    for run in state.runs:
+        if run.key in plan.deferrable_wh:
+            runs_wh[run.key] = min(run.remaining_wh, plan.deferrable_wh[run.key][number])
+            surplus_wh -= runs_wh[run.key]
+    vehicles, surplus_wh = _dispatch_vehicles(state, plan, number, slot, surplus_wh)
+    battery = _dispatch_battery(state, plan, number, slot, surplus_wh, unmatched_wh)
+    net_wh = surplus_wh - battery.charged_wh + battery.discharged_wh
+    export_max_wh = state.export_max_wh(slot)
+    if export_max_wh is not None:
+        net_wh = min(net_wh, export_max_wh)
+    return Dispatch(flexible_wh, runs_wh, vehicles, battery, net_wh)
+
+
+def settle(
+    state: HomeState, devices: Dispatch, slot: Slot, *, load_wh: int, pv_wh: int, due_uwh: int
+) -> HomeSlot:
+    """Advance the home's state to the end of a dispatched slot, and return all its flows.
 
     Args:
         load_wh: base load from the profile.
-        unmatched_wh: unmatched part of the home's order; positive for an offer, negative for a bid.
         due_uwh: drawable energy required in the battery after the slot; 0 if there is no target.
     """
-    flexible_wh = plan.flexible_wh[number]
-    runs = {
-        run.key: min(run.remaining_wh, plan.deferrable_wh[run.key][number])
-        for run in state.runs
-        if run.key in plan.deferrable_wh
-    }
-    deferrable_wh = sum(runs.values())
-    used_wh = load_wh + flexible_wh + deferrable_wh
-    vehicles = _dispatch_vehicles(state, plan, number, slot, pv_wh - used_wh)
-    vehicle_in_wh = sum(entry.charged_wh for entry in vehicles.values())
-    vehicle_out_wh = sum(entry.discharged_wh for entry in vehicles.values())
-    surplus_wh = pv_wh - used_wh - vehicle_in_wh + vehicle_out_wh
-    battery = _dispatch_battery(state, plan, number, slot, surplus_wh, unmatched_wh)
+    battery, end_s = devices.battery, slot.end_s
+    deferrable_wh = vehicle_in_wh = vehicle_out_wh = vehicle_loss_uwh = vehicle_change_uwh = 0
+    for run in state.runs:
+        run_wh = devices.runs_wh.get(run.key, 0)
+        deferrable_wh += run_wh
+        run.remaining_wh -= run_wh
+    for parked in state.parked:
+        if (vehicle := devices.vehicles.get(parked.key)) is not None:
+            vehicle_in_wh += vehicle.charged_wh
+            vehicle_out_wh += vehicle.discharged_wh
+            vehicle_loss_uwh += vehicle.conversion_loss_uwh
+            vehicle_change_uwh += vehicle.stored_uwh - parked.stored_uwh
+            parked.stored_uwh = vehicle.stored_uwh
+    state.next_s, state.stored_uwh = end_s, battery.stored_uwh
+    shortfalls = _find_shortfalls(state, due_uwh)
+    if state.runs or state.parked:
+        state.runs = [run for run in state.runs if run.remaining_wh and run.window.end_s > end_s]
+        state.parked = [parked for parked in state.parked if parked.stay.departure_s > end_s]
 
+    used_wh = load_wh + devices.flexible_wh + deferrable_wh
     # PV output supplies loads and vehicles first, then the battery, then the grid.
     self_used_wh = min(pv_wh, used_wh + vehicle_in_wh)
     stored_wh = min(pv_wh - self_used_wh, battery.charged_wh)
@@ -71,15 +97,13 @@ def flow(
     needed_wh = used_wh + vehicle_in_wh - self_used_wh - vehicle_out_wh
     drawn_wh = min(needed_wh, battery.discharged_wh)
     exported_battery_wh = battery.discharged_wh - drawn_wh
-    exported_pv_wh = left_wh
-    export_max_wh = state.export_max_wh(slot)
-    if export_max_wh is not None:
-        exported_pv_wh = min(left_wh, max(0, export_max_wh - exported_battery_wh))
-    flows = HomeSlot(
+    imported_wh = needed_wh - drawn_wh + battery.charged_wh - stored_wh
+    exported_pv_wh = devices.net_wh + imported_wh - exported_battery_wh
+    return HomeSlot(
         start_s=slot.start_s,
         pv_wh=pv_wh,
         load_wh=load_wh,
-        flexible_wh=flexible_wh,
+        flexible_wh=devices.flexible_wh,
         deferrable_wh=deferrable_wh,
         vehicle_charged_wh=vehicle_in_wh,
         vehicle_discharged_wh=vehicle_out_wh,
@@ -90,27 +114,25 @@ def flow(
         charged_wh=battery.charged_wh,
         discharged_wh=battery.discharged_wh,
         exported_battery_wh=exported_battery_wh,
-        imported_wh=needed_wh - drawn_wh + battery.charged_wh - stored_wh,
+        imported_wh=imported_wh,
         conversion_loss_uwh=battery.conversion_loss_uwh,
         self_discharge_uwh=battery.self_discharge_uwh,
         stored_uwh=battery.stored_uwh,
-        vehicle_loss_uwh=sum(entry.conversion_loss_uwh for entry in vehicles.values()),
-        vehicle_change_uwh=sum(
-            vehicles[entry.key].stored_uwh - entry.stored_uwh
-            for entry in state.parked
-            if entry.key in vehicles
-        ),
-        shortfalls=_find_shortfalls(state, slot.end_s, runs, vehicles, battery.stored_uwh, due_uwh),
+        vehicle_loss_uwh=vehicle_loss_uwh,
+        vehicle_change_uwh=vehicle_change_uwh,
+        shortfalls=shortfalls,
     )
-    return Flows(flows, slot.end_s, runs, vehicles)
 
 
 def _dispatch_vehicles(
     state: HomeState, plan: HomePlan, number: int, slot: Slot, surplus_wh: int
-) -> dict[Key, Step]:
+) -> tuple[dict[Key, Step], int]:
     """Dispatch each vehicle as planned, discharging no more than the home's demand.
 
     A vehicle therefore never holds less than planned, and the plan ensures its departure charge.
+
+    Returns:
+        The vehicles' steps, and the surplus that remains.
     """
     steps = {}
     for parked in state.parked:
@@ -130,7 +152,7 @@ def _dispatch_vehicles(
         )
         surplus_wh -= result.charged_wh - result.discharged_wh
         steps[parked.key] = result
-    return steps
+    return steps, surplus_wh
 
 
 def _dispatch_battery(
@@ -150,7 +172,7 @@ def _dispatch_battery(
     """
     storage, battery = state.storage_in(slot), state.home.battery
     if storage is None or battery is None:
-        return Step(0, 0, 0, 0, 0)
+        return _NO_BATTERY
     export_wh, floor_uwh = state.export_max_wh(slot), plan.floor_uwh[number]
 
     def limited(wanted_wh: int, left_wh: int) -> Step:
@@ -167,6 +189,8 @@ def _dispatch_battery(
     expected = limited(plan.wanted_wh[number], forecast_wh)
     expected_wh = expected.charged_wh - expected.discharged_wh
     deviation_wh = surplus_wh - forecast_wh
+    if not (deviation_wh or unmatched_wh):
+        return expected
     if deviation_wh < 0 and export_wh is not None:
         to_spill_wh = max(0, forecast_wh - expected_wh - export_wh)
         deviation_wh = min(0, deviation_wh + to_spill_wh)
@@ -178,45 +202,22 @@ def _dispatch_battery(
     return limited(wanted_wh, surplus_wh)
 
 
-def _find_shortfalls(
-    state: HomeState,
-    end_s: int,
-    runs: dict[Key, int],
-    vehicles: dict[Key, Step],
-    stored_uwh: int,
-    due_uwh: int,
-) -> tuple[Shortfall, ...]:
-    """List the energy that is due by the end of the slot but missing."""
-    name = state.home.participant_id
+def _find_shortfalls(state: HomeState, due_uwh: int) -> tuple[Shortfall, ...]:
+    """List the energy that is due but missing, given the state at the end of a slot."""
+    name, end_s = state.home.participant_id, state.next_s
     shortfalls = []
     for run in state.runs:
-        missing_wh = run.remaining_wh - runs.get(run.key, 0)
-        if run.window.end_s <= end_s and missing_wh:
-            shortfalls.append(Shortfall(name, run.load.name, run.window.end_s, missing_wh))
+        if run.window.end_s <= end_s and run.remaining_wh:
+            shortfall = Shortfall(name, run.load.name, run.window.end_s, run.remaining_wh)
+            shortfalls.append(shortfall)
     for parked in state.parked:
         if parked.stay.departure_s <= end_s:
-            vehicle_uwh = (
-                vehicles[parked.key].stored_uwh if parked.key in vehicles else parked.stored_uwh
-            )
-            missing_wh = missing_cell_wh(parked.storage, vehicle_uwh, parked.needed_uwh)
+            missing_wh = missing_cell_wh(parked.storage, parked.stored_uwh, parked.needed_uwh)
             if missing_wh:
                 departure_s = parked.stay.departure_s
                 shortfalls.append(Shortfall(name, parked.vehicle.name, departure_s, missing_wh))
     if state.storage is not None and due_uwh:
-        missing_wh = missing_cell_wh(state.storage, stored_uwh, due_uwh)
+        missing_wh = missing_cell_wh(state.storage, state.stored_uwh, due_uwh)
         if missing_wh:
             shortfalls.append(Shortfall(name, BATTERY, end_s, missing_wh))
     return tuple(shortfalls)
-
-
-def settle(state: HomeState, flows: Flows) -> None:
-    """Advance the home's state to the end of the slot."""
-    state.next_s = flows.end_s
-    state.stored_uwh = flows.slot.stored_uwh
-    for run in state.runs:
-        run.remaining_wh -= flows.runs_wh.get(run.key, 0)
-    for parked in state.parked:
-        if parked.key in flows.vehicles:
-            parked.stored_uwh = flows.vehicles[parked.key].stored_uwh
-    state.runs = [run for run in state.runs if run.remaining_wh and run.window.end_s > state.next_s]
-    state.parked = [one for one in state.parked if one.stay.departure_s > state.next_s]

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from dataclasses import replace
-from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, InvariantError, Problem, invariant
@@ -21,7 +20,7 @@ from gridpact.core.model.assets import HomePlan, HomeSlot, Planning, PlanOutcome
 from gridpact.core.model.slots import row_of
 from gridpact.core.quantize import QuantizeError
 from gridpact.core.units import QUANTITY_MAX
-from gridpact.simulation.agents.delivery import Flows, flow, settle
+from gridpact.simulation.agents.delivery import Dispatch, dispatch, settle
 from gridpact.simulation.agents.home_state import home_state
 from gridpact.simulation.agents.horizon_builder import build_horizon
 from gridpact.simulation.agents.lp_planner import LinearSolver, PlanSolveError
@@ -63,6 +62,7 @@ class HomePlanner:
         self._plan: HomePlan | None = None
         self._slots: Sequence[Slot] = ()
         """Slots of the current plan."""
+        self._starts_s: list[int] = []
         self._forecast_wh: list[int] = []
         self._due_uwh: list[int] = []
 
@@ -105,6 +105,7 @@ class HomePlanner:
         horizon = foresight.horizon
         outcome, rule, status, reason = self._decide(horizon)
         self._forecast_wh, self._slots = forecast, ahead
+        self._starts_s = [slot.start_s for slot in ahead]
         self._due_uwh = [0] * slots if horizon.battery is None else horizon.battery.due_uwh
         self._plan = HomePlan(
             start_s=start_s,
@@ -238,9 +239,8 @@ class HomePlanner:
         Returns:
             Net energy in Wh, positive for export.
         """
-        forecast = self._forecast_wh[self._number(start_s)]
-        flows = self._flow(start_s, max(0, -forecast), max(0, forecast), 0)
-        return flows.slot.net_wh
+        number = self._number(start_s)
+        return self._dispatch(number, self._forecast_wh[number], 0).net_wh
 
     def deliver(self, start_s: int, load_wh: int, pv_wh: int, *, unmatched_wh: int = 0) -> HomeSlot:
         """Dispatch a slot with the actual load and generation.
@@ -260,28 +260,21 @@ class HomePlanner:
             All flows of the slot. `net_wh` is the metered energy, and `shortfalls` lists the energy
             that was due but is missing.
         """
-        invariant(load_wh >= 0 and pv_wh >= 0, f"load {load_wh} Wh, generation {pv_wh} Wh")
-        flows = self._flow(start_s, load_wh, pv_wh, unmatched_wh)
-        settle(self._state, flows)
-        return flows.slot
-
-    def _flow(self, start_s: int, load_wh: int, pv_wh: int, unmatched_wh: int) -> Flows:
+        if load_wh < 0 or pv_wh < 0:
+            raise InvariantError(f"load {load_wh} Wh, generation {pv_wh} Wh")
         number = self._number(start_s)
-        invariant(self._plan is not None, "a household delivered before it planned")
-        return flow(
-            self._state,
-            self._plan,  # type: ignore[arg-type]
-            number,
-            self._slots[number],
-            load_wh=load_wh,
-            pv_wh=pv_wh,
-            unmatched_wh=unmatched_wh,
-            due_uwh=self._due_uwh[number],
-        )
+        devices = self._dispatch(number, pv_wh - load_wh, unmatched_wh)
+        slot, due_uwh = self._slots[number], self._due_uwh[number]
+        return settle(self._state, devices, slot, load_wh=load_wh, pv_wh=pv_wh, due_uwh=due_uwh)
+
+    def _dispatch(self, number: int, base_wh: int, unmatched_wh: int) -> Dispatch:
+        if self._plan is None:
+            raise InvariantError("a household delivered before it planned")
+        return dispatch(self._state, self._plan, number, self._slots[number], base_wh, unmatched_wh)
 
     def _number(self, start_s: int) -> int:
         """Return the plan index of the slot at `start_s`, which must be the next to deliver."""
-        number = bisect_left(self._slots, start_s, key=attrgetter("start_s"))
+        number = bisect_left(self._starts_s, start_s)
         if start_s != self._state.next_s or number >= len(self._slots):
             raise InvariantError(f"the slot at {utc_text(start_s)} is not the next one of a plan")
         return number

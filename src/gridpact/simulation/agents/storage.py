@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import repeat
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.core.errors import invariant
+from gridpact.core.errors import InvariantError
 from gridpact.core.units import PERMILLE, PPM, SECONDS_PER_HOUR, UWH_PER_WH, ceil_divide
 
 if TYPE_CHECKING:
@@ -135,31 +135,29 @@ def step(
 
     Source: [CESDT23], eq. (7)-(10).
     """
-    invariant(
-        storage.min_uwh <= stored_uwh <= storage.max_uwh,
-        f"a battery holds {stored_uwh} uWh, outside {storage.min_uwh}..{storage.max_uwh}",
-    )
+    min_uwh, max_uwh, gain_uwh = storage.min_uwh, storage.max_uwh, storage.gain_uwh
+    if not min_uwh <= stored_uwh <= max_uwh:
+        raise InvariantError(f"a battery holds {stored_uwh} uWh, outside {min_uwh}..{max_uwh}")
     rested_uwh = storage.after_rest_uwh(stored_uwh)
-    floor_uwh = max(floor_uwh, storage.min_uwh)
+    floor_uwh = max(floor_uwh, min_uwh)
     if rested_uwh < floor_uwh:
-        wanted_wh = max(wanted_wh, ceil_divide(floor_uwh - rested_uwh, storage.gain_uwh))
+        wanted_wh = max(wanted_wh, ceil_divide(floor_uwh - rested_uwh, gain_uwh))
     charged_wh = discharged_wh = 0
     if wanted_wh > 0:
-        headroom_wh = (storage.max_uwh - rested_uwh) // storage.gain_uwh
-        charged_wh = min(wanted_wh, storage.charge_max_wh, headroom_wh)
-        if charge_limit_wh is not None:
-            charged_wh = min(charged_wh, charge_limit_wh)
+        charged_wh = min(wanted_wh, storage.charge_max_wh, (max_uwh - rested_uwh) // gain_uwh)
+        if charge_limit_wh is not None and charge_limit_wh < charged_wh:
+            charged_wh = charge_limit_wh
     elif wanted_wh < 0:
         drawable_wh = (rested_uwh - floor_uwh) // UWH_PER_WH
         discharged_wh = min(-wanted_wh, storage.discharge_max_wh, drawable_wh)
-        if discharge_limit_wh is not None:
-            discharged_wh = min(discharged_wh, discharge_limit_wh)
+        if discharge_limit_wh is not None and discharge_limit_wh < discharged_wh:
+            discharged_wh = discharge_limit_wh
     return Step(
         charged_wh,
         discharged_wh,
-        rested_uwh + charged_wh * storage.gain_uwh - discharged_wh * UWH_PER_WH,
+        rested_uwh + charged_wh * gain_uwh - discharged_wh * UWH_PER_WH,
         stored_uwh - rested_uwh,
-        charged_wh * (UWH_PER_WH - storage.gain_uwh),
+        charged_wh * (UWH_PER_WH - gain_uwh),
     )
 
 

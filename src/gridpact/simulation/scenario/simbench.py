@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.errors import invariant
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
     from importlib.resources.abc import Traversable
 
     from gridpact.core.quantize import IntArray
@@ -123,11 +123,12 @@ def _table(file: str) -> list[dict[str, str]]:
     return list(csv.DictReader(io.StringIO(text)))
 
 
-def read_profiles() -> tuple[dict[str, IntArray], str]:
+@cache
+def read_profiles() -> tuple[Mapping[str, IntArray], str]:
     """Read the active power of all profile types, in millionths of nominal, and the SHA-256.
 
     Returns:
-        per profile name an array of shape (INTERVALS,), and 64 hexadecimal digits.
+        per profile name a read-only array of shape (INTERVALS,), and 64 hexadecimal digits.
     """
     import numpy as np
 
@@ -146,6 +147,8 @@ def read_profiles() -> tuple[dict[str, IntArray], str]:
         all(row.shape == (INTERVALS,) for row in profiles.values()),
         f"{PROFILE_FILE} does not hold {INTERVALS} intervals",
     )
+    for row in profiles.values():
+        row.flags.writeable = False  # All callers share the arrays.
     return profiles, hashlib.sha256(data).hexdigest()
 
 
