@@ -1,1 +1,1 @@
-"""Consensus protocols as pure state machines; nothing here knows sockets, clocks or disks."""
+"""Consensus protocols as pure state machines, without access to sockets, clocks or disks."""

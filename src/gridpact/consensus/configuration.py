@@ -81,7 +81,7 @@ def weights_of(voters: Iterable[Voter]) -> dict[str, int]:
 
 
 def levels_for(members: int, faulty: int, faults: Faults) -> int:
-    """Return how many weight levels above the base still tolerate any `faulty` members.
+    """Return how many weight levels above the base are safe if any `faulty` members fail.
 
     This is the largest L <= 20 with (20 + L) / 20 < n/f - 1 for crash faults. For Byzantine faults
     the right-hand side is halved.

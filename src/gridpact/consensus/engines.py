@@ -37,11 +37,11 @@ class Engine(NamedTuple):
     idle_timers: tuple[str, ...] = ()
     """Timers that run without work, and that the host may suspend until there is some."""
     changes_seats: bool = False
-    """Whether proposals can admit validators with a vote, and remove them, while it runs."""
+    """Whether governance proposals can add and remove voting validators in a running network."""
     reports_participation: bool = False
     """Whether a commit names the validators that acknowledged it, for their scores."""
     leader_solves: bool = False
-    """Whether the validators take turns at a market's solver, instead of the operator."""
+    """Whether the validators take turns running a market's solver, instead of the operator."""
     ranks_by_accuracy: bool = False
     """Whether elections use the accuracy of the validators' own carbon results."""
 

@@ -22,7 +22,7 @@ Position = Any
 
 
 Kept = Callable[[int], bytes]
-"""Returns the first commit proof that the ledger stores at or above a height; see `Decide`."""
+"""Function that returns the ledger's first commit proof at or above a height; see `Decide`."""
 
 
 class Origin(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
@@ -63,11 +63,11 @@ class View(Protocol):
         """Return the current leader, term and voting weights."""
 
     def has_news(self) -> bool:
-        """Return whether peers await an update that only the next timer would send."""
+        """Return whether an update, such as a new commit index, is waiting to be sent to peers."""
         return False
 
     def hurried(self) -> str:
-        """Return the timer to fire early to send that update, or "" if none is needed."""
+        """Return the timer that sends a pending update, for the host to fire early; "" if none."""
         return ""
 
     def snapshot(self) -> bytes:
@@ -94,7 +94,7 @@ class Promises(Protocol):
         """Return (term, progress) of a position for display. A later log compares greater."""
 
     def breaks(self, held: Position, signed: Position, to: Position) -> str:
-        """Describe how a WAL at `to` conflicts with the sign state; return "" if it does not.
+        """Describe how the host's WAL conflicts with the sign state; return "" if it does not.
 
         Args:
             held: The signer's durable position.
@@ -106,10 +106,10 @@ class Promises(Protocol):
         """Return whether a recovered WAL lacks entries that were acknowledged to peers."""
 
     def joined(self, held: Position, to: Position) -> Position:
-        """Merge two positions into one that honours both. `to` may be the older one."""
+        """Merge two sign states, keeping the restrictions of both. `to` may be the older one."""
 
     def owed(self, log: Position, signed: Position) -> tuple[bytes, ...]:
-        """Return the records that bring a WAL up to the signed position."""
+        """Return the WAL records that are missing for messages that were already signed."""
 
     def said(self, signed: Position, message: Any, sender: str, receiver: str) -> Position | str:
         """Return the position after signing a message, or the reason to refuse signing it."""
@@ -156,7 +156,7 @@ class ConsensusProtocol(Protocol):
         """Return the host's view of a replica."""
 
     def shortened(self, first: Configuration, records: Sequence[bytes]) -> list[bytes]:
-        """Compact a WAL into records that recover the same state and no higher position."""
+        """Compact a WAL into fewer records that recover the same state and no later sign state."""
 
     def completed(self, height: int, kept: Kept) -> bytes:
         """Return a self-contained commit proof of a block, or b"" if a needed proof is missing.

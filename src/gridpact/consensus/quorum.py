@@ -127,6 +127,7 @@ def always_meet(old: Mapping[str, int], new: Mapping[str, int]) -> bool:
     """Minimum new weight of a set, indexed by its old weight (capped at `needed`)."""
     for name, weight in old.items():
         cost = new.get(name, 0)
+        # Descending, as in the 0/1 knapsack problem, so that no member is counted twice.
         for reached in range(needed - 1, -1, -1):
             if lightest[reached] < unreachable:
                 target = min(needed, reached + weight)

@@ -90,13 +90,13 @@ class Judged(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True, o
 
 
 class Met(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """The host can reach a new replica, which starts as a learner and may become a voter."""
+    """The host has connected to a new replica, which starts as a learner and may become a voter."""
 
     peer: str
 
 
 class Parted(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """The host has permanently disconnected a replica, which stays a contact while it votes."""
+    """The host has permanently disconnected a replica. It remains a contact while it is a voter."""
 
     peer: str
 
@@ -236,7 +236,7 @@ class Late(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
 
     peer: str
     took_ms: int
-    """Time since the message that prompted the peer's response."""
+    """Time between this replica's message and the peer's late response."""
     bound_ms: int
 
 

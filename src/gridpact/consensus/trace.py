@@ -60,7 +60,7 @@ class End(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=Tr
     """Marks a clean shutdown of the host."""
 
     state: bytes
-    """See `ConsensusProtocol.state_hash`."""
+    """Hash of the replica's final state, from `ConsensusProtocol.state_hash`."""
 
 
 _encode = msgspec.msgpack.Encoder().encode

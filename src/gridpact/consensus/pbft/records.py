@@ -22,7 +22,8 @@ class Accepted(_Record, frozen=True, tag=1):
 
     digest: bytes
     subject: bytes
-    """Empty in a record that was reconstructed from the sign state; see `PbftPromises.owed`."""
+    """The application's ID of the block. It is empty in a record that was reconstructed from the
+    sign state; see `PbftPromises.owed`."""
     payload: bytes
 
 
@@ -114,6 +115,7 @@ def recover(members: Configuration, records: Iterable[bytes]) -> Stored:
         elif isinstance(record, Entered):
             stored.view, stored.entered = record.view, record
         elif isinstance(record, Decided):
+            # A block that the replica voted for is on disk once, in its `Accepted` record.
             accepted = stored.accepted
             if (
                 accepted is not None
@@ -128,6 +130,7 @@ def recover(members: Configuration, records: Iterable[bytes]) -> Stored:
         else:
             stored.base = record
             stored.decided = [block for block in stored.decided if block.height > record.height]
+    # A vote or lock binds the replica only until its height is committed.
     if stored.accepted is not None and stored.accepted.height <= stored.height:
         stored.accepted = None
     if stored.locked is not None and stored.locked.height <= stored.height:

@@ -46,7 +46,7 @@ class PbftPosition(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_
 
 
 class PbftPromises:
-    """The `Promises` of PBFT and the protocols derived from it.
+    """The rules for double-sign protection in PBFT and the protocols derived from it.
 
     Args:
         grammar: Tagged union of the protocol's message types.
@@ -108,7 +108,7 @@ class PbftPromises:
         )
 
     def owed(self, log: PbftPosition, signed: PbftPosition) -> tuple[bytes, ...]:
-        """Return the records of a signed vote or view change that a crash cut from the WAL."""
+        """Rebuild the WAL records of a signed vote or view change that were lost in a crash."""
         if (signed.view, signed.height, signed.digest) == (log.view, log.height, log.digest):
             return ()
         missing = []
@@ -148,7 +148,7 @@ class PbftPromises:
         )
 
     def confirmed(self, said: PbftMessage | PbftPosition) -> int:
-        """Return a position's committed height. No PBFT message acknowledges the log."""
+        """Return a sign state's committed height, or -1 for a message, which confirms none."""
         return said.decided if isinstance(said, PbftPosition) else -1
 
 

@@ -122,7 +122,7 @@ class LeaderRole:
             progress.record_send(len(entries))
 
     def _send_append(self, peer: str, progress: Progress, entries: list[Entry]) -> None:
-        """Send without waiting for the disk; the leader counts itself only after `Persisted`."""
+        """Send AppendEntries before the local write, which counts only once it is durable."""
         state = self._state
         previous = progress.next_index - 1
         term = state.log.term_at(previous)

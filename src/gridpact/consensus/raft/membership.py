@@ -58,6 +58,7 @@ class Membership:
                 if self.rule.commits(cumulative, count, total, len(side)):
                     quorum_value = value
                     break
+            # Joint consensus: a value counts only once a quorum of each voter set has reached it.
             lowest = quorum_value if lowest < 0 else min(lowest, quorum_value)
         return lowest
 

@@ -54,7 +54,7 @@ from gridpact.consensus.state_machine import (
 )
 
 TERMS_AHEAD_MAX = 100_000
-"""Maximum plausible lead of a peer's term. Messages beyond it are rejected."""
+"""Maximum number of terms by which a peer may be ahead. Messages beyond it are rejected."""
 _LEADER_MESSAGES = (Append, InstallSnapshot)
 
 

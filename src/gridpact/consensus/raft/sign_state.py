@@ -35,7 +35,7 @@ class RaftPosition(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_
 
 
 class RaftPromises:
-    """The `Promises` of Raft."""
+    """Raft's rules for double-sign protection."""
 
     none = RaftPosition()
     grammar: object = RaftMessage
@@ -98,13 +98,18 @@ class RaftPromises:
     def said(
         self, signed: RaftPosition, message: RaftMessage, sender: str, receiver: str
     ) -> RaftPosition | str:
-        """Allow no earlier term, one vote per term, and leader messages only after a self-vote."""
+        """Return the sign state after signing a message, or the reason to refuse.
+
+        The term never decreases, each term has at most one vote, and a leader's message needs the
+        leader's own vote in that term.
+        """
         term = message.term
         if term < signed.term:
             return f"a message of term {term} after term {signed.term}"
         if isinstance(message, AppendReply):
             return signed if term == signed.term else RaftPosition(term)
         if isinstance(message, VoteReply | VoteRequest):
+            # Pre-votes and denials promise nothing, so they leave the sign state unchanged.
             if message.trial or (isinstance(message, VoteReply) and not message.granted):
                 return signed
             candidate = sender if isinstance(message, VoteRequest) else receiver

@@ -133,7 +133,7 @@ class SdbftReplica:
 
     @property
     def leader(self) -> str:
-        """The leader of the current turn. Source: k = (k_current + 1) mod (K + 1)."""
+        """The leader of the current turn, in round-robin order: k = (k_current + 1) mod (K + 1)."""
         return self._leader_of(self.turn)
 
     def _leader_of(self, turn: int) -> str:
@@ -323,6 +323,7 @@ class SdbftReplica:
     def _decide(self, turn: int, payload: bytes, subject: bytes, approvals: Signatures) -> None:
         """Commit a block and pass the lead to the next delegate. Source: step 5."""
         decided = Decided(turn, self.height + 1, payload, subject, approvals)
+        # The commit is durable before the host executes the block.
         self._persist(decided)
         self.decided.append(decided)
         self.height, self._changes = decided.height, 0

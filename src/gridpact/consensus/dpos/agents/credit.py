@@ -20,11 +20,13 @@ FIRST_CREDIT = UNIT // 2
 REWARD, PUNISHMENT = 20, 100
 """Credit gained for completing a turn, and lost for a failed turn, absence or equivocation."""
 ACCURACY, CREDIT, BLOCKS = 400, 300, 300
-"""Weights of the comprehensive evaluation CA."""
+"""Weights of accuracy, credit and completed turns in a validator's score, the paper's
+"comprehensive evaluation" CA."""
 TRIES = 32
 """Maximum number of hashes per ticket, so that faster hardware gives no advantage."""
 ODDS = 16
-"""A try wins with probability 1 / ODDS at full merit, and a third of that at zero merit."""
+"""Lottery odds: one hash wins with probability 1 / ODDS for a validator with full merit, and a
+third of that with zero merit."""
 _DRAWS = 1 << 32
 Accuracy = tuple[tuple[str, int], ...]
 """Pairs of (validator, accuracy of its carbon results in thousandths), sorted by name."""
@@ -57,7 +59,7 @@ def update_merits(
 
 
 def rights(merits: Mapping[str, Merit], accuracy: Accuracy = ()) -> dict[str, int]:
-    """Return each validator's supervisor right, W = CA (1 + D), up to a common factor.
+    """Return each validator's ranking score, the paper's supervisor right W = CA (1 + D).
 
     Ours: an unknown accuracy counts as 1. Credit counts only up to the accuracy; otherwise a member
     with only wrong results would outrank every reserve validator after nine turns.

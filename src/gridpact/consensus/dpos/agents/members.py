@@ -68,9 +68,11 @@ class ElectedCommittee(Proposers):
             for name, word, _ in words
             if word.nonce is not None and wins(self.seed, name, word.nonce, self.merits)
         ]
+        # More than f agents include a correct one, so Byzantine validators never vote alone.
         if len(agents) <= self.max_faults(len(self.merits)):
             return list(self.names)
         votes = Counter(name for word in agents for name in set(word.named))
         by_right = self.rank(self.merits)
+        # The sort is stable, so equal vote counts keep the order of supervisor right.
         best = sorted(by_right, key=lambda name: -votes[name])
         return sorted(best[: group_size(len(best))])

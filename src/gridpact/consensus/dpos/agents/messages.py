@@ -41,11 +41,12 @@ class Round(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=
     seed: Digest
     """Seed of the lottery for the next election."""
     holder: str
-    """The replica for which the reports were signed."""
+    """The replica that collected the reports, and for which they were signed."""
     words: Annotated[list[tuple[str, Word, bytes]], Meta(max_length=VOTERS_MAX)]
     """Triples of (sender, turn report, signature), sorted by sender."""
     accuracy: Annotated[Accuracy, Meta(max_length=VOTERS_MAX)] = ()
-    """The application's values after the turn's last block; empty if it has none."""
+    """Accuracy of each validator's carbon results after the turn's last block, as the application
+    reports it; empty if it has none."""
 
 
 AgentMessage = PbftMessage | Word

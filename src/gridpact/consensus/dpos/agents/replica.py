@@ -43,12 +43,12 @@ class AgentVoting(QueueVoting):
 
     @property
     def _lacks_accuracy(self) -> bool:
-        """Whether the turn is over, and the accuracy after its last block is not known yet."""
+        """Whether the turn is over but the validators' accuracy at its end is still unknown."""
         return self._is_due and self._accuracy_height != self._state.height
 
     @property
     def may_propose(self) -> bool:
-        """Whether this replica may propose. At the end of a turn, any other block is invalid."""
+        """Whether this replica may propose; at the end of a turn it first needs the accuracy."""
         return super().may_propose and not self._lacks_accuracy
 
     def on_reconfigure(self, request: Reconfigure) -> None:
@@ -56,7 +56,7 @@ class AgentVoting(QueueVoting):
         self._state.effects.append(Refused(request.token, self._state.leader))
 
     def _request_accuracy(self) -> None:
-        """Ask the application, which answers after all committed blocks and before the next."""
+        """Request the validators' accuracy from the application, as of the last committed block."""
         state = self._state
         if self._asked != (state.view, state.height):
             self._asked = (state.view, state.height)
@@ -64,7 +64,7 @@ class AgentVoting(QueueVoting):
             state.effects.append(Judge(-state.height, b""))
 
     def on_accuracy(self, response: Judged) -> None:
-        """Store the accuracy unless it is obsolete, and validate a change that waited for it."""
+        """Store the reported accuracy unless it is stale, and resume a pending validation."""
         if -response.token != self._state.height:
             return
         self._accuracy, self._accuracy_height = response.accuracy, self._state.height
@@ -121,7 +121,7 @@ class AgentVoting(QueueVoting):
         return self._derive_change(evidence, self._state.name, words)
 
     def _derive_change(self, evidence: list[Equivocation], holder: str, words: Words) -> Change:
-        """Derive the change that ends this turn. All replicas get it from the leader's inputs."""
+        """Derive the change that ends this turn. Any replica can recompute it from these inputs."""
         state, members = self._state, self._elected
         view, seed, names = state.view, members.seed, list(members.names)
         if not members.left_after(view, evidence):

@@ -65,7 +65,7 @@ def is_proved(evidence: Equivocation, vouches: Vouches) -> bool:
 
 
 class Proposers(Members):
-    """Delegates whose leader is chosen by the queue and votes for its own blocks.
+    """Membership whose leader comes from the proposer queue and also votes for its own blocks.
 
     Source: [WANG24], 3.3.2, where the proposer broadcasts its hash of the block.
 
@@ -115,6 +115,7 @@ class Proposers(Members):
             doubled: Evidence of equivocation, sorted by delegate.
         """
         banned = dict(self.queue.banned)
+        # A failed turn must not shorten a longer ban, such as one for equivocation.
         for name in self.failed_in(view):
             banned[name] = max(BANNED_ELECTIONS, banned.get(name, 0))
         banned |= dict.fromkeys((evidence.name for evidence in doubled), FOR_GOOD)

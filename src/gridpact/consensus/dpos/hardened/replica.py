@@ -55,6 +55,7 @@ class QueueVoting(Voting):
 
     def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
         """Build the change that ends this turn, including evidence that is not yet committed."""
+        # Only equivocation earns a ban this long, so its evidence is committed already.
         convicted = {
             name for name, remaining in self._members.queue.banned if remaining > BANNED_ELECTIONS
         }
@@ -64,7 +65,7 @@ class QueueVoting(Voting):
     def _build_turn_end(
         self, weights: tuple[tuple[str, int], ...], evidence: list[Equivocation]
     ) -> Change:
-        """Derive the change that ends this turn. All replicas get it from the leader's evidence."""
+        """Derive the change that ends this turn. Any replica can recompute it from the evidence."""
         names = [name for name, _ in weights]
         queue = self._members.next_queue(self._state.view, names, evidence)
         return Change(list(weights), queue_bytes(queue))
@@ -92,6 +93,7 @@ class QueueVoting(Voting):
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
             return False
         names = [proof.name for proof in evidence]
+        # The leader is not trusted: its evidence is verified, and the change is recomputed from it.
         return (
             names == sorted(set(names))
             and all(is_proved(proof, self._state.framing.vouches) for proof in evidence)

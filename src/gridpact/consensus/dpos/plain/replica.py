@@ -238,6 +238,7 @@ class PlainReplica:
         if self._waits:
             self._waits = False
             self._effects.append(CancelTimer(SLOT))
+        # `chain` starts at the tip, so these are the blocks with at least `depth` successors.
         for confirmed in reversed(chain[self.depth :]):
             payload = self._blocks[confirmed][0].payload
             self._decided.append(confirmed)
@@ -254,7 +255,7 @@ class PlainReplica:
         return [*self._decided[height:], *reversed(list(self._walk_uncommitted(self._tip)))]
 
     def _propose_or_wait(self) -> None:
-        """While payloads are uncommitted, propose in this delegate's slot or time the others'."""
+        """While payloads are uncommitted, propose in this delegate's slot or wait on a timer."""
         while True:
             in_flight = self._payloads(self._tip)
             payload = next((pending for pending in self._pool if pending not in in_flight), b"")
@@ -264,6 +265,7 @@ class PlainReplica:
                 break
             block = Block(self._slot, self.height + 1, self._tip, payload)
             signed = (block, self._framing.signature(block, self.name))
+            # Durable before it is sent, so that a restart cannot lose a block that peers hold.
             self._persist(signed)
             self._add(signed)
             self._send_all(Chain([signed]))

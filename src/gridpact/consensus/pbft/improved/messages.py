@@ -26,7 +26,7 @@ class Turn(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=T
     view: Number
     """The view in which the rotation was first proposed."""
     holder: str
-    """The replica for which the attestations were signed."""
+    """The replica that collected the attestations, and for which they were signed."""
     presents: Annotated[list[tuple[str, Present, bytes]], Meta(max_length=VOTERS_MAX)]
     """Triples of (sender, attestation, signature), sorted by sender."""
     points: list[tuple[str, int]]

@@ -97,6 +97,7 @@ class Turns:
         # Each checkpoint is scored once, so that a leader cannot replay old attestations.
         if min(checkpoints)[0] <= self._last_scored_height():
             return None
+        # A newcomer needs a quorum of attestations, so Byzantine members cannot invent validators.
         for newcomer in {name for _, present, _ in presents for name in present.newcomers}:
             if members.is_quorum(
                 name for name, present, _ in presents if newcomer in present.newcomers

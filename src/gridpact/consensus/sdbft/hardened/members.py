@@ -17,7 +17,7 @@ class Delegates(Members):
     leaders_prepare = True
 
     def max_faults(self, members: int) -> int:
-        """Return the largest minority of this many members."""
+        """Return the number of Byzantine delegates tolerated: the largest minority."""
         return (members - 1) // 2
 
     def leader(self, view: int, height: int) -> str:

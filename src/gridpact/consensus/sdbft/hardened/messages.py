@@ -26,7 +26,10 @@ class Blame(HeightMessage, frozen=True, tag=12):
 
 
 class Blames(HeightMessage, frozen=True, tag=13):
-    """A blame certificate with a correct signer; it makes all leave the view. `height` is 0."""
+    """Blame certificate: enough blames to include a correct delegate's, so that all leave the view.
+
+    `height` is always 0.
+    """
 
     holder: str
     """The replica for which the blames were signed."""

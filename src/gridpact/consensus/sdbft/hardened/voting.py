@@ -69,6 +69,7 @@ class SynchronousVoting(Voting):
                     entry for entry in self._equivocations if entry > (state.view, state.height)
                 }
                 self._equivocations.add(position)
+                # Forward the conflicting vote too, so that every delegate sees the equivocation.
                 state.send_voters(claim)
             return False
         self._claims = {
@@ -153,6 +154,7 @@ class SynchronousVoting(Voting):
         if not state.checker.is_prepared(certificate):
             state.suspect(peer, data)
             return
+        # A lock is replaced only by one of a later view, and must survive a restart.
         state.locked = certificate
         state.persist(Locked(certificate.view, certificate.height, certificate))
         self.advance()
