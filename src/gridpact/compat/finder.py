@@ -18,7 +18,7 @@ _PREFIX = "gridpact."
 
 
 def _translate(path: str) -> str:
-    """Return the current path for a former one, by the longest prefix that has a row."""
+    """Return the current path for a former one, using its longest prefix in the table of moves."""
     head = path
     while head and head not in MOVED:
         head = head.rpartition(".")[0]
@@ -53,7 +53,7 @@ def resolve_path(name: str) -> str:
 
 
 class _AliasLoader:
-    """Loader that puts the module of the current path in the place of the former one."""
+    """Loader that returns the module at its current path when the former path is imported."""
 
     def __init__(self, target: ModuleSpec) -> None:
         self._target = target

@@ -19,7 +19,7 @@ class GridpactError(Exception):
 
 
 class Translatable(Protocol):
-    """A text that `str` gives in English, such as a `Message` of `core.text.translation`."""
+    """A translatable text, such as a `Message` of `core.text.translation`; `str` gives English."""
 
     def translate(self, language: str, country: str, /) -> str:
         """Return the text in another language."""
@@ -30,13 +30,14 @@ class Problem:
     """One validation error in an input, with a message that the user can act on."""
 
     where: str
-    """File and line, table and key, or field; in English."""
+    """Location of the error, in English: a file and line, a table and key, or a field."""
     message: str
-    """Fact, value with unit, what is allowed, what to do; in English."""
+    """English text that says what is wrong, shows the value, and says what to do."""
     where_source: str | Translatable = field(compare=False, repr=False)
-    """`where` as it was given."""
+    """The original, possibly translatable, object from which `where` was rendered."""
     message_source: str | Translatable = field(compare=False, repr=False)
-    """`message` as it was given. Pass this to a new problem to keep it translatable."""
+    """The original, possibly translatable, object from which `message` was rendered. Pass this to a
+    new problem to keep it translatable."""
 
     def __init__(self, where: str | Translatable, message: str | Translatable) -> None:
         object.__setattr__(self, "where", str(where))
@@ -101,7 +102,7 @@ EXTRAS = {
 
 
 def needed(error: ModuleNotFoundError) -> str:
-    """Return the missing package and how to install it; empty if no extra provides it."""
+    """Name the package that failed to import and how to install it; empty if no extra has it."""
     package = (error.name or "").partition(".")[0]
     return f"{package}; {install(EXTRAS[package])}" if package in EXTRAS else ""
 

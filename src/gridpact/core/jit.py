@@ -1,4 +1,4 @@
-"""Compilation with numba, for problems large enough to repay it.
+"""Just-in-time compilation with numba, used only for problems large enough to benefit.
 
 Importing numba and loading cached machine code takes about a second, and compiling takes many.
 A community's trading day needs less than that in plain Python, so it never imports numba. The
@@ -19,7 +19,7 @@ from typing import Any, TypeVar, cast
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 KERNEL_SIZE_MIN = 1_000_000
-"""Array elements that a kernel must have been given, over all calls, before it is compiled.
+"""Number of array elements, summed over all calls, after which a kernel is compiled.
 
 Python needs about a microsecond for each, and compiling one kernel takes a second or more."""
 
@@ -61,7 +61,7 @@ def count_elements(*arguments: object) -> int:
 def kernel(
     size: Callable[..., int] = count_elements, **options: Any
 ) -> Callable[[Function], Function]:
-    """Run a loop over arrays in Python until its calls add up to `KERNEL_SIZE_MIN`, then compiled.
+    """Decorate an array loop to run in Python at first, and compiled after `KERNEL_SIZE_MIN`.
 
     Sizes add up because a year is traced in 35,040 small calls. Functions of the same module that
     the kernel calls are compiled with it and need no decorator.

@@ -55,7 +55,8 @@ class Listing(NamedTuple):
     ledger: str
     """Ledger rules that every replica runs: a `gridpact.ledger.rules.interfaces.Mechanism`."""
     playing: str
-    """Agents for simulated runs: a `gridpact.simulation.runner.market_agents.Players`."""
+    """Import path of the agents for simulated runs: a
+    `gridpact.simulation.runner.market_agents.Players`."""
     report: str
     """Market-specific part of reports: a `gridpact.simulation.reports.market.MarketReport`."""
     match: str = ""
@@ -76,19 +77,24 @@ class Listing(NamedTuple):
     agent: str = ""
     """Agent of real members: a `gridpact.operations.agents.contract.MarketAgent`."""
     definition: str = ""
-    """Builder of a new community's `Market` from its id and slot length; none for an order book."""
+    """Import path of a function that builds a new community's `Market` from its id and slot length;
+    empty for an order book."""
     rules: str = ""
-    """Applies `community init --rule` to that `Market`: `(Market, TableReader) -> Market`."""
+    """Import path of a function that applies `community init --rule` to a new community's market:
+    `(Market, TableReader) -> Market`."""
     solver_packages: tuple[str, ...] = ()
     """Optional packages that the solver duty imports."""
     members_max: str = ""
-    """Limit on the number of a community's trading members, if there is one: `Market -> int`."""
+    """Import path of a function `Market -> int` that limits the number of a community's trading
+    members; empty if there is no limit."""
     lacks: Feature = Feature(0)
-    """Features that it does not have; a scenario gets a warning for settings that need them."""
+    """Features that the market lacks; a scenario gets a warning for settings that need them."""
     leader_solver: str = ""
-    """The validators' duty that replaces `solver` on an engine whose leader solves."""
+    """Import path of the duty that replaces `solver` if the consensus engine has the leading
+    validator run the solver."""
     leader_program: str = ""
-    """Module that runs a validator with that duty in a simulation, given a seed and a folder."""
+    """Module that runs one validator with the `leader_solver` duty in a simulation, given a seed
+    and a folder."""
 
 
 _NO_ORDERS = Feature.ORDER_BOOK | Feature.GATES | Feature.TIES
@@ -230,7 +236,7 @@ _BUILT_IN = {
 
 
 def _list_plugin(name: str, place: str = "") -> Listing:
-    """Describe a plug-in's market, or without an import path a function of a Python caller."""
+    """Build the listing of a plugin's market or, if `place` is empty, of a caller's function."""
     function = name.removeprefix(FUNCTION_PREFIX)
     return Listing(
         f"{place}, a function of another package" if place else f"{function}, a Python function",

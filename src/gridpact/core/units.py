@@ -33,18 +33,20 @@ WH_PER_KWH = 1000
 W_PER_MW = 10**6
 PICO_PER_NANO = 1000
 PICO_PER_CURRENCY = 10**12
+SECONDS_PER_MINUTE = 60
 SECONDS_PER_HOUR = 3_600
 SECONDS_PER_DAY = 86_400
+MINUTES_PER_DAY = 1_440
 MS_PER_S = 1000
 UWH_PER_WH = 10**6
 UWH_PER_KWH = 10**9
 UG_PER_G = 10**6
 PERMILLE = 1000
-"""The whole, for shares in thousandths."""
+"""Number of permille in 100 %."""
 PPM = 10**6
-"""The whole, for shares in parts per million."""
+"""Number of parts per million in 100 %."""
 PPB = 10**9
-"""The whole, for shares in parts per billion."""
+"""Number of parts per billion in 100 %."""
 
 
 def fits_int64(value: int) -> bool:

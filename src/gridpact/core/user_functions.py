@@ -39,7 +39,7 @@ class UserFunctionError(GridpactError):
 
 
 class MarketTable(dict[str, Value]):
-    """A table by market name that also resolves, but does not list, the names of functions."""
+    """Markets by name. It also looks up `function.NAME` markets, but does not list them."""
 
     def __init__(self, listed: Mapping[str, Value], build: Callable[[str], Value]) -> None:
         super().__init__(listed)

@@ -15,7 +15,8 @@ class AllowanceRule(IntEnum):
     TRADING = 1
     """Members trade, surrender and bank allowances; a shortfall is fined and remains owed."""
     PERSONAL = 2
-    """Personal carbon accounts: the registry surrenders, and fines go to members with a surplus."""
+    """Personal carbon accounts: the registry surrenders allowances on the members' behalf, and
+    fines go to members with a surplus."""
 
 
 class LaterAllocation(IntEnum):
@@ -36,11 +37,13 @@ class AllowancePolicy:
     unit_g: int
     """Emissions that one allowance permits, in grams."""
     per_member_day: int
-    """Allowances per member and day. In later cycles this is the mean, and so caps the total."""
+    """Allowances allocated per member and day. In later cycles members get different amounts with
+    this mean, which caps the total."""
     cycle_days: int
     later: LaterAllocation
     rate: int
-    """Benchmark in mg/kWh, or permille of the previous emissions; 0 for equal allocation."""
+    """Parameter of the later allocation: the benchmark in mg/kWh, or the allocated share of
+    previous emissions in permille; 0 for equal allocation."""
     fine_micro: int
     """Fine per missing allowance, in micro-currency."""
     contractual: bool = False

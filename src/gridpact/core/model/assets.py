@@ -14,15 +14,18 @@ from enum import IntEnum
 from typing import TYPE_CHECKING
 
 from gridpact.core.model.slots import row_of
-from gridpact.core.units import PERMILLE, SECONDS_PER_HOUR, ceil_divide
+from gridpact.core.units import (
+    MINUTES_PER_DAY,
+    PERMILLE,
+    SECONDS_PER_HOUR,
+    SECONDS_PER_MINUTE,
+    ceil_divide,
+)
 
 if TYPE_CHECKING:
     from datetime import tzinfo
 
     from gridpact.core.model.slots import Slot, SlotRow
-
-SECONDS_PER_MINUTE = 60
-MINUTES_PER_DAY = 1440
 
 
 @dataclass(frozen=True, slots=True)
@@ -358,10 +361,10 @@ class PlanPrices:
 
 
 def room_wh(window: Window, power_w: int, slots: Slot | SlotRow) -> int:
-    """Return the energy that fits into a window at this power, rounded down in each slot.
+    """Return the energy that a load of this power can draw in a window, rounded down per slot.
 
     Args:
-        slots: those of the run, or any one of them where all are as long.
+        slots: the slots of the run, or any one slot if all have the same length.
 
     >>> from gridpact.core.model import Slot
     >>> room_wh(Window(300, 2700), 1001, Slot(900, 900))  # 166 + 250 + 250

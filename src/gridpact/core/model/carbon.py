@@ -49,19 +49,20 @@ class FlowNetwork:
     bus_ids: tuple[str, ...]
     branch_ids: tuple[str, ...]
     from_bus: IntArray
-    """Shape (L,), indices into `bus_ids`; independent of the direction of the flow."""
+    """Bus at the from-end of each branch, as an index into `bus_ids`; shape (L,). Power may flow in
+    either direction."""
     to_bus: IntArray
-    """Shape (L,)."""
+    """Bus at the to-end of each branch, as an index into `bus_ids`; shape (L,)."""
     source_ids: tuple[str, ...]
     source_bus: IntArray
-    """Shape (G,); a bus may have several."""
+    """Bus index of each source, shape (G,); a bus may have several sources."""
     source_kind: IntArray
-    """Shape (G,), values of `SourceKind`."""
+    """`SourceKind` of each source, shape (G,)."""
     load_ids: tuple[str, ...]
     load_bus: IntArray
-    """Shape (K,); a bus may have several."""
+    """Bus index of each load, shape (K,); a bus may have several loads."""
     load_kind: IntArray
-    """Shape (K,), values of `LoadKind`."""
+    """`LoadKind` of each load, shape (K,)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,13 +75,13 @@ class SolvedFlow:
 
     network: FlowNetwork
     p_source_mw: FloatArray
-    """Shape (T, G), >= 0; 0 is a unit that is off."""
+    """Power of each source, shape (T, G), >= 0; 0 for a unit that is off."""
     p_load_mw: FloatArray
-    """Shape (T, K), >= 0."""
+    """Power of each load, shape (T, K), >= 0."""
     p_from_mw: FloatArray
-    """Shape (T, L)."""
+    """Power into each branch at its from-end, shape (T, L)."""
     p_to_mw: FloatArray
-    """Shape (T, L)."""
+    """Power into each branch at its to-end, shape (T, L)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,10 +90,11 @@ class FlowToTrace:
 
     flow: SolvedFlow
     low_t_per_mwh: FloatArray
-    """Shape (T, G), lower bound; NaN only for units that are off and for storage units, which track
-    their own intensity."""
+    """Lower bound of each source's carbon intensity, shape (T, G). It is NaN only for units that
+    are off and for storage units, which track their own intensity."""
     high_t_per_mwh: FloatArray
-    """Shape (T, G), upper bound; above the lower one where only an interval is known."""
+    """Upper bound of each source's carbon intensity, shape (T, G). It equals the lower bound if the
+    intensity is known exactly."""
     start_s: IntArray | None = None
     """Shape (T,), start of each snapshot in Unix seconds; None if unknown."""
 
@@ -103,7 +105,7 @@ class Trace:
 
     flow: SolvedFlow
     source_t_per_mwh: FloatArray
-    """Shape (T, G), as given."""
+    """Carbon intensity of each source, as passed to the tracing; shape (T, G)."""
     bus_t_per_mwh: FloatArray
     """Shape (T, B), intensity of the power that leaves each bus; NaN where nothing flows."""
     branch_t_per_mwh: FloatArray

@@ -14,7 +14,7 @@ from msgspec import Meta
 from gridpact.core.codec import Hash, Int64, Natural, Quantity, Wire
 
 Micrograms = Annotated[int, Meta(ge=0, le=2**62)]
-"""Up to 4.6 million tonnes; a sum that exceeds 64 bits is rejected."""
+"""A carbon mass in micrograms, up to 4.6 million tonnes; a sum beyond 64 bits is rejected."""
 
 
 class CarbonRules(Wire, frozen=True):

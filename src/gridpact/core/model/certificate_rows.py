@@ -1,4 +1,4 @@
-"""Certificates in one row per slot, as exchanged with other registries."""
+"""Certificate table with one row per device and slot, as exchanged with other registries."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class CertificateRow:
     zone: str
     issuer: str
     support: str
-    """`none`, `investment`, `production` or `both`."""
+    """Subsidy that the plant received: `none`, `investment`, `production` or `both`."""
     official: bool
     """False if the certificates are only an internal claim."""
     expires: str

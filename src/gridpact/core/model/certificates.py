@@ -22,9 +22,9 @@ from gridpact.core.units import INT64_MAX
 Flag = Annotated[int, Meta(ge=0, le=1)]
 PartsPerMillion = Annotated[int, Meta(ge=0, le=1_000_000)]
 FREE = 0
-"""`locked_by` of a bundle that its owner may use."""
+"""Value of `Bundle.locked_by` if the bundle is not locked, so that its owner may use it."""
 ON_OFFER = INT64_MAX
-"""`locked_by` of a bundle on the order book; no transaction has this nonce."""
+"""Value of `Bundle.locked_by` while the bundle is on offer; no transaction has this nonce."""
 SHARED = -1
 """Trade number for energy that was sold in a market without numbered trades."""
 NO_TRADE = -2
@@ -77,7 +77,7 @@ class DeviceTerms(Wire, frozen=True):
     meter: Name
     """Meter at the owner's grid connection."""
     submetered: Flag
-    """1 if the device has its own registers behind that meter; 0 if the meter's registers count."""
+    """1 if the device has its own submeter; 0 if the readings of the owner's meter apply to it."""
     technology: Name
     """Technology name from the table in `docs/reference/carbon.md`; `storage` or `load` for
     non-generators."""
@@ -126,8 +126,8 @@ class Device(Wire, frozen=True):
     carried_wh: Natural
     """Certified energy that does not yet amount to a whole certificate."""
     deficit_wh: Natural
-    """Certified energy that a correction revoked after the certificates were gone; it is deducted
-    from the next issuance."""
+    """Energy that was certified in excess, as a corrected reading showed after the certificates
+    were gone. It is deducted from the next issuance."""
     stored_uwh: Natural
     """Micro-Wh that a storage unit may still discharge with certificates, because certificates were
     retired for its charging."""
@@ -149,13 +149,14 @@ class Registers(Wire, frozen=True):
     taken_wh: list[Natural]
     given_wh: list[Natural]
     certified_wh: list[Natural]
-    """Part of `given_wh` that certificates, deficits or remainders account for."""
+    """Part of the exported energy `given_wh` that issuance has processed: it became certificates,
+    repaid a deficit, or was carried over as a remainder."""
     elsewhere_wh: list[Natural]
-    """Part of `given_wh` that has official certificates."""
+    """Part of the exported energy `given_wh` that has official certificates in another registry."""
     numbered: list[Natural]
     """Count of serial numbers assigned so far in each slot."""
     charged_wh: list[Natural]
-    """Part of `taken_wh` of a storage for which certificates were retired."""
+    """Part of a storage unit's charging energy `taken_wh` for which certificates were retired."""
 
 
 class SoldPart(Wire, frozen=True):
@@ -164,8 +165,8 @@ class SoldPart(Wire, frozen=True):
     place: Natural
     """Index of the slot in the day."""
     part: Natural
-    """Number among all such parts of the slot. The other member stores it in `MeasuredDay.bought`,
-    so neither entry names the counterparty."""
+    """Sequence number of this sale within its slot. The receiving member stores the same number in
+    `MeasuredDay.bought`, so neither entry has to name the counterparty."""
     trade: Int64
     """Number of the trade in its slot, or `SHARED`."""
     energy_wh: PositiveQuantity
@@ -189,9 +190,10 @@ class MeasuredDay(Wire, frozen=True):
     sold: list[SoldPart]
     """Breakdown of `sold_wh`, in trade order within each slot."""
     bought: list[BoughtPart]
-    """Parts whose certificates go to this member."""
+    """References to other members' sales whose certificates go to this member."""
     given_up: list[BoughtPart]
-    """Parts that this member bought but whose certificates go to a member with a higher premium."""
+    """References to energy that this member bought, but whose certificates go to a member that pays
+    a higher premium."""
 
 
 class DatedPremium(Wire, frozen=True):
@@ -220,7 +222,7 @@ class Origin(Wire, frozen=True):
     commissioned: str
     support: Support
     official: Flag
-    """`official_go_status`: 1 for an official certificate, 0 for an internal claim."""
+    """1 for an official certificate, 0 for an internal claim; exported as `official_go_status`."""
 
 
 class Bundle(Wire, frozen=True):
@@ -311,7 +313,8 @@ class SourceSums(Wire, frozen=True):
     generated_wh: Natural
     """Generation of the registered devices."""
     issued: Natural
-    """Number of certificates, as are `retired`, `expired` and `withdrawn`."""
+    """Number of certificates issued. `retired`, `expired` and `withdrawn` count certificates
+    too."""
     retired: Natural
     expired: Natural
     withdrawn: Natural

@@ -30,25 +30,25 @@ class EquivalentCircuit(IntEnum):
     """Position of a transformer's magnetizing admittance in its equivalent circuit."""
 
     T = 1
-    """Between the two halves of the series impedance."""
+    """T model: the magnetizing admittance lies between the two halves of the series impedance."""
     PI = 2
-    """One half at each end."""
+    """Pi model: half of the magnetizing admittance lies at each end."""
 
 
 class SwitchKind(IntEnum):
     """Kind of element that a switch connects to its bus."""
 
     BUS = 1
-    """Another bus, without impedance."""
+    """The switch connects its bus to another bus, without impedance."""
     LINE = 2
-    """One end of a line."""
+    """The switch connects its bus to one end of a line."""
     TRANSFORMER = 3
-    """One end of a transformer."""
+    """The switch connects its bus to one end of a transformer."""
 
 
 @dataclass(frozen=True, slots=True)
 class Bus:
-    """A connection point."""
+    """A node of the electrical network."""
 
     bus_id: str
     name: str
@@ -89,7 +89,7 @@ class Transformer:
 
     transformer_id: str
     from_bus: str
-    """Usually the high-voltage side."""
+    """Id of the bus at the from-side, which is usually the high-voltage side."""
     to_bus: str
     sn_mva: float
     """Rated power per transformer, > 0."""
@@ -161,9 +161,9 @@ class Shunt:
     shunt_id: str
     bus: str
     conductance_s: float
-    """+ = consumption of active power."""
+    """Conductance in siemens; positive if the shunt consumes active power."""
     susceptance_s: float
-    """+ = capacitive, which feeds in reactive power."""
+    """Susceptance in siemens; positive if the shunt is capacitive and injects reactive power."""
     in_service: bool
 
 
@@ -211,7 +211,8 @@ class Network:
     switches: tuple[Switch, ...]
     shunts: tuple[Shunt, ...]
     loads: tuple[NominalLoad, ...]
-    """Informational only; a power flow takes its loads as an argument."""
+    """Nominal loads and generators of the source file. A power flow does not use them unless they
+    are passed to it."""
     unsupported: tuple[str, ...]
     """Elements of the source file that are not modelled. An entry that can affect the power flow
     says how."""
@@ -230,40 +231,40 @@ class PowerFlow:
     branch_ids: tuple[str, ...]
     external_grid_ids: tuple[str, ...]
     from_bus: IntArray
-    """Shape (L,), indices into `bus_ids`."""
+    """Bus at the from-end of each branch, as an index into `bus_ids`; shape (L,)."""
     to_bus: IntArray
-    """Shape (L,), indices into `bus_ids`."""
+    """Bus at the to-end of each branch, as an index into `bus_ids`; shape (L,)."""
     busbar: IntArray
-    """Shape (B,): index of the first bus in the group that closed switches join this bus to, which
-    may be its own."""
+    """Busbar of each bus, shape (B,). A busbar is a group of buses joined by closed switches, and
+    is identified by the index of its first bus."""
     supplied: BoolArray
     """Shape (B,): whether the bus has a path to an external grid."""
     p_load_w: FloatArray
     """Shape (S, B), net load at the solved voltage, + = consumption; 0 where there is no supply."""
     q_load_var: FloatArray
-    """Shape (S, B), + = inductive consumption; 0 where there is no supply."""
+    """Reactive load of each bus, shape (S, B), + = inductive; 0 where there is no supply."""
     vm_pu: FloatArray
-    """Shape (S, B)."""
+    """Voltage magnitude of each bus in per unit, shape (S, B)."""
     va_degree: FloatArray
-    """Shape (S, B)."""
+    """Voltage angle of each bus, shape (S, B)."""
     p_from_mw: FloatArray
-    """Shape (S, L)."""
+    """Active power into each branch at its from-end, shape (S, L)."""
     p_to_mw: FloatArray
-    """Shape (S, L)."""
+    """Active power into each branch at its to-end, shape (S, L)."""
     q_from_mvar: FloatArray
-    """Shape (S, L)."""
+    """Reactive power into each branch at its from-end, shape (S, L)."""
     q_to_mvar: FloatArray
-    """Shape (S, L)."""
+    """Reactive power into each branch at its to-end, shape (S, L)."""
     current_a: FloatArray
     """Shape (S, L), current at the more heavily loaded end."""
     loading_percent: FloatArray
     """Shape (S, L), current relative to the branch rating; NaN if the rating is unknown."""
     p_external_mw: FloatArray
-    """Shape (S, E), + = into the network."""
+    """Active power of each external grid, shape (S, E), + = into the network."""
     losses_w: FloatArray
     """Shape (S,), total losses of branches and shunts."""
     converged: BoolArray
-    """Shape (S,)."""
+    """Whether the solver converged for each snapshot, shape (S,)."""
 
     def snapshot(self, number: int) -> PowerFlow:
         """Return one snapshot, as if it had been solved alone."""
@@ -284,7 +285,8 @@ class GridLimits:
 
     vm_min_pu: float = 0.9
     vm_max_pu: float = 1.1
-    """Source: EN 50160:2010, section 4.2.2: 10 % around the nominal voltage in low voltage."""
+    """Upper voltage limit. EN 50160:2010, section 4.2.2, allows nominal voltage +/- 10 % in
+    low-voltage grids."""
     loading_max_percent: float = 100.0
     """Maximum loading, in percent of the branch's continuous current rating."""
 
@@ -310,7 +312,7 @@ class Violation:
     element: str
     """Id of the branch or bus; empty if a collapse cannot be located."""
     value: float
-    """Percent for loading, per unit for voltages; NaN for a collapse."""
+    """The violating value: loading in percent or voltage in per unit; NaN for a collapse."""
     limit: float
     """Violated limit, in the unit of `value`."""
     severity: float
@@ -364,8 +366,8 @@ class DeliverableTrade:
     curtailed_wh: int
     """Curtailed energy, >= 0; with `delivered_wh` it sums to the traded energy."""
     bound_by: tuple[str, ...]
-    """Ids of the branches and buses that caused curtailment, in order; or of the seller's or
-    buyer's bus if that has no supply."""
+    """Ids of the branches and buses whose limits caused the curtailment, in order. If the seller's
+    or buyer's bus has no supply, it is that bus's id."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -91,7 +91,7 @@ class Party(Wire, frozen=True):
     nonce: Natural
     """Last nonce used; 0 before the first transaction."""
     since_phase: Natural
-    """Number of the barrier that made the party active."""
+    """Number of the phase transaction (barrier) at which the party became active."""
 
 
 class Meter(Wire, frozen=True):
@@ -99,9 +99,11 @@ class Meter(Wire, frozen=True):
 
     meter: Name
     reporter: Name
-    """The party that may report besides the meter itself; the meter's own id when none."""
+    """Party that may submit readings besides the meter itself; the meter's own id if there is
+    none."""
     since_phase: Natural
-    """Number of the barrier that activated the meter; slots opened later need its readings."""
+    """Number of the phase transaction (barrier) that activated the meter. Slots that open later
+    need its readings."""
 
 
 class Metering(Wire, frozen=True):
@@ -118,7 +120,8 @@ class Order(Wire, frozen=True):
     price_micro_per_kwh: Quantity
     energy_wh: PositiveQuantity
     limit_micro_per_kwh: Quantity
-    """Private limit: worst price the second stage may use."""
+    """The member's private limit price: the worst price that it accepts in the auction's second
+    stage."""
     submitted_ms: Natural
     """Submission time as signed by the sender; it breaks ties."""
     escrow_nano: Natural
@@ -151,19 +154,20 @@ class Contract(Wire, frozen=True):
     """Agreed delivery in a slot, as stored by one of its two parties."""
 
     trade: Natural
-    """Number in the canonical order of the clearing, from 0; the trade id is
-    `<market>.<slot start>.<number>`."""
+    """Number of the trade in the slot's clearing, from 0. The trade id is `<market>.<slot
+    start>.<number>`."""
     side: Side
     stage: Natural
     counterparty: Name
     order_nonce: Natural
     energy_wh: PositiveQuantity
     price_sum_micro_per_kwh: Natural
-    """Twice the price: the sum of both quotes, so that the midpoint loses nothing."""
+    """Sum of the buyer's and the seller's quotes. The price is half of it; storing the sum avoids
+    rounding."""
     payment_nano: Natural
     """Amount that this party pays (bid) or receives (offer)."""
     fee_nano: Natural
-    """Network fee, on the buyer's copy."""
+    """Network fee of the trade, recorded in the buyer's copy of the contract."""
     curtailed_wh: Natural
     """Energy that the grid could not carry, which is neither delivered nor paid."""
     bound_by: Text
@@ -179,7 +183,7 @@ class SlotContracts(Wire, frozen=True):
 
 
 class Reading(Wire, frozen=True):
-    """Metered energy of one meter in one slot, by its two registers."""
+    """Metered import and export of one meter in one slot."""
 
     meter: Name
     sender: Name
@@ -243,7 +247,7 @@ class BillLine(Wire, frozen=True):
     or `order/<nonce>`."""
     energy_wh: Natural
     price_sum_micro_per_kwh: Int64
-    """Twice the price."""
+    """Twice the line's price, which keeps the midpoint of two quotes an integer."""
     amount_nano: Int64
     """Amount of the line; + = the participant receives it, - = the participant pays it."""
 
@@ -276,7 +280,7 @@ class CreditNote(Wire, frozen=True):
     """Corrections made after a bill was issued. The bill itself is never changed."""
 
     bill: Hash
-    """Content of the bill's entry: sha256(salt || bill), as the state map holds it."""
+    """Commitment to the corrected bill, sha256(salt || bill), as stored in the ledger state."""
     billed_nano: Int64
     """Total of the original bill; adding `change` gives the corrected total."""
     change: Bill
@@ -298,7 +302,7 @@ class SlotTariff(Wire, frozen=True):
 
     retail_micro_per_kwh: Quantity
     feed_in_micro_per_kwh: SignedQuantity
-    """Below zero where feeding in costs money."""
+    """Feed-in tariff; negative if members must pay to export."""
     network_fee_micro_per_kwh: Quantity
     region: Name
     billing_day: Name
@@ -349,6 +353,6 @@ class Closure(Wire, frozen=True):
     """Record that remains in the state after a member has left."""
 
     phase: Natural
-    """Number of the barrier that closed the account."""
+    """Number of the phase transaction (barrier) that closed the account."""
     archive: Hash
     """Merkle root of the commitments of all personal entries removed with the account."""

@@ -40,8 +40,8 @@ class Quoting(IntEnum):
     TRUTHFUL = 1
     """Quote the limit price."""
     SHADED = 2
-    """Shade the quote by a random share of the margin between the limit and the other side's
-    best."""
+    """Quote away from the limit price, by a random share of its distance to the other side's best
+    price."""
     RANDOM = 3
     """Quote a uniformly random price between the two limits."""
     ADAPTIVE = 4
@@ -129,7 +129,7 @@ class Member:
     pv_column: str
     """Column of the profiles with the gross generation; empty without generation."""
     load_nominal_w: int
-    """Power that a value of 1 stands for in relative profiles; 0 for absolute profiles."""
+    """Nominal power by which a relative load profile is multiplied; 0 for absolute profiles."""
     pv_nominal_w: int
     account: AccountPolicy
     agent: AgentPolicy

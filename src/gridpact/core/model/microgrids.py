@@ -22,14 +22,17 @@ STEPS_MAX = 4
 """Maximum number of green demand steps in one bid."""
 
 Price = Annotated[int, Meta(ge=-(2**31), le=2**31 - 1)]
-"""Micro-currency per kWh; grid prices may be negative."""
+"""A price in micro-currency per kWh; grid prices may be negative."""
 Permille = Annotated[int, Meta(ge=1, le=1000)]
 Content = Annotated[int, Meta(ge=0, le=2**61)]
-"""Micro-Wh at the output side of a storage."""
+"""Stored energy in micro-Wh, net of discharge losses."""
 
 
 class Turbine(Wire, frozen=True):
-    """Cost of a period with energy e: quadratic x e^2 + linear x e. Source: [AEPS22], eq. (3)."""
+    """Gas turbine whose cost for the energy e of a period is quadratic x e^2 + linear x e.
+
+    Source: [AEPS22], eq. (3).
+    """
 
     quadratic_pico_per_wh2: Annotated[int, Meta(ge=0, le=2**20)]
     linear_micro_per_kwh: Quantity
@@ -72,7 +75,7 @@ class GreenStep(Wire, frozen=True):
     """Step of the green demand that is valued lower than the steps before it."""
 
     energy_wh: list[Quantity]
-    """One number for each period."""
+    """Green demand of this step in each period."""
     shortage_micro_per_kwh: Quantity
     """Penalty per kWh of this step that is not met."""
 
@@ -143,7 +146,7 @@ class Certificate(Wire, frozen=True):
     """Dual values in pico per Wh; for the STORED rows, per Wh of content."""
     balance_duals: Packed
     alone_plan: Packed
-    """All columns but SELL and PURCHASE."""
+    """Each microgrid's plan without trade, with all columns except SELL and PURCHASE."""
     alone_duals: Packed
     cost_nano: list[Int64]
     """Cost of each microgrid under the joint plan, before transfers, rounded down."""
@@ -168,9 +171,9 @@ class Agreement(Wire, frozen=True):
     """One microgrid's commitment in a slot: the first period of a cleared window."""
 
     transfer_nano: Int64
-    """Payment for all its trade, regardless of delivery; + = receives."""
+    """Payment for all of the microgrid's trades, regardless of delivery; + = it receives."""
     green_wh: Quantity
-    """Green energy for its own load."""
+    """Green energy that serves the microgrid's own load."""
     charge_wh: Quantity
     discharge_wh: Quantity
     turbine_wh: Quantity
@@ -198,7 +201,7 @@ class Clearing(Wire, frozen=True):
 
 
 class Column(IntEnum):
-    """Quantities of one microgrid in one period: Wh >= 0, but `CONTENT` in micro-Wh."""
+    """Decision variables of one microgrid in one period: Wh >= 0, but `CONTENT` in micro-Wh."""
 
     BUY = 0
     """Energy bought from the grid."""

@@ -39,7 +39,8 @@ class ProfileLayout(IntEnum):
     LONG = 2
     """One row per meter and interval."""
     UCI = 3
-    """`LD2011_2014.txt` of the UCI repository: wide, with 96 rows even on clock-change days."""
+    """Format of the UCI data set `LD2011_2014.txt`: wide, with 96 rows even on clock-change
+    days."""
     AUSGRID = 4
     """Ausgrid's solar homes: one row per meter and day, days of 48 columns."""
 
@@ -148,22 +149,22 @@ class Profiles:
     history: int
     """H, the number of slots before the first traded one."""
     load_wh: IntArray
-    """Shape (members, H + N), Wh, >= 0."""
+    """Gross load of each member in each slot, in Wh, >= 0; shape (members, H + N)."""
     pv_wh: IntArray
-    """Shape (members, H + N), Wh, >= 0."""
+    """Gross generation of each member in each slot, in Wh, >= 0; shape (members, H + N)."""
     sources: tuple[str, ...]
     """Name and SHA-256 of each file read, for the manifest."""
     stated_quality: ByteArray | None = None
-    """Explicit value of `quality`; None if all readings are measured."""
+    """Stored array behind the property `quality`; None if all readings are measured."""
     stated_plant_wh: IntArray | None = None
-    """Explicit value of `plant_wh`; None if no plant has a meter besides the connection's."""
+    """Stored array behind the property `plant_wh`; None if no plant has a meter of its own."""
     remarks: tuple[str, ...] = ()
     """Warnings that describe and count the repairs made to the input data."""
     stated_clock: WallClock | None = None
-    """Explicit value of `clock`; None if all slots have equal length and the clocks never
-    change."""
+    """Stored value behind the property `clock`; None if all slots have equal length and the clocks
+    never change."""
     stated_row: SlotRow | None = None
-    """Explicit value of `row`; None if all slots have equal length."""
+    """Stored value behind the property `row`; None if all slots have equal length."""
 
     @property
     def row(self) -> SlotRow:

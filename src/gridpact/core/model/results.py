@@ -186,17 +186,17 @@ class SlotResult:
     pv_wh: int
     """Gross generation of all members."""
     metered_net_wh: int
-    """Sum over members, + = injection."""
+    """Net metered energy, summed over all members; + = export."""
     stored_wh: int
     """Energy charged minus energy discharged, over all members' batteries."""
     spilled_wh: int
     """PV energy curtailed because of congestion or an export limit."""
     grid: SlotGrid | None
-    """None without a network."""
+    """Power flow results of the slot; None if the scenario has no network."""
     shared: SharedEnergy | None = None
     """Metered sharing totals; None under firm settlement."""
     paths: SlotPaths | None = None
-    """None where no trades were routed."""
+    """Grid paths of the slot's trades; None if no trades were routed."""
 
     @property
     def traded_wh(self) -> int:
@@ -241,7 +241,8 @@ class Estimated:
     own_slots: set[int] = field(default_factory=set)
     """Starts of the slots in `own_wh`."""
     others_wh: dict[LineKind, int] = field(default_factory=dict)
-    """Energy shared by meter in slots where only another member's reading was estimated."""
+    """Energy that the participant shared in slots where its own reading was measured but another
+    member's was estimated."""
     others_slots: set[int] = field(default_factory=set)
     """Starts of the slots in `others_wh`."""
 
@@ -261,11 +262,14 @@ class CarbonMix:
     """Source mix of members' consumption, taken from the trace and not stored on the ledger."""
 
     import_share: FloatArray
-    """Shape (members, slots), share from external grids; NaN where nothing was traced."""
+    """Share of each member's consumption that came from external grids, shape (members, slots); NaN
+    where nothing was traced."""
     storage_share: FloatArray
-    """Shape (members, slots), share from members' storage; the rest is members' generation."""
+    """Share of each member's consumption that came from members' storage, shape (members, slots).
+    What is neither imported nor from storage is members' generation."""
     mixed: tuple[int, Trace] | None
-    """The slot in which members differ most, and its trace, with each household as a bus."""
+    """Index and trace of the slot in which members' carbon intensities differ most. Each household
+    is a bus of the trace."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -287,7 +291,7 @@ class CarbonResult:
 
 @dataclass(frozen=True, slots=True)
 class Gate:
-    """Totals of the n-th gate over all slots of a run."""
+    """Trading totals of one gate (bidding round), such as the second, over all slots of a run."""
 
     orders: int
     trades: int
@@ -344,7 +348,8 @@ class LedgerResult:
     """Location, height and hashes of a run's ledger."""
 
     path: Path | None
-    """None for an in-memory run, which has no ledger: its height is 0 and its hashes are empty."""
+    """Path of the ledger. None for an in-memory run, whose height is 0 and whose hashes are
+    empty."""
     height: int
     transactions: int
     record_hash: str
@@ -447,7 +452,7 @@ class RunResult:
     forecast: ForecastErrors
     """Errors of the order energies against the meters, excluding battery flows."""
     carbon: CarbonResult | None
-    """None if the scenario has no carbon tracing."""
+    """Carbon results; None if the scenario has no carbon tracing."""
     gains: Gains
     energy_residual_wh: int
     money_residual_nano: int
@@ -466,7 +471,7 @@ class RunResult:
     estimated: dict[tuple[str, str], Estimated] = field(default_factory=dict)
     """Estimated parts by participant and billing day, only for bills that have any."""
     certificates: CertificateResult | None = None
-    """None if the scenario has no certificates."""
+    """Certificate results; None if the scenario has no certificates."""
     allowances: tuple[AllowanceCycleResult, ...] = ()
     """Compliance cycles in chronological order; empty if the scenario has no allowances."""
     allowance_statements: tuple[AllowanceStatementResult, ...] = ()
@@ -474,7 +479,7 @@ class RunResult:
     scores: tuple[RoundScores, ...] = ()
     """Scores of each day; empty if members have no scores."""
     origins: tuple[Origin, ...] = ()
-    """One entry per participant; empty if no member has an area or a preference."""
+    """Origin of each participant's purchases; empty if no member has an area or a preference."""
     frames: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
     """Cache of the run's tables as polars data frames, by name, which reports fill."""
 

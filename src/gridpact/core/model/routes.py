@@ -39,7 +39,7 @@ class RouteNetwork:
     """Routing graph: the supplied busbars and the branches that are closed at both ends."""
 
     busbars: Mapping[str, int]
-    """Busbar of each bus; buses without supply are missing."""
+    """Busbar of each bus; buses without supply are omitted."""
     branches: tuple[RouteBranch, ...]
     """Branches sorted by their unique id."""
 
@@ -80,7 +80,7 @@ class Undelivered:
     energy_wh: int
     """Undelivered energy, > 0."""
     bound_by: str
-    """Congested branch on the path that it would take, or the unreachable bus."""
+    """Id of the congested branch that blocks the energy's path, or of the unreachable bus."""
 
 
 @dataclass(frozen=True, slots=True)

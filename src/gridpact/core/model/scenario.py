@@ -51,8 +51,10 @@ METERING_OPERATOR = "metering-operator"
 ISSUER = "issuer"
 """Party id of the certificate issuer in simulated runs."""
 SCORE_TOLERANCE_PERMILLE = 100
-"""Default tolerance for scores. Without one, a single missing Wh would mark a whole day as
-unfulfilled. Forecasts are never that accurate, so only small or lucky traders would gain credit."""
+"""Default share of a day's contracted energy that may be missing without lowering a score.
+
+Without a tolerance, a single missing Wh would mark a whole day as unfulfilled. Forecasts are never
+that accurate, so only small or lucky traders would gain credit."""
 
 
 class TieRule(IntEnum):
@@ -77,13 +79,13 @@ class FeePayer(IntEnum):
     """Party that pays the network fee on traded energy."""
 
     EACH_BUYER = 1
-    """The buyer in each trade, even on energy that it resells in the same slot. Used by genesis
-    files of version 3, whose slots have one gate."""
+    """The buyer pays on each trade, even on energy that it resells in the same slot. Genesis
+    files of version 3, whose slots have one gate, use this mode."""
     BUYER = 2
-    """The buyer. As in the modes below, the fee applies to net purchases in the slot."""
+    """The buyer pays on its net purchases in the slot. The modes below also use net purchases."""
     SELLER = 3
     SHARED = 4
-    """Half each; the buyer pays the odd micro-currency per kWh."""
+    """Buyer and seller each pay half; the buyer pays the remainder of an odd fee per kWh."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,13 +107,13 @@ class Tariff:
     """Prices outside the market: retail price, feed-in tariff and network fee."""
 
     region: str
-    """The fee is booked to this region's network account."""
+    """Name of the network region whose account receives the network fee."""
     retail_micro_per_kwh: int
     """Import price including network charges; applies outside all windows."""
     feed_in_micro_per_kwh: int
     """Export price; applies outside all windows."""
     network_fee_micro_per_kwh: int
-    """Paid by the buyer on traded energy."""
+    """Network fee on energy that is traded between members."""
     windows: tuple[TariffWindow, ...]
 
 
@@ -123,7 +125,7 @@ class Forecasting(IntEnum):
     LEARNED = 2
     """Use boosted trees trained on the history."""
     CERTAIN = 3
-    """Use perfect foresight, for members that announce nothing; needs no history."""
+    """Use the actual values as the forecast, for markets without orders; needs no history."""
     BACKTESTED = 4
     """Use the forecast of real members' agents, which picks the most accurate of three rules."""
 
@@ -153,9 +155,10 @@ class CarbonPolicy:
     import_mg_per_kwh: int
     """Emission factor of the external grids, used where `imports` gives none."""
     imports: Path | None = None
-    """CSV file with a time series of that factor."""
+    """CSV file with a time series of the external grids' emission factor."""
     validator_checks: bool = True
-    """Whether validators trace the carbon too, on an engine that ranks them by their accuracy."""
+    """Whether each validator also traces the carbon, if the consensus engine ranks validators by
+    the accuracy of their results."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -227,11 +230,11 @@ class Scenario:
     gates: int = 0
     """Gates per slot in markets with an order book or requests; 0 uses the market's default."""
     carbon: CarbonPolicy | None = None
-    """None disables carbon tracing."""
+    """Emission factors for carbon tracing; None disables tracing."""
     certificates: CertificatePolicy | None = None
-    """None disables certificates."""
+    """Certificate settings; None disables certificates."""
     allowances: AllowancePolicy | None = None
-    """None disables carbon allowances."""
+    """Allowance policy; None disables carbon allowances."""
     mechanism: str = "auction"
     """Name of the market design, as listed in `core.registry.MARKETS`."""
     settings: object = None

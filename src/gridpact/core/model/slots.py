@@ -65,7 +65,11 @@ class SlotRow:
         return slots
 
     def alike(self, start_s: int, end_s: int) -> tuple[int, int]:
-        """Cut an interval at slot boundaries; return length and count of its first equal parts."""
+        """Cut an interval at slot boundaries, and measure the leading run of equal pieces.
+
+        Returns the length of the first piece in seconds, and the number of consecutive pieces from
+        there on that can be treated alike.
+        """
         slot = self.at(start_s)
         if slot.start_s < start_s or slot.end_s > end_s or slot.length_s != self.length_s:
             return min(slot.end_s, end_s) - start_s, 1

@@ -59,7 +59,10 @@ class TraceState(IntEnum):
 
 
 class TraceNeed(IntEnum):
-    """Input that a job awaits. It changes only at barriers, so sending early gains nothing."""
+    """Kind of input that a tracing job is waiting for.
+
+    It changes only at phase transactions (barriers), so a party gains nothing by sending early.
+    """
 
     PACKAGES = 1
     RESULTS = 2
@@ -85,9 +88,11 @@ class TraceTerms(Wire, frozen=True):
     centre_cost_nano: Fee
     """Cost of using the grid operator's own data centre."""
     packages_by_s: Natural
-    """Start of a slot; packages are late once the gate of a later one has closed."""
+    """Deadline of the substations' packages, given as a slot start. They are late once the gate of
+    a later slot has closed."""
     results_by_s: Natural
-    """Likewise for the first results. Each later stage gets the time between the two deadlines."""
+    """Deadline of the first results, given as a slot start like `packages_by_s`. Each later stage
+    gets as much time as lies between these two deadlines."""
 
 
 class TraceRun(Wire, frozen=True):
@@ -134,7 +139,8 @@ class TraceJob(Wire, frozen=True):
     terms: TraceTerms
     requested_phase: Natural
     packaged_phase: Natural
-    """Number of the barrier at which all packages were present; 0 before."""
+    """Number of the phase transaction (barrier) at which all packages were present; 0 until
+    then."""
     ended_phase: Natural
     state: TraceState
     need: TraceNeed

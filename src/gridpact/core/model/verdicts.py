@@ -25,9 +25,9 @@ class Verdict(IntEnum):
     UNKNOWN_VERSION = 3
     """This software does not support the envelope's version or the proposed rules version."""
     UNKNOWN_KIND = 4
-    """No handler has this kind tag."""
+    """The transaction's kind tag is not known."""
     MALFORMED_BODY = 5
-    """The public part is not canonical for its kind."""
+    """The transaction's public body is not the canonical encoding for its kind."""
     PAYLOAD_MISMATCH = 6
     """The payload is missing, unexpected, or does not match the hash in the envelope."""
     UNKNOWN_SENDER = 7
@@ -46,7 +46,7 @@ class Verdict(IntEnum):
 
     # 20 and above: rejected by the rules. The nonce is consumed, and nothing else changes.
     EXPIRED = 20
-    """Gates of slots after the expiry slot are already closed."""
+    """The transaction has expired: the gate of a slot after its expiry slot has already closed."""
     MALFORMED_PAYLOAD = 21
     """The payload has the right hash but is not canonical for its kind."""
     ROLE_MISSING = 22
@@ -61,7 +61,7 @@ class Verdict(IntEnum):
     ALREADY_REGISTERED = 26
     """The id, or a validator's key, is already in use."""
     PHASE_NUMBER_WRONG = 27
-    """The phase number is not exactly one above the last."""
+    """The phase transaction's number is not exactly one above the previous one's."""
     RANGE_WRONG = 28
     """The range of slots is empty, too long or ends beyond 64 bits of time. On chains with a
     genesis file of version 3 it must also be aligned to the market's slot length."""
@@ -76,13 +76,13 @@ class Verdict(IntEnum):
     TARIFF_MISSING = 33
     """A slot cannot open before the price authority has set its tariff."""
     TARIFF_WRONG = 34
-    """Feed-in plus network fee must be below retail, and an open slot's tariff is fixed."""
+    """Feed-in tariff plus network fee is not below the retail price, or the slot is open."""
     GATE_CLOSED = 35
     """Orders of this slot can no longer be sent or cancelled."""
     NOT_DELIVERED = 36
     """The reading is for a slot that has not been delivered yet."""
     PRICE_OUT_OF_BAND = 37
-    """Price and limit must lie between feed-in and retail of the slot."""
+    """The order's price or limit is not between the slot's feed-in tariff and retail price."""
     LIMIT_WRONG = 38
     """A bid's limit must be at least its price, and an offer's limit at most its price."""
     TOO_MANY_ORDERS = 39
@@ -120,7 +120,7 @@ class Verdict(IntEnum):
     is a validator, is named in an open tracing job or takes part in a carbon cycle."""
 
     MECHANISM_WRONG = 55
-    """The kind belongs to another market design, such as a microgrid bid sent to an order book."""
+    """The transaction is for another market design, such as a microgrid bid on an order book."""
     WINDOW_WRONG = 56
     """The bid's lists do not have one number for each slot of its window."""
     BID_WRONG = 57
@@ -135,9 +135,9 @@ class Verdict(IntEnum):
     CLEARING_BIDS_WRONG = 61
     """The bids are too large in total to be verified, or all weights are zero."""
     CLEARING_SHAPE_WRONG = 62
-    """Counts differ from those of the bids, or packed numbers are not canonical."""
+    """The clearing's array sizes do not match the bids, or its packed numbers are not canonical."""
     CLEARING_OVERFLOW = 63
-    """A dual is so large that its products would not fit in 64 bits."""
+    """A dual value of the clearing is so large that its products would not fit in 64 bits."""
     CLEARING_LIMIT_BROKEN = 64
     """A variable of the joint plan is outside its bounds."""
     CLEARING_GREEN_UNBALANCED = 65
@@ -213,9 +213,9 @@ class Verdict(IntEnum):
     JUDGEMENT_SHORT = 108
     """The verification report is insufficient to determine the next step."""
     SHARES_WRONG = 109
-    """There is not exactly one share per substation."""
+    """The result does not have exactly one share for each substation."""
     SLOTS_OVERLAP = 110
-    """A slot would overlap another of its market, or from rules 6 a time that is billed."""
+    """A slot would overlap another slot of its market or, from rules 6, a time that is billed."""
     RULES_VERSION_WRONG = 111
     """The rules version can be raised by only one at a time."""
 
@@ -267,7 +267,7 @@ class Verdict(IntEnum):
     """The certificates of that day are still valid, or there are none."""
 
     PREMIUM_LATE = 137
-    """The gate of a slot of that day, or of a later one, is closed."""
+    """The premium is set too late: a gate of that day, or of a later day, has already closed."""
     BEYOND_CAPACITY = 138
     """The energy exceeds the device's capacity, so a reading must be wrong."""
 
@@ -275,11 +275,11 @@ class Verdict(IntEnum):
     UNKNOWN_GOOD = 140
     """The instrument or allowance scheme does not exist."""
     UNKNOWN_CYCLE = 141
-    """The number is not that of the scheme's last cycle, or of the next when opening one."""
+    """The cycle number is not the latest one or, when opening a cycle, the next one."""
     CYCLE_STATE_WRONG = 142
     """The cycle is in the wrong state: it is still running, or already closed."""
     EMISSIONS_UNVERIFIED = 143
-    """Allowances are surrendered for verified emissions only."""
+    """Allowances cannot be surrendered until the member's emissions are verified."""
     SCHEME_WRONG = 144
     """The allowance size differs from the scheme's, emissions are declared although they are
     traced, or traced emissions are required although no market has carbon rules."""
@@ -340,20 +340,19 @@ class Verdict(IntEnum):
     SLOTS_APART = 196
     """A slot of the order does not exist, is not open, or does not clear with the first slot."""
     PARENT_MISSING = 197
-    """The block's parent is not one of the sender's blocks of this day."""
+    """The block order's parent is not one of the sender's block orders of this day."""
     ACCEPTED_WRONG = 198
-    """The proposal names an unknown or duplicate block, is not sorted, or starts a block too
-    late."""
+    """The proposed block orders are unknown, duplicated, not sorted, or start too late."""
     PARENT_LEFT_OUT = 199
-    """A proposal accepts a block without its parent."""
+    """The proposed selection accepts a block order without its parent."""
     BLOCK_UNSERVED = 200
-    """Supply or demand in a slot is insufficient for the blocks of the proposal."""
+    """A slot has too little supply or demand for the block orders that the proposal accepts."""
     BLOCK_AT_A_LOSS = 201
-    """There are no market-clearing prices at which every accepted block is in the money."""
+    """There are no market-clearing prices at which every accepted block order is in the money."""
 
     # 205 to 212: paths of traded energy.
     ROUTES_WRONG = 205
-    """The branches or members contain duplicates or are not sorted."""
+    """The routing network's branches or members contain duplicates or are not sorted."""
     ROUTES_MISSING = 206
     """No routing network is registered for this market."""
     PATHS_KNOWN = 207
@@ -365,7 +364,7 @@ class Verdict(IntEnum):
     UNKNOWN_CHAIN = 213
     """No chain with this genesis is registered."""
     ANCHORER_FOREIGN = 214
-    """Another party anchors this chain."""
+    """Another party is registered to anchor this child chain."""
     CHAIN_FORKED = 215
     """The chain has had two blocks at the same height, so it can no longer be anchored."""
     ANCHOR_KNOWN = 216
@@ -380,14 +379,14 @@ class Verdict(IntEnum):
     """There is no proof that the chain's validators committed this block or that its anchorer
     signed it."""
     FORK_MISSING = 221
-    """The block does not conflict with an anchored one."""
+    """The block offered as evidence of a fork does not conflict with an anchored one."""
     CHAIN_KNOWN = 222
-    """A chain with this genesis is registered, or it is this one."""
+    """The chain to register is already registered, or is this chain itself."""
     CHAIN_VALIDATORS_WRONG = 223
     """The validators are duplicated or not sorted by name, or their engine has no commit proofs."""
     DEPOSIT_BOUND = 224
-    """There is no deposit, or less than a full day of market time has passed since its release was
-    requested."""
+    """The child chain's deposit cannot be released: there is none, or less than a full day of
+    market time has passed since the release was requested."""
 
     # 225 to 230: communities that settle whole days.
     MEMBERSHIP_WRONG = 225
@@ -401,7 +400,8 @@ class Verdict(IntEnum):
     TOTAL_WRONG = 229
     """The invoice totals do not sum to the bill."""
     KEY_FOREIGN = 230
-    """The member has another role, or trades with its own key whose replacement is not approved."""
+    """The sender may not replace this key: the member has another role, or trades with its own key
+    and the replacement is not approved."""
     DAY_UNBALANCED = 231
     """A metering point's readings are reported for a member that did not hold it (from rules 6)."""
     CORRECTION_PENDING = 232
@@ -411,11 +411,11 @@ class Verdict(IntEnum):
     TERMS_WRONG = 250
     """The timetable or prices do not suit the market, or the dates contradict earlier terms."""
     TERMS_TOO_LATE = 251
-    """The first day of the terms already has its tariff."""
+    """The new terms come too late: their first day already has its tariff."""
 
     # 290 to 292: archiving.
     PERIOD_NOT_INVOICED = 290
-    """The period has a bill without documents or no documents at all, or its archive is missing."""
+    """The period has no invoices, has a bill that is not invoiced, or its archive is missing."""
     DAY_IN_USE = 291
     """The day can still be corrected, or valid certificates or carbon allowances depend on it."""
     ALREADY_ARCHIVED = 292
@@ -429,9 +429,9 @@ class Verdict(IntEnum):
 
     # 270 to 277: governance.
     PROPOSAL_REQUIRED = 270
-    """The ledger has several validators, so this changes only by a proposal."""
+    """The ledger has several validators, so this change needs an approved proposal."""
     PROPOSAL_WRONG = 271
-    """The proposal changes nothing or has impossible times, or other changes were proposed."""
+    """The proposal is empty or has impossible dates, or the changes sent are not those proposed."""
     PROPOSAL_CLOSED = 272
     """The proposal does not exist, has expired, or was enacted, rejected or withdrawn."""
     TOO_MANY_PROPOSALS = 273
@@ -463,7 +463,7 @@ class Verdict(IntEnum):
     IMPORT_PENDING = 297
     """A successor takes no other transaction until it has imported its predecessor's state."""
     IMPORT_WRONG = 298
-    """The entries are not the next ones under the root in the genesis file."""
+    """The imported entries are not the next part of the state that the genesis file commits to."""
 
     # 300 to 306: supply contracts.
     SUPPLY_UNKNOWN = 300

@@ -69,7 +69,7 @@ class WallClock:
         return np.where(middle_s < first_day_s, -1, self.at(middle_s))
 
     def last_known(self, slots: IntArray, season_days: int, known: int) -> IntArray:
-        """Return the latest slots before `known` that are a whole number of seasons earlier.
+        """Find the same time of day in the latest season for which readings are known.
 
         Args:
             slots: indices of the slots whose time of day is looked up.

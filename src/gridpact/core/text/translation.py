@@ -157,7 +157,7 @@ class Translator(Formatter):
 
 
 def select_browser_variant(message: Message) -> Message:
-    """Return a message as web pages show it, with the variants of the messages in it."""
+    """Return the web page variant of a message, and of the messages among its parameters."""
     selected = copy(message.browser_variant or message)
     selected.parameters = {
         name: select_browser_variant(value) if isinstance(value, Message) else value

@@ -57,8 +57,8 @@ def allocate(trace: Trace, hours: float, snapshot: int = 0) -> Allocation:
     missing = total - sum(weights)
     if abs(missing) > UNTRACED_MAX * max(total, 1) + len(weights):
         raise TracingError(
-            f"snapshot {snapshot}: {missing} of {total} ug did not reach a load or loss; allowed: "
-            f"a fraction of {UNTRACED_MAX:g}; solve the power flow more exactly"
+            f"snapshot {snapshot}: {missing} of {total} ug of carbon did not reach a load or loss, "
+            f"more than the allowed share of {UNTRACED_MAX:g}; solve the power flow more exactly"
         )
     # A total of a few micrograms can remain when every load and loss rounds to zero.
     if not any(weights) and total:
@@ -95,8 +95,8 @@ def allot(
     missing = total_ug - sum(traced)
     if abs(missing) > UNTRACED_MAX * max(total_ug, 1) + slack_ug + len(traced):
         raise TracingError(
-            f"{missing} of {total_ug} ug did not reach a load or loss; allowed: a fraction of "
-            f"{UNTRACED_MAX:g}; solve the power flow more exactly"
+            f"{missing} of {total_ug} ug of carbon did not reach a load or loss, more than the "
+            f"allowed share of {UNTRACED_MAX:g}; solve the power flow more exactly"
         )
     weights = [max(ug, 0) if wh > 0 else 0 for ug, wh in zip(traced, energies_wh, strict=True)]
     if total_ug and not any(weights):

@@ -141,8 +141,11 @@ def _check_shapes(flow: SolvedFlow) -> None:
     ):
         outside = (indices < 0) | (indices >= len(network.bus_ids))
         if indices.shape != (len(ids),) or outside.any():
-            message = f"must have a bus index in 0..{len(network.bus_ids) - 1} for each"
-            problems.append(Problem(name, f"{message} of the {len(ids)} elements; correct it"))
+            message = (
+                f"must have a bus index in 0..{len(network.bus_ids) - 1} for each of the "
+                f"{len(ids)} elements; correct it"
+            )
+            problems.append(Problem(name, message))
     if problems:
         raise InputError(problems)
 

@@ -37,15 +37,15 @@ class StoreStates:
 
     store_ids: tuple[str, ...]
     energy_mwh: FloatArray
-    """Shape (T, S)."""
+    """Stored energy of each unit after each snapshot, shape (T, S)."""
     low_carbon_t: FloatArray
-    """Shape (T, S)."""
+    """Stored carbon at the lower bounds of the source intensities, shape (T, S)."""
     high_carbon_t: FloatArray
-    """Shape (T, S)."""
+    """Stored carbon at the upper bounds of the source intensities, shape (T, S)."""
     low_t_per_mwh: FloatArray
-    """Intensity of the next discharge, shape (T, S); NaN if the unit is empty."""
+    """Lower bound of the next discharge's intensity, shape (T, S); NaN if the unit is empty."""
     high_t_per_mwh: FloatArray
-    """Shape (T, S)."""
+    """Upper bound of the next discharge's intensity, shape (T, S); NaN if the unit is empty."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,9 +39,9 @@ class Store:
     carbon_t: float
     """Carbon attributed to the stored energy, >= 0; the caller chooses the initial value."""
     charge_efficiency: float
-    """Above 0 and up to 1."""
+    """Charging efficiency, above 0 and up to 1."""
     discharge_efficiency: float
-    """Above 0 and up to 1."""
+    """Discharging efficiency, above 0 and up to 1."""
     capacity_mwh: float = np.inf
     """Energy capacity, > 0."""
 
@@ -61,9 +61,9 @@ class StoredTrace:
     stores: tuple[Store, ...]
     """States after the last snapshot, from which the next batch starts."""
     energy_mwh: FloatArray
-    """Shape (T, stores), after each snapshot."""
+    """Stored energy of each unit after each snapshot, shape (T, stores)."""
     carbon_t: FloatArray
-    """Shape (T, stores), after each snapshot."""
+    """Stored carbon of each unit after each snapshot, shape (T, stores)."""
 
 
 def trace_with_stores(

@@ -206,8 +206,8 @@ class Tracer:
 
     def _unfed_loop_error(self, snapshot: int, bus: int) -> TracingError:
         return TracingError(
-            f"snapshot {snapshot}: power goes in a ring through bus {self.network.bus_ids[bus]} "
-            "that no source feeds, so it has no origin; correct the flows of its branches"
+            f"snapshot {snapshot}: power circulates through bus {self.network.bus_ids[bus]} in a "
+            "loop that no source feeds, so it has no origin; correct the flows of its branches"
         )
 
 

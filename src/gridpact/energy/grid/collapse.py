@@ -8,14 +8,13 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import GridpactError, invariant
+from gridpact.core.units import PERMILLE
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from gridpact.core.model.grid import NominalLoad, PowerFlow
     from gridpact.energy.grid.newton_raphson import GridModel
-
-WHOLE_PERMILLE = 1000
 
 
 class SolveError(GridpactError):
@@ -56,13 +55,13 @@ def explain_collapse(
     p_w, q_var = flow.p_load_w[[snapshot]], flow.q_load_var[[snapshot]]
 
     def solve_scaled(permille: int) -> PowerFlow:
-        share = permille / WHOLE_PERMILLE
+        share = permille / PERMILLE
         scaled = [
             replace(load, p_w=load.p_w * share, q_var=load.q_var * share) for load in following
         ]
         return model.flow(p_w * share, q_var * share, scaled)
 
-    solvable, unsolvable = 0, WHOLE_PERMILLE
+    solvable, unsolvable = 0, PERMILLE
     solvable_flow = solve_scaled(solvable)
     if not solvable_flow.converged[0]:
         return SolveError(snapshot, 0, "", float("nan"))

@@ -22,8 +22,8 @@ from gridpact.core.model.grid import (
     LimitKind,
     Violation,
 )
-from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_HOUR
-from gridpact.energy.grid.collapse import WHOLE_PERMILLE, explain_collapse
+from gridpact.core.units import PERMILLE, QUANTITY_MAX, SECONDS_PER_HOUR
+from gridpact.energy.grid.collapse import explain_collapse
 from gridpact.energy.grid.limits import (
     Bounds,
     check_limits,
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 SLACK_PERCENT = 0.1
 SLACK_PU = 1e-4
-"""Amount by which trades may worsen a pre-existing violation.
+"""Voltage by which trades may worsen a pre-existing violation, in per unit.
 
 It is below the resolution of grid meters and above the effect that distant trades have through
 losses.
@@ -59,7 +59,8 @@ Trades below this threshold act only through losses.
 ROUNDS_MAX = 100
 """Number of rounds after which all trades are curtailed together; a typical slot needs a few."""
 LEVELS = 65
-"""Number of levels tried in one batch if full curtailment does not clear a violation."""
+"""Number of curtailment levels tried in one batch if full curtailment does not clear a
+violation."""
 
 
 @dataclass(slots=True)
@@ -157,10 +158,8 @@ class _Slot:
 
     def _curtail_group(self, group: IntArray, is_feasible: FeasibilityCheck) -> IntArray:
         """Curtail `group` as little as `is_feasible` allows, and return all trade energies."""
-        if self.rule == CurtailmentRule.PRO_RATA:
-            top = WHOLE_PERMILLE
-        else:
-            top = int(self.kept_wh[group].sum())
+        pro_rata = self.rule == CurtailmentRule.PRO_RATA
+        top = PERMILLE if pro_rata else int(self.kept_wh[group].sum())
 
         def check_levels(levels: Sequence[int]) -> BoolArray:
             return is_feasible(
@@ -184,12 +183,12 @@ class _Slot:
         """Restore energy to a curtailed group where later rounds have freed capacity."""
         curtailed_wh = self.energy_wh[group] - self.kept_wh[group]
         pro_rata = self.rule == CurtailmentRule.PRO_RATA
-        top = WHOLE_PERMILLE if pro_rata else int(curtailed_wh.sum())
+        top = PERMILLE if pro_rata else int(curtailed_wh.sum())
 
         def restore_level(level: int) -> IntArray:
             kept_wh = self.kept_wh.copy()
             if pro_rata:
-                kept_wh[group] += curtailed_wh * level // WHOLE_PERMILLE
+                kept_wh[group] += curtailed_wh * level // PERMILLE
             else:
                 kept_wh += self._keep_earliest(self.energy_wh - self.kept_wh, group, level)
             return kept_wh
@@ -201,10 +200,14 @@ class _Slot:
         self.kept_wh = restore_level(level)
 
     def _at_level(self, group: IntArray, level: int) -> IntArray:
-        """Keep `level` per mille of each trade in `group`, or the group's earliest `level` Wh."""
+        """Return the trade energies with `group` curtailed to a level.
+
+        Pro rata, each trade keeps `level` per mille. Otherwise the group keeps its earliest `level`
+        Wh.
+        """
         kept_wh = self.kept_wh.copy()
         if self.rule == CurtailmentRule.PRO_RATA:
-            kept_wh[group] = kept_wh[group] * level // WHOLE_PERMILLE
+            kept_wh[group] = kept_wh[group] * level // PERMILLE
             return kept_wh
         kept_wh[group] = self._keep_earliest(kept_wh, group, level)[group]
         return kept_wh
@@ -308,7 +311,7 @@ def _bisect_level(low: int, high: int, is_feasible: Callable[[int], bool]) -> in
 def _validate_trades(model: GridModel, trades: Sequence[BusTrade], slot_length_s: int) -> None:
     problems = []
     if slot_length_s <= 0:
-        problems.append(Problem("slot_length_s", f"{slot_length_s}; allowed: above 0; correct it"))
+        problems.append(Problem("slot_length_s", f"must be above 0, but is {slot_length_s}"))
     for name, count in Counter(trade.trade_id for trade in trades).items():
         if count > 1:
             problems.append(Problem(f"trade {name}", f"occurs {count} times; make ids unique"))

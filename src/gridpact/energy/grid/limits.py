@@ -24,11 +24,11 @@ class Bounds:
     """Operating limits for each of B buses and L branches."""
 
     vm_min_pu: FloatArray
-    """Shape (B,)."""
+    """Lower voltage limit of each bus, shape (B,)."""
     vm_max_pu: FloatArray
-    """Shape (B,)."""
+    """Upper voltage limit of each bus, shape (B,)."""
     loading_max_percent: FloatArray
-    """Shape (L,)."""
+    """Loading limit of each branch, shape (L,)."""
 
 
 def check_limits(limits: GridLimits) -> None:

@@ -64,14 +64,14 @@ def rows_of_frame(frame: object, orient: str = "split") -> list[dict[str, Any]]:
         try:
             frame = json.loads(frame)
         except RecursionError as error:
-            raise ValueError("it is nested too deeply") from error
+            raise ValueError("its JSON is nested too deeply") from error
     parts = frame if isinstance(frame, dict) else {}
     if orient == "split":
         columns, index, data = (parts.get(key) for key in ("columns", "index", "data"))
         if not (isinstance(columns, list) and isinstance(index, list) and isinstance(data, list)):
             raise ValueError("columns, index and data must be lists")
         if len(index) != len(data):
-            raise ValueError(f"{len(index)} indices for {len(data)} rows")
+            raise ValueError(f"its index has {len(index)} entries, but it has {len(data)} rows")
         rows = []
         for number, cells in zip(index, data, strict=True):
             if not isinstance(cells, list) or len(cells) != len(columns):

@@ -194,7 +194,7 @@ def _read_tap(row: Row, source: Source) -> Tap:
     if kind not in {"Ratio", "Symmetrical", "Ideal"} or not row.has_value("tap_side"):
         source.unsupported.append(
             f"{source.short(row.where)}: tap_pos = {position:g} has no effect, as tap_changer_type "
-            "or tap_side does not say what it moves"
+            "or tap_side does not define the tap changer"
         )
         return Tap(position, neutral)
     low, high = row.number("tap_min", -math.inf), row.number("tap_max", math.inf)

@@ -12,6 +12,7 @@ from zoneinfo import available_timezones
 import msgspec
 
 from gridpact.core.errors import InputError, Problem, closest, shown
+from gridpact.core.units import MINUTES_PER_DAY
 from gridpact.energy.metering.detection.vocabulary import DATA_EXPORT, role_in
 from gridpact.energy.metering.profile import FormatProfile, Role
 from gridpact.energy.tables.calendar import parse_zone
@@ -78,7 +79,7 @@ def _list_faults(profile: FormatProfile) -> Iterator[tuple[str, str]]:
         yield "time.zone", f"{shown(zone)} is not a time zone{hint}"
     if len(profile.time.columns) not in {1, 2}:
         yield "time.columns", "must name one column with timestamps, or a date and a time column"
-    if profile.time.minutes is not None and not 1 <= profile.time.minutes <= 1440:
+    if profile.time.minutes is not None and not 1 <= profile.time.minutes <= MINUTES_PER_DAY:
         yield "time.minutes", f"{profile.time.minutes} is out of range; allowed: 1 to 1440"
     if all(rule.role is Role.UNUSED for rule in profile.columns):
         yield "columns", "no column is used; give at least one a role such as 'import'"
@@ -160,10 +161,11 @@ def fits(profile: FormatProfile, table: Table, assigned: Iterable[str] = ()) -> 
 
 
 def _is_contradicted(profile: FormatProfile, table: Table) -> bool:
-    """Test whether a table with a sender's columns is better left to detection.
+    """Test whether a profile should be rejected although the table has its columns.
 
-    This is so if its meter ids were removed; if it has none of the sender's quality codes, and so
-    is probably another sender's; or if its name states an export where the profile assumes import.
+    That is the case if the meter ids were removed, if none of the profile's quality codes occurs
+    (the sender is probably another), or if the file name says export where the profile assumes
+    import. Format detection then takes over.
     """
     quality = profile.quality
     codes = (*quality.measured, *quality.substitute, *quality.provisional, *quality.missing)

@@ -11,7 +11,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model import IntervalLabel
-from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY
+from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.file_format import holds_power, unit_by_size
 from gridpact.energy.metering.numbers import NumberReader
 from gridpact.energy.metering.plausibility import HIGHEST_W, RISING_W, register_in
@@ -33,7 +33,7 @@ UNIT_NAMES = {"wh": "Wh", "kwh": "kWh", "mwh": "MWh", "w": "W", "kw": "kW"}
 _PREFIXES = {"w": 1, "k": 10**3, "m": 10**6}
 _UNKNOWN_CODE = 255
 ALWAYS = (0, 2**62)
-"""The period of a series whose readings are all required."""
+"""An unbounded period, for a series that must have readings at all times."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -42,9 +42,10 @@ class Intervals:
 
     starts_s: IntArray
     repeats_s: IntArray | None
-    """Second start of each row in the hour that the clocks repeat; see `Track.repeats_s`."""
+    """For rows in the hour that the clocks repeat, the start of their second occurrence; see
+    `Track.repeats_s`."""
     amounts: NDArray[Any]
-    """Exact integers, which are 0 where an interval is not valid."""
+    """Value of each interval as an exact scaled integer; 0 where an interval is not valid."""
     wh_per_amount: Fraction
     valid: NDArray[np.bool_]
     flags: NDArray[np.uint8] | None
@@ -89,7 +90,7 @@ class ChannelReader:
             codes = self._layout.rows.text(channel.quality)
             zero = numbers.blank & codes.test(self._layout.means_zero)[track.rows]
             numbers = replace(numbers, valid=numbers.valid | zero, blank=numbers.blank & ~zero)
-        hours = 1 if unit.endswith("h") else Fraction(self._interval_s, 3600)
+        hours = 1 if unit.endswith("h") else Fraction(self._interval_s, SECONDS_PER_HOUR)
         factor = Fraction(_PREFIXES[unit[0]] * hours, numbers.scale)
         amounts, valid = -numbers.scaled if channel.negate else numbers.scaled, numbers.valid
         if not valid.all():
@@ -120,7 +121,7 @@ class ChannelReader:
         return Intervals(starts_s, track.repeats_s, amounts, factor, valid, flags)
 
     def _infer_unit(self, channel: Channel) -> str:
-        """Return the unit in which a column has a household's energy, and use it for the file.
+        """Infer the file's unit as the one that gives a column a typical household's daily energy.
 
         Raises:
             InputError: there is no such unit.
@@ -133,12 +134,12 @@ class ChannelReader:
         values = np.concatenate(by_group)
         is_power = holds_power(channel.column) and not channel.total
         mean = float(values.mean()) if len(values) else 0.0
-        per_day = mean * SECONDS_PER_DAY / (3600 if is_power else self._interval_s)
+        per_day = mean * SECONDS_PER_DAY / (SECONDS_PER_HOUR if is_power else self._interval_s)
         large, small = ("kW", "W") if is_power else ("kWh", "Wh")
         unit = unit_by_size(per_day)
         if unit is None:
             message = (
-                f"what is the unit of its numbers? As {large} column {channel.column} has "
+                f"the unit of its numbers is unknown: read as {large}, column {channel.column} has "
                 f"{per_day:.4g} kWh a day, as {small} {per_day / 1000:.4g} kWh; "
                 f'set profiles.unit = "{large.lower()}" or "{small.lower()}"'
             )
@@ -204,7 +205,7 @@ class ChannelReader:
     def _limit(self, factor: Fraction) -> tuple[int, str]:
         """Return the highest plausible amount of an interval, and its description."""
         highest_w = HIGHEST_W if self._policy.highest_w is None else self._policy.highest_w
-        wh = Fraction(highest_w * self._interval_s, 3600)
+        wh = Fraction(highest_w * self._interval_s, SECONDS_PER_HOUR)
         if 0 < wh < QUANTITY_MAX:
             return int(wh / factor), f"{highest_w} W on average, which is profiles.highest_w"
         return int(QUANTITY_MAX / factor), f"{QUANTITY_MAX} Wh in one interval"
@@ -229,7 +230,7 @@ class ChannelReader:
         if self._policy.highest_w is None and unit[0] == "k" and count >= max(3, nonzero / 20):
             first = int(high.argmax())
             kw = float(int(amounts[first]) * factor) * 3.6 / self._interval_s
-            value = kw * self._interval_s / 3600 if unit == "kwh" else kw
+            value = kw * self._interval_s / SECONDS_PER_HOUR if unit == "kwh" else kw
             self._report(
                 channel,
                 int(rows[first]),
@@ -255,7 +256,7 @@ class ChannelReader:
     def _as_register(
         self, amounts: NDArray[Any], valid: NDArray[np.bool_], factor: Fraction
     ) -> tuple[int, str] | None:
-        """Test whether values that should be interval energies are those of a register.
+        """Detect a cumulative register in a column that should hold the energy of each interval.
 
         Returns:
             The index of the row to report and the message, with `{time}` for the row's time.
@@ -265,7 +266,7 @@ class ChannelReader:
         if reset is None:
             return None
         counted_wh = float(np.diff(wh).clip(0).sum())
-        if counted_wh * 3600 / ((len(wh) - 1) * self._interval_s) < RISING_W:
+        if counted_wh * SECONDS_PER_HOUR / ((len(wh) - 1) * self._interval_s) < RISING_W:
             return None
         remedy = f'set profiles.values = "total", which counts {counted_wh / 1000:g} kWh in all'
         if reset:
@@ -285,7 +286,7 @@ class ChannelReader:
         valid: NDArray[np.bool_],
         factor: Fraction,
     ) -> tuple[NDArray[Any], NDArray[np.bool_]]:
-        """Return the advance of a register in each interval, and where it is known."""
+        """Return a register's increase in each interval, and a mask of where it is known."""
         follows = np.diff(track.starts_s, prepend=0) == self._interval_s
         valid = valid & np.roll(valid, 1) & follows
         steps = readings - np.roll(readings, 1)

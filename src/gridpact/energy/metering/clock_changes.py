@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 def resolve_marks(
     times: IntArray, clock: Clock, interval_s: int
 ) -> tuple[IntArray, IntArray, list[int]]:
-    """Replace the clock's marks by instants, choosing the one that follows the previous row.
+    """Resolve timestamps near a clock change to instants, each following the previous row's.
 
     Args:
         times: shape (N,), the result of `Clock.times` for one meter's rows, oldest first.

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.model import IntervalLabel, ProfileUnit
-from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.layout import NUMBER
 from gridpact.energy.metering.detection.time_axis import (
@@ -52,7 +52,10 @@ def add_time_column(table: Table, source: ProfileSource) -> ProfileSource:
 
 
 def label_of(labels: pl.Series, zone: tzinfo) -> IntervalLabel:
-    """Infer whether times are starts or ends. Whole days of ends run from 00:15 to 00:00."""
+    """Infer whether timestamps mark the starts or the ends of their intervals.
+
+    In a file of whole days, end times run from 00:15 to 00:00.
+    """
     if labels.str.contains("24:00", literal=True).any():
         return IntervalLabel.END
     times = np.unique(Clock(zone, IntervalLabel.START, 0).times(labels))
@@ -61,7 +64,7 @@ def label_of(labels: pl.Series, zone: tzinfo) -> IntervalLabel:
         return IntervalLabel.START
     steps, counts = np.unique(np.diff(times), return_counts=True)
     first, last = (datetime.fromtimestamp(int(time), zone) for time in (times[0], times[-1]))
-    first_s = first.hour * 3600 + first.minute * 60 + first.second
+    first_s = first.hour * SECONDS_PER_HOUR + first.minute * 60 + first.second
     begins_late = first_s == steps[counts.argmax()] < SECONDS_PER_DAY
     ends_at_midnight = (last.hour, last.minute) == (0, 0)
     return IntervalLabel.END if begins_late and ends_at_midnight else IntervalLabel.START
@@ -84,7 +87,7 @@ def holds_power(name: str) -> bool:
 
 
 def unit_by_size(daily_sum: float) -> ProfileUnit | None:
-    """Return the unit in which a day's sum is a household's energy, or None."""
+    """Return Wh or kWh, whichever makes a daily sum plausible for a household; None if neither."""
     low, high = HOUSEHOLD_WH_A_DAY
     if low <= daily_sum * 1000 < high:
         return ProfileUnit.KWH
@@ -107,7 +110,7 @@ def value_columns(table: Table, time_column: str) -> list[str]:
 
 
 def _has_values(texts: Iterable[str]) -> bool:
-    """Test whether most cells are numbers, other than long ones such as a meter's."""
+    """Test whether most cells are numbers, not counting long integers such as meter ids."""
     cells = [text for text in texts if text.casefold() not in words.NO_VALUE]
     numbers = [c for c in cells if NUMBER.fullmatch(c) and not (c.isdecimal() and len(c) > 9)]
     return len(numbers) * 2 > len(cells)

@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 LONGEST_GAP_DAYS = 366
 """Longest time without any reading. Beyond it, a wrong year is more likely than a pause."""
 SPARE_SLOTS = 20_000_000
-"""Number of slots, over all series, that may be allocated regardless of the number of readings."""
+"""Number of slots, summed over all series, up to which files may be mostly empty. The limit
+protects memory."""
 NOTES_MAX = 10
 
 

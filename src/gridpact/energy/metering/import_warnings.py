@@ -15,13 +15,13 @@ if TYPE_CHECKING:
 
 
 OTHER = "other"
-"""Technology of a plant that gets no certificates anywhere."""
+"""Technology name with which a member opts its plant out of certificates."""
 NAMES_MAX = 5
 """Maximum number of members named in a warning."""
 
 
 def number_of(count: int, one: str, many: str) -> str:
-    """Write a count with the words that fit it.
+    """Format a count followed by the singular or the plural phrase.
 
     >>> number_of(1, "reading is", "readings are"), number_of(3104, "reading is", "readings are")
     ('1 reading is', '3,104 readings are')
@@ -34,22 +34,22 @@ def file_remarks(
 ) -> tuple[str, ...]:
     """Report how many faulty readings of a file the policy accepted."""
     kept = "first" if repeats is Repeats.FIRST else "last"
-    said = (
+    phrases = (
         (missing, "reading is missing", "readings are missing"),
         (empty, "reading is empty", "readings are empty"),
         (
             absurd,
-            "reading cannot be right and was set aside",
-            "readings cannot be right and were set aside",
+            "reading is implausible and was skipped",
+            "readings are implausible and were skipped",
         ),
         (
             repeated,
-            f"repeated reading was left out, as the {kept} one of a time counts",
-            f"repeated readings were left out, as the {kept} one of a time counts",
+            f"repeated reading was skipped, and the {kept} one of each time is used",
+            f"repeated readings were skipped, and the {kept} one of each time is used",
         ),
     )
-    found = "; ".join(number_of(*each) for each in said if each[0])
-    return (f"{file}: {found}",) if found else ()
+    summary = "; ".join(number_of(count, one, many) for count, one, many in phrases if count)
+    return (f"{file}: {summary}",) if summary else ()
 
 
 def quality_remarks(quality: IntArray) -> tuple[str, ...]:
@@ -69,7 +69,7 @@ def quality_remarks(quality: IntArray) -> tuple[str, ...]:
 def more_fed_in(
     members: Sequence[Member], export_wh: IntArray, plant_wh: IntArray
 ) -> tuple[str, ...]:
-    """Name members that fed in more than their plant generated: its series may be swapped.
+    """Warn about members that exported more than they generated; their series may be swapped.
 
     Energies have the shape (members, slots).
     """
@@ -83,7 +83,7 @@ def more_fed_in(
 
 
 def uncertified_remarks(members: Iterable[Member], scheme: Scheme) -> tuple[str, ...]:
-    """Name members whose plants get no certificates for want of a technology, and the remedy.
+    """Warn about plants that get no certificates because their technology is missing or excluded.
 
     A member with the technology `other` has opted out, and is not named.
     """
@@ -102,8 +102,8 @@ def uncertified_remarks(members: Iterable[Member], scheme: Scheme) -> tuple[str,
         gets = number_of(len(unknown), "plant gets", "plants get")
         some = ", ".join(unknown[:NAMES_MAX]) + (", ..." if len(unknown) > NAMES_MAX else "")
         remarks.append(
-            f"{gets} no certificates, as nothing says what generates there: {some}. Write "
-            f'technology = "{SUN}", "wind-onshore" or what it is in each [[participant]]'
+            f"{gets} no certificates, as the technology is not declared: {some}. Set it in each "
+            f'[[participant]], as in technology = "{SUN}" or "wind-onshore"'
         )
     return tuple(remarks)
 

@@ -26,12 +26,12 @@ class TimeRules:
     zone: tzinfo
     label: IntervalLabel
     month_first: bool | None = None
-    """Whether 3/4/2024 is the fourth of March; None if the dates have to show it."""
+    """Whether 3/4/2024 is the fourth of March; None to infer the order from the dates."""
     interval_s: int | None = None
     """Length of an interval; None if it is the most common step between rows."""
     fixed_day: Literal["start", "end"] | None = None
-    """Set if every day has 24 hours of rows: the end of an interval by which it is placed on the
-    wall clock."""
+    """For files with 24 hours of rows even when the clocks change: whether an interval's start or
+    its end determines its local time. None for other files."""
     any_order: bool = False
     """Whether rows may be unsorted, such as the newest day first with its hours ascending."""
 
@@ -52,7 +52,7 @@ class Channel:
     group: RowGroup
     column: str
     unit: str
-    """`wh`, `kwh`, `mwh`, `w` or `kw`; empty if the size of the values has to show it."""
+    """Unit of the values: `wh`, `kwh`, `mwh`, `w` or `kw`; empty to infer it from their size."""
     total: bool = False
     """Whether the cells are readings of a cumulative register."""
     negate: bool = False

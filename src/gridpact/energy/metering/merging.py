@@ -1,4 +1,4 @@
-"""Merging of the parts that several files hold of one series."""
+"""Merging of a series whose readings are spread over several files."""
 
 from __future__ import annotations
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import IntervalLabel
-from gridpact.core.units import QUANTITY_MAX
+from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY
 from gridpact.energy.metering.channels import ALWAYS, ChannelReader
 from gridpact.energy.metering.import_warnings import file_remarks
 from gridpact.energy.metering.slots import (
@@ -136,7 +136,7 @@ class MeterFile:
 def _check_interval(interval_s: int, slot_s: int | None, *, split: bool) -> str:
     """Return why intervals of this length cannot be converted to slots, or "" if they can."""
     if slot_s is None:
-        if INTERVAL_MIN_S <= interval_s <= 86400:
+        if INTERVAL_MIN_S <= interval_s <= SECONDS_PER_DAY:
             return ""
         return f"its rows are {interval_s} s apart; export intervals of a minute to a day"
     fault = f"its rows are {interval_s} s apart, but slot_length_s is {slot_s}; allowed: "

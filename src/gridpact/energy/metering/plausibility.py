@@ -10,13 +10,14 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray, IntArray
 
 HIGHEST_W = 400_000
-"""Rating of a village transformer, which no meter behind it can exceed."""
+"""Highest plausible power of a meter: the rating of a village transformer."""
 RISING_ROWS = 24
-"""Number of readings from which a series that never falls cannot be a load."""
+"""Minimum number of readings needed to classify a series that never falls as a register."""
 RISING_W = 20
-"""Minimum mean power that the register of a connection counts."""
+"""Minimum mean power, in W, that a rising series must imply to be classified as a register."""
 LEAST_WH_A_DAY = 100
-"""Minimum daily energy of the largest member. A refrigerator alone uses more."""
+"""Daily energy that at least one member must reach, or the unit is probably wrong. A refrigerator
+alone uses more."""
 
 
 def register_in(numbers: FloatArray) -> int | None:
@@ -35,7 +36,7 @@ def register_in(numbers: FloatArray) -> int | None:
         return None
     if not len(falls):
         return 0
-    # A load that rises for a day and starts again from nothing has counted little before.
+    # A replaced register starts high. A load that ramps up and drops again starts near zero.
     return int(falls[0]) + 1 if numbers[0] > 10 * highest else None
 
 
@@ -48,6 +49,6 @@ def thousandth(load_wh: IntArray, pv_wh: IntArray, days: int) -> str:
     if most_wh >= LEAST_WH_A_DAY * days:
         return ""
     return (
-        f"nobody has more than {most_wh / 1000:g} kWh in {days} days; are the numbers of the files "
-        'kWh? Then set profiles.unit = "kwh"'
+        f"no member has more than {most_wh / 1000:g} kWh in {days} days; if the files are in kWh, "
+        'set profiles.unit = "kwh"'
     )

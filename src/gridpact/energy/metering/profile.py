@@ -124,7 +124,7 @@ class ColumnRule(_Section, frozen=True):
     """The column with this column's quality codes, if it is not the profile's. Of several
     matching columns, the nearest one to the right applies."""
     negate: bool = False
-    """Whether the file has the opposite sign, such as export as negative numbers."""
+    """Whether to negate the values, as for a file that writes export as negative numbers."""
     assumed: bool = False
     """Whether the role is an assumption, because nothing in the file gives the direction."""
     reason: str = ""

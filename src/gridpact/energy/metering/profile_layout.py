@@ -40,7 +40,7 @@ class SeriesInfo:
     """The meaning of one series of a file."""
 
     meter: str
-    """Empty if the file does not name the meter."""
+    """Name of the meter; empty if the file does not name it."""
     role: Role
     role_is_stated: bool
     labels: tuple[str, ...]

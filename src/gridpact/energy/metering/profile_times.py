@@ -12,7 +12,7 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import IntervalLabel
-from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.layout import TimeRules
 from gridpact.energy.metering.profile import Role
 from gridpact.energy.metering.rows import TextColumn, join_date_and_clock
@@ -41,7 +41,11 @@ def parse_duration_s(text: str) -> int | None:
     [900, 1800, 3600, None]
     """
     match = _DURATION.fullmatch(text)
-    return int(match[1]) * (3600 if match[2] in {"H", "h"} else 60) or None if match else None
+    return (
+        int(match[1]) * (SECONDS_PER_HOUR if match[2] in {"H", "h"} else 60) or None
+        if match
+        else None
+    )
 
 
 def read_times(
@@ -52,7 +56,7 @@ def read_times(
     zone: tzinfo,
     file: str,
 ) -> tuple[Rows, TextColumn, Callable[[int | None], TimeRules]]:
-    """Return one row per interval, its timestamps, and their rules for a stated interval length.
+    """Return one row per interval, the timestamps, and a function that builds their `TimeRules`.
 
     Raises:
         InputError: the order of day and month is ambiguous, or intervals cannot be counted.
@@ -117,7 +121,9 @@ def _read_numbered(
         for text in numbers.texts
     }
     count = max(number_of.values(), default=0)
-    lengths = (length_s for length_s in _NUMBERED_S if 23 <= count * length_s / 3600 <= 25)
+    lengths = (
+        length_s for length_s in _NUMBERED_S if 23 <= count * length_s / SECONDS_PER_HOUR <= 25
+    )
     interval_s = rules.interval_s or next(lengths, None)
     if interval_s is None:
         message = (

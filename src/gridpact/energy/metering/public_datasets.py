@@ -99,10 +99,10 @@ def _flag_of(text: str) -> Flag:
 
 
 def _move_before_the_jump(rows: Rows, midnights_s: IntArray, time: TimeRules) -> Rows:
-    """Move a value from the end of the hour that clocks skip to the half-hour before that hour.
+    """Correct the half-hour before the clocks go forward, which some files label an hour late.
 
-    That half-hour ends when the clock already shows an hour more. A file may label it so, and have
-    zeros in the two columns before.
+    That half-hour ends at the clock change, when the clock already shows an hour more. If its own
+    column is zero, it is swapped with the last column of the skipped hour.
     """
     is_zero = rows.text("").test(re.compile(r"[0.]*").fullmatch)
     order = np.arange(len(rows.lines))

@@ -133,7 +133,7 @@ def _choose_profile(table: Table, options: ReadOptions) -> _Choice:
 def _read_joined(
     tables: Sequence[Table], options: ReadOptions, policy: DataPolicy
 ) -> MeterData | None:
-    """Read tables as one if they continue each other without a fault, and otherwise return None."""
+    """Read consecutive files of one format as a single table; return None if that fails."""
     joined = join_tables(tables)
     if joined is None or "duplicates" in options.settings:
         return None
@@ -249,7 +249,7 @@ def _assemble(tables: list[_PlacedTable], options: ReadOptions, policy: DataPoli
 
 
 def _check_mixed_intervals(files: Sequence[MeterFile], slot_s: int) -> list[str]:
-    """Return a note if one file's long intervals make the readings of others coarser.
+    """Return a warning if one file's longer intervals force longer slots for all files.
 
     Raises:
         InputError: they would become longer than an hour.

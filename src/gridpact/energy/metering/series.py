@@ -52,9 +52,9 @@ class Series:
     start_s: int
     """Start of the files' first interval, in Unix seconds."""
     end_s: int
-    """End of their last interval."""
+    """End of the files' last interval, in Unix seconds."""
     interval_s: int
-    """Their longest interval."""
+    """Length of the longest interval in the files."""
     wh: dict[str, IntArray]
     """Energy of each series in each slot; empty if a file has problems."""
     quality: dict[str, NDArray[np.uint8]]
@@ -249,7 +249,7 @@ def list_known_columns(source: ProfileSource, series: Sequence[str] = ()) -> lis
 
 
 def series_problem(tables: Sequence[Table], series: str) -> str:
-    """Return why none of the wide files has a series, or "" if one has it."""
+    """Return an error message if none of the wide-layout files has a series, or else ""."""
     messages: list[str] = []
     for table in tables:
         columns = [part.column for part in parts_of(series, table.column_index)]

@@ -32,7 +32,7 @@ class SlotEnergy:
     first: int = 0
     """Index of the first slot among all slots that are read."""
     has_codes: bool = False
-    """Whether the flags come from quality codes, rather than from their absence."""
+    """Whether the file has quality codes; if not, the flags only assume measured values."""
 
     @property
     def slots(self) -> slice:
@@ -58,7 +58,9 @@ def round_half_even(amounts: NDArray[Any], factor: Fraction) -> IntArray:
 
 
 def choose_bins(edges_s: IntArray, interval_s: int, any_start_s: int) -> IntArray:
-    """Return the edges of the bins to sum in: the slots, or the intervals if a slot starts in one.
+    """Return the edges of the bins in which a file's intervals are summed.
+
+    These are the slot edges. If one of them splits an interval, each interval is a bin instead.
 
     Args:
         edges_s: shape (S + 1,), the start of each slot and the end of the last.
@@ -140,7 +142,7 @@ def add_terms(name: str, terms: Sequence[SlotEnergy], *, may_alternate: bool) ->
 
 
 def split_into_slots(energy: SlotEnergy, bins_s: IntArray, edges_s: IntArray) -> SlotEnergy:
-    """Convert energy per interval to energy per slot, and flag the slots with a part of one."""
+    """Convert energy per interval to energy per slot, and flag slots that split an interval."""
     incomplete = _maximum_per_slot(energy.covered_s < np.diff(bins_s), bins_s, edges_s)
     flags = _maximum_per_slot(energy.flags, bins_s, edges_s)
     inside = (edges_s - bins_s[0]) % (bins_s[1] - bins_s[0]) > 0

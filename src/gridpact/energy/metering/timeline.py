@@ -27,12 +27,12 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.problems import ProblemLog
 
 NEW_INTERVAL_ROWS = 8
-"""Number of equal steps in a row that indicate another interval length rather than gaps."""
+"""Number of consecutive equal steps that indicate a change of interval length rather than gaps."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Track:
-    """The N rows of a group that count, in the order of time."""
+    """The N usable rows of a row group, in chronological order."""
 
     rows: IntArray
     starts_s: IntArray
@@ -41,7 +41,7 @@ class Track:
     """Shape (N,), for files whose days always have 24 hours: the start of the second interval of a
     row in the hour that the clocks repeat, and -1 for other rows."""
     skipped: IntArray | None = None
-    """Rows of such a file in the hour that the clocks skip."""
+    """Rows in the hour that the clocks skip, for files whose days always have 24 hours."""
 
 
 def has_month_first(labels: TextColumn, stated: bool | None, file: str) -> bool:
@@ -98,7 +98,7 @@ class Timeline:
         )
 
     def place_rows(self) -> dict[RowGroup, Track]:
-        """Return the track of each group."""
+        """Return each row group's usable rows in chronological order, with their start times."""
         return {group: self._place(rows) for group, rows in self._rows.items()}
 
     def _times_of(self, rows: IntArray) -> IntArray:
@@ -173,7 +173,7 @@ class Timeline:
     def _check_steps(
         self, rows: IntArray, times: IntArray, allowed_s: IntArray
     ) -> NDArray[np.bool_]:
-        """Check each row against the latest one before it, and return a mask of those that count.
+        """Check the time steps between rows for gaps and repeats; return a mask of the usable rows.
 
         Args:
             allowed_s: shape (N - 1,), the longest step to each later row that is not a gap.

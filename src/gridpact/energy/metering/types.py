@@ -65,7 +65,8 @@ class MeterSeries:
     meter: str
     """The meter's id or its owner's name, as the file gives it."""
     role: Role
-    """Never `NET`, which becomes an import and an export series, and never `UNUSED`."""
+    """Quantity that the series measures. It is never `NET`, which becomes an import and an export
+    series, and never `UNUSED`."""
     role_is_stated: bool
     """False if nothing in the file gave the direction, so that consumption was assumed."""
     origin: str
@@ -73,7 +74,7 @@ class MeterSeries:
     labels: tuple[str, ...]
     """Texts that may identify the meter, most specific first: column, cells above it, file name."""
     energy_wh: IntArray
-    """Shape (T,)."""
+    """Energy in each slot, shape (T,)."""
     flags: NDArray[np.uint8]
     """Shape (T,): the `Flag` of each slot."""
 
@@ -85,8 +86,8 @@ class FileFormat:
     path: Path
     profile: FormatProfile
     basis: Basis
-    """Whether the profile is a bundled one, one of `ReadOptions.confirmed`, the result of the
-    user's settings, or the only plausible interpretation of an unknown format."""
+    """Origin of the profile: bundled, one of `ReadOptions.confirmed`, the user's settings, or
+    detection of an unknown format."""
     description: str
     """One line for the user, with the columns that were not used."""
     overrides_unit: bool = False

@@ -229,7 +229,7 @@ def load_solver() -> Any:
     try:
         import highspy
     except ImportError as error:
-        message = f"needs highspy; {install('agents')}, or take the greedy paths"
+        message = f"needs highspy; {install('agents')}, or use greedy routing"
         raise InputError([Problem("routing with the least loss", message)]) from error
     return highspy
 

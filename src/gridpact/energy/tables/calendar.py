@@ -21,7 +21,6 @@ if TYPE_CHECKING:
 
     from gridpact.core.quantize import IntArray
 
-SECONDS_PER_MINUTE = 60
 FIRST_DATE = date(1971, 1, 1)
 """Earliest supported date. It leaves a year for history and offsets before Unix time zero."""
 LAST_DATE = date(2199, 12, 31)
@@ -86,12 +85,11 @@ def day_bounds(first_day: date, days: int, zone: tzinfo) -> list[tuple[int, int]
 def slots_of_days(
     first_day: date, days: int, zone: tzinfo, slot_length_s: int
 ) -> tuple[tuple[Slot, ...], ...]:
-    """Cut local days into delivery slots, each day from its midnight on.
+    """Divide local days into delivery slots, starting at each midnight.
 
-    A day has as many slots as fit it best: its length over theirs, rounded to the nearest whole
-    number, halves to the even one, and at least 1. So slots of two hours are 12 on days of 23, 24
-    and 25 hours. The last slot takes what remains and may be shorter or longer; days follow each
-    other without gap or overlap. A day that a zone skips has no slots.
+    The number of slots is the day's length divided by the slot length, rounded half to even, and at
+    least 1. Days of 23, 24 and 25 hours thus all have 12 two-hour slots. The last slot absorbs the
+    remainder, so days follow each other without gap or overlap. A skipped day has no slots.
 
     >>> (spring,) = slots_of_days(date(2024, 3, 31), 1, ZoneInfo("Europe/Berlin"), 14400)
     >>> [slot.length_s // 3600 for slot in spring]

@@ -31,7 +31,8 @@ HEAD_BYTES = 1 << 18
 """Size of the part of a file from which its encoding and delimiter are detected."""
 BLOCK_CHARACTERS = 1 << 23
 _QUOTED_LINES_MAX = 1_000
-"""Number of lines by which a block grows to close a quoted field; after that the quote is stray."""
+"""Maximum number of lines read ahead to find the end of a quoted field. After that, the quote is
+treated as stray."""
 _SEPARATOR_LINE = re.compile(r'"?sep=', re.IGNORECASE)
 """Start of the first line with which Excel declares the delimiter."""
 _NOTES = re.compile(r"(?:notes?|comments?|remarks?|bemerkung(?:en)?|kommentar)", re.IGNORECASE)

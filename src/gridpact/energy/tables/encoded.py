@@ -12,7 +12,8 @@ if TYPE_CHECKING:
 
 
 _DISTINCT_TEXTS_MAX = 100_000
-"""Number of distinct texts in a file's first batch above which some columns are not encoded."""
+"""Number of distinct texts in a file's first batch above which columns with few repeats are stored
+as plain strings."""
 
 
 def choose_types(batch: pl.DataFrame) -> dict[str, pl.DataType]:

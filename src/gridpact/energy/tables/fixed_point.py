@@ -28,7 +28,7 @@ DECIMALS = 24
 ONE = 10**DECIMALS
 """Fixed-point representation of 1."""
 _LONGEST = 26
-"""Maximum length of a text that cannot have more than 24 decimals."""
+"""Length up to which a number's text cannot exceed 24 decimals, and so needs no rounding."""
 _NUMBER = re.compile(r"[+-]?(\d{1,40}(\.\d{0,40})?|\.\d{1,40})([eE][+-]?\d{1,2})?", re.ASCII)
 _GROUP_MARKS = {".": ",' \u2019\u00a0\u202f", ",": ".' \u2019\u00a0\u202f"}
 """Thousands separators, by decimal mark."""
@@ -103,12 +103,12 @@ def parse_number(text: str, point: str) -> int | None:
 
 
 def whole_number(text: str) -> int | None:
-    """Read a whole number in any form that has all its digits; None for others.
+    """Parse an integer in any unambiguous notation; return None for other texts.
 
     >>> [whole_number(text) for text in ("+7", "1 000", "1000.0", "2.40000E+05")]
     [7, 1000, 1000, 240000]
 
-    `1.7E+12` is what is left of a longer number, and `1.000` may be a thousand.
+    `1.7E+12` has lost digits in a spreadsheet, and `1.000` may mean one or a thousand.
 
     >>> [whole_number(text) for text in ("1.7E+12", "1.000", "0.5")]
     [None, None, None]

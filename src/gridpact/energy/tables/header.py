@@ -49,7 +49,7 @@ def find_header(rows: Sequence[list[str]], known_columns: Iterable[str]) -> int:
 
 
 def _find_data_starts(rows: Sequence[list[str]]) -> list[int]:
-    """Return the first index of each run of rows with timestamps that includes a typical one."""
+    """Return where each run of timestamped rows starts, if it has a row of the usual shape."""
     time_columns = [
         next((column for column, cell in enumerate(row) if looks_like_a_time(cell)), None)
         for row in rows
@@ -100,7 +100,7 @@ def _is_text(row: Sequence[str]) -> bool:
 
 
 def is_units_row(row: Sequence[str], names: Sequence[str]) -> bool:
-    """Return whether a row lists the units of the columns that the row `names` above it names."""
+    """Return whether a row holds the units of the columns in the header row `names`."""
     if _count_filled(names[1:]) < _count_filled(row[1:]):
         return False  # Below a title, "Time;kWh" is the header itself.
     cells = [cell.strip().lower().strip("[]()") for cell in row if cell.strip()]

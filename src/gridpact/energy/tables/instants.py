@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
-INSTANT_RULE = "write 2024-06-01T12:00:00Z or +02:00 behind it"
+INSTANT_RULE = "write 2024-06-01T12:00:00Z, or an offset such as +02:00 in place of the Z"
 
 
 def instant_s(text: str) -> int | None:

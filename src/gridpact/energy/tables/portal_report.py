@@ -19,13 +19,13 @@ if TYPE_CHECKING:
 def portal_header(
     rows: Sequence[tuple[int, list[str]]],
 ) -> tuple[int, list[str], list[str]] | None:
-    """Name the columns of such a report by member and value; None for other files.
+    """Build column names from the multi-row header of an EDA report; None for other files.
 
     Args:
-        rows: the first ones of a file, each with its number.
+        rows: the first rows of a file, each with its line number.
     Returns:
-        the place of the last row before the first time, a name for each column, and the metering
-        point of each.
+        the index of the last row before the readings, the name of each column, and the metering
+        point of each column.
 
     >>> rows = [["MeteringpointID", "AT1"], ["Name", "ada"], ["Metercode", "Verbrauch (a) [KWH]"]]
     >>> portal_header(list(enumerate(rows, start=1)))

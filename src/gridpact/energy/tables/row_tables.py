@@ -42,7 +42,7 @@ def number_columns(
         InputError: columns are missing or duplicated, or a quantity is given in two units.
     """
     file, header = table.path.name, table.header
-    where = f"name one so in {table.row_term} {table.header_line or 1}"
+    where = f"add it to the header in {table.row_term} {table.header_line or 1}"
     problems = [
         Problem(file, f"has no column {name!r}{closest(name, header)}; {where}")
         for name in names
@@ -60,7 +60,9 @@ def number_columns(
         if len(present) == 1:
             columns[quantity] = (present[0], forms[normalise_name(present[0])])
         elif present:
-            problems.append(Problem(file, f"has {' and '.join(present)}; leave one of them"))
+            problems.append(
+                Problem(file, f"has {' and '.join(present)}; keep only one of these columns")
+            )
         elif quantity in required:
             known = " or ".join(repr(name) for name in forms)
             hint = closest(next(iter(forms)), header)
@@ -141,5 +143,5 @@ def named_cells(
         message = f"byte {error.start} is not UTF-8; save the file as UTF-8"
         raise InputError([Problem(path.name, message)]) from error
     except csv.Error as error:
-        message = f"is no CSV: {error}; save it with commas and one header row"
+        message = f"is not CSV: {error}; save it with commas and one header row"
         raise InputError([Problem(path.name, message)]) from error

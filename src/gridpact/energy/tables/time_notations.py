@@ -44,9 +44,9 @@ _SERIAL_OF_1970 = 25_569
 _SERIAL_TOLERANCE_S = 5
 """A serial date that was saved with four decimals is off by up to 4.32 seconds."""
 NO_OFFSET = 2**40
-"""Stands for the UTC offset of a label without one, or of a day on which it changes."""
+"""Sentinel for an unknown UTC offset: a label has none, or it changes during the day."""
 _ANY_DATE, _ANY_DATE_S = "1971-01-01", 365 * SECONDS_PER_DAY
-"""A date, and its wall-clock seconds, that turns a time of day into a complete label."""
+"""An arbitrary date, as text and in seconds, that is prefixed to a time of day to parse it."""
 
 
 def parse_serial_dates(texts: pl.Series) -> IntArray:
@@ -165,4 +165,4 @@ class LabelParser:
         if not FIRST_DATE <= moment <= LAST_DATE:
             return None
         days = moment.toordinal() - EPOCH_DAY
-        return days * SECONDS_PER_DAY + hour * 3600 + minute * 60 + second
+        return days * SECONDS_PER_DAY + hour * SECONDS_PER_HOUR + minute * 60 + second

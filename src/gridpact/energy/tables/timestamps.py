@@ -40,7 +40,8 @@ if TYPE_CHECKING:
 NOT_A_TIME = time_notations.NOT_A_TIME
 """Result of `Clock.times` for a label that is not a valid timestamp."""
 _FIRST_MARK = NOT_A_TIME + 1
-"""Mark of the first label near a clock change; later ones count upwards."""
+"""First of the negative placeholders ("marks") that `Clock.times` returns for timestamps near a
+clock change; later ones count upwards."""
 _OF_DAY = re.compile(rf"(?:1899-12-3[01] )?{TIME_OF_DAY}(?: ?[AaPp]\.?[Mm]\.?)?", re.ASCII)
 """A time of day. Workbooks attach it to the day before their epoch."""
 
@@ -135,7 +136,7 @@ class Clock:
         self._marked: list[datetime] = []
 
     def times(self, labels: pl.Series) -> IntArray:
-        """Return each label's instant in Unix seconds, or a negative mark."""
+        """Return each label's Unix seconds, or a negative mark if it is invalid or ambiguous."""
         texts, codes = split_distinct(labels)
         wall_s, offsets_s = self._parser.parse(texts.str.strip_chars())
         is_local = (wall_s != NOT_A_TIME) & (offsets_s == NO_OFFSET)

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 PASTED = {
-    "```": "``` marks code in a chat or on a page: remove such lines",
-    "\u00a0": "the line has a no-break space, which looks like any other: type it anew",
+    "```": "``` is a Markdown code fence, not TOML: remove such lines",
+    "\u00a0": "the line has a no-break space, which looks like any other: retype it",
     **dict.fromkeys(
         "\u201c\u201d\u201e\u2018\u2019", "the line has curly quotes: write straight ones"
     ),
@@ -40,7 +40,9 @@ def read_toml(path: Path) -> dict[str, Any]:
             raise InputError([Problem(path.name, reason)])
         with path.open("rb") as stream:
             if stream.read(4).startswith(WORKBOOK_MAGIC):
-                reason = f"is a workbook, no scenario; `gridpact init NAME --from {path}` makes one"
+                reason = (
+                    f"is a workbook, not a scenario; `gridpact init NAME --from {path}` makes one"
+                )
                 raise InputError([Problem(path.name, reason)])
     text = read_text(path)
     try:
@@ -60,5 +62,5 @@ def _remedy(text: str, error: str) -> str:
         return f"write {comma[1]}.{comma[2]} with a point"
     if "overwrite a value" in error:
         key = line.partition("=")[0].strip() if "=" in line else "a key"
-        return f"{key} is there twice: remove one"
+        return f"{key} occurs twice: remove one"
     return next((words for sign, words in PASTED.items() if sign in line), "correct the syntax")

@@ -14,11 +14,11 @@ from decimal import Decimal
 from typing import Any, TypeVar
 
 from gridpact.core.errors import Problem, closest, shown
+from gridpact.core.units import MICRO_PER_CURRENCY
 
 NAME_PATTERN = re.compile(r"[a-z0-9][a-z0-9._-]{0,47}")
-"""The shape of `codec.Name`."""
+"""Pattern of valid ledger identifiers, the same as that of `codec.Name`."""
 NAME_RULE = "1 to 48 of a-z, 0-9, '.', '_', '-', starting with a letter or digit"
-MICRO = 10**6
 
 Choice = TypeVar("Choice")
 
@@ -77,7 +77,7 @@ class TableReader:
         self._findings.remarks.extend(sentences)
 
     def faulty(self, *keys: str) -> bool:
-        """Whether one of `keys` has a problem, so that its value means nothing."""
+        """Whether one of `keys` has an error, so that its value is only a placeholder."""
         return not self._faulty.isdisjoint(keys)
 
     @property
@@ -131,7 +131,9 @@ class TableReader:
             return self._money(key, low, high)
         value = self._values[key]
         if short_name(key) in self._values:
-            self.problem(key, f"stands beside {short_name(key)}, which says the same; remove one")
+            self.problem(
+                key, f"sets the same value as {short_name(key)}; remove one of the two keys"
+            )
         if isinstance(value, bool) or not isinstance(value, int) or not low <= value <= high:
             if isinstance(value, str):
                 remedy = "write it without quotes"
@@ -146,14 +148,16 @@ class TableReader:
         value = self._values[short]
         if isinstance(value, int | float) and not isinstance(value, bool):
             # str() gives the shortest decimal that round-trips, which is the value as written.
-            micro = Decimal(str(value)) * MICRO
+            micro = Decimal(str(value)) * MICRO_PER_CURRENCY
             if micro.is_finite() and micro == int(micro) and low <= micro <= high:
                 return int(micro)
-        allowed = f"a number from {Decimal(low) / MICRO:f} to {Decimal(high) / MICRO:f}"
-        message = (
+        lowest, highest = (Decimal(end) / MICRO_PER_CURRENCY for end in (low, high))
+        allowed = f"a number from {lowest:f} to {highest:f}"
+        self.problem(
+            short,
             f"{shown(value)} is not allowed; allowed: {allowed} with at most 6 decimals; give "
+            f"units of currency, as in {short} = 0.32",
         )
-        self.problem(short, f"{message}units of currency, {short} = 0.32")
         self._faulty.add(key)
         return low
 

@@ -29,7 +29,7 @@ class _Times(IntEnum):
 
     NONE = 0
     FEW = 1
-    """Single dates, as on a cover sheet."""
+    """The sheet has only a few dates, as a cover sheet does."""
     DAYS = 2
     INTERVALS = 3
     """The sheet has several times of day, or a row per day with a column per interval."""

@@ -16,9 +16,8 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, install, invariant
-from gridpact.core.model.assets import MINUTES_PER_DAY
 from gridpact.core.quantize import round_half_even
-from gridpact.core.units import QUANTITY_MAX, SECONDS_PER_DAY, ceil_divide
+from gridpact.core.units import MINUTES_PER_DAY, QUANTITY_MAX, SECONDS_PER_DAY, ceil_divide
 from gridpact.operations.agents.seasonal import seasonal_path
 
 if TYPE_CHECKING:

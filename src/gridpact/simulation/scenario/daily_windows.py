@@ -6,7 +6,8 @@ import re
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import shown
-from gridpact.core.model.assets import MINUTES_PER_DAY, DailyWindow
+from gridpact.core.model.assets import DailyWindow
+from gridpact.core.units import MINUTES_PER_DAY
 
 if TYPE_CHECKING:
     from gridpact.energy.tables.toml_table import TableReader

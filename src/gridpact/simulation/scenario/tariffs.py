@@ -11,10 +11,14 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import shown
 from gridpact.core.model import SlotPrices, Tariff, TariffWindow
-from gridpact.core.model.assets import MINUTES_PER_DAY
 from gridpact.core.text.amounts import HIGHEST_PRICES
-from gridpact.core.units import MICRO_PER_CURRENCY, QUANTITY_MAX
-from gridpact.energy.tables.calendar import SECONDS_PER_MINUTE, parse_zone
+from gridpact.core.units import (
+    MICRO_PER_CURRENCY,
+    MINUTES_PER_DAY,
+    QUANTITY_MAX,
+    SECONDS_PER_MINUTE,
+)
+from gridpact.energy.tables.calendar import parse_zone
 from gridpact.energy.tables.toml_table import short_name
 from gridpact.simulation.scenario.daily_windows import WEEKDAYS, check_span, read_days, read_minute
 

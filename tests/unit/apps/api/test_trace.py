@@ -221,7 +221,7 @@ def test_an_interval_of_a_store_that_is_not_followed(tmp_path: Path) -> None:
     flow = json.loads(json.dumps(FLOW))
     flow["sources"][2]["p_mw"] = 0.1
     flow["buses"][2]["load_mw"] = 0.6
-    with pytest.raises(InputError, match=r"sources\[3\]\.t_per_mwh: 0 of t_per_mwh, technology"):
+    with pytest.raises(InputError, match=r"sources\[3\]\.t_per_mwh: none of t_per_mwh, technology"):
         gridpact.trace(write_flow(tmp_path, flow))
     flow["sources"][2]["t_per_mwh"] = 0.2
     assert gridpact.trace(write_flow(tmp_path, flow)).store_states is None

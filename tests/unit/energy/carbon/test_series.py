@@ -112,7 +112,7 @@ def test_unfed_loop_error_names_the_snapshot() -> None:
     flow = stack_flows([make_flow(still, *far), make_flow(still, *far), make_flow(loop, *far)])
     e = np.full((3, 1), 0.5)
     parts = (replace(part, start_s=None) for part in parts_of(flow, e, e, 2))
-    with pytest.raises(TracingError, match=r"^snapshot 2: power goes in a ring"):
+    with pytest.raises(TracingError, match=r"^snapshot 2: power circulates"):
         list(trace_series(flow.network, parts))
 
 

@@ -99,7 +99,7 @@ def test_unfed_loop_is_rejected_with_a_bus_name(mw: float) -> None:
         [("g", "far", 1.0)],
         [("l", "far", 1.0)],
     )
-    with pytest.raises(TracingError, match=r"snapshot 0: power goes in a ring through bus [abc] "):
+    with pytest.raises(TracingError, match=r"snapshot 0: power circulates through bus [abc] "):
         trace(flow, np.array([0.5]))
     with pytest.raises(TracingError, match="no source feeds"):
         list(Tracer(flow.network).shares(flow))

@@ -21,8 +21,8 @@ from gridpact.energy.grid import load_network, unsupplied
 from gridpact.energy.grid.pandapower_json import rows_of_frame
 
 TAP_NOTE = (
-    "trafo 0: tap_pos = -2 has no effect, as tap_changer_type or tap_side does not say what it "
-    "moves"
+    "trafo 0: tap_pos = -2 has no effect, as tap_changer_type or tap_side does not define the "
+    "tap changer"
 )
 Edit = Callable[[dict[str, Any]], None]
 

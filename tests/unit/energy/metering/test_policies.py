@@ -188,7 +188,7 @@ def test_repetitions(
     assert profiles.load_wh[0, 29] == counted
     assert np.delete(profiles.load_wh[0], 29).tolist() == np.delete(expected({}), 29).tolist()
     assert profiles.remarks == (
-        f"meters.csv: 2 repeated readings were left out, as the {policy} one of a time counts",
+        f"meters.csv: 2 repeated readings were skipped, and the {policy} one of each time is used",
     )
 
 
@@ -220,7 +220,7 @@ def test_absurd_values_are_substituted_and_counted(tmp_path: Path) -> None:
     profiles = village(tmp_path, absurd="substitute").load(rows(values=dict(ABSURD)))
     assert profiles.load_wh[0].tolist() == expected({hour: hour - WEEK for hour in ABSURD})
     assert profiles.remarks == (
-        "meters.csv: 4 readings cannot be right and were set aside",
+        "meters.csv: 4 readings are implausible and were skipped",
         "4 of 48 readings stand in for missing ones",
     )
 
@@ -260,8 +260,8 @@ def test_policies_of_gaps_and_of_absurd_values_are_apart(tmp_path: Path) -> None
     assert len(refused) == 3, "'nan' is a gap"
     profiles = village(tmp_path, gaps="substitute", absurd="substitute").load()
     assert profiles.remarks[0] == (
-        "meters.csv: 1 reading is missing; 1 reading is empty; 3 readings cannot be right and were "
-        "set aside"
+        "meters.csv: 1 reading is missing; 1 reading is empty; 3 readings are implausible and were "
+        "skipped"
     )
 
 

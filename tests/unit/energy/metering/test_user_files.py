@@ -180,7 +180,7 @@ def test_a_register_is_recognised_and_differenced(tmp_path: Path) -> None:
     rows[40] = rows[40].replace(",12", ",11")
     assert "the register falls or leaps here" in made.refusal("\n".join(["time,kwh", *rows]))[0]
     made.keys["absurd"] = '"substitute"'
-    assert made.load().remarks[0] == "meters.csv: 2 readings cannot be right and were set aside"
+    assert made.load().remarks[0] == "meters.csv: 2 readings are implausible and were skipped"
 
 
 def test_a_unit_that_is_a_thousand_times_too_large(tmp_path: Path) -> None:
@@ -193,7 +193,7 @@ def test_a_unit_that_is_a_thousand_times_too_large(tmp_path: Path) -> None:
     assert profiles.load_wh[0].tolist() == WH
     assert profiles.remarks == ("meters.csv: its numbers are taken as Wh",)
     tiny = "\n".join(["time,load", *(f"{t:%Y-%m-%d %H:%M},{wh / 10**6}" for t, wh in hours())])
-    assert "what is the unit of its numbers?" in made.refusal(tiny)[0]
+    assert "the unit of its numbers is unknown" in made.refusal(tiny)[0]
 
 
 def test_an_interval_that_changes_is_named(tmp_path: Path) -> None:
@@ -303,7 +303,9 @@ def test_a_file_that_is_almost_there_is_proposed(tmp_path: Path) -> None:
 
 def test_a_workbook_in_place_of_a_scenario(tmp_path: Path) -> None:
     (tmp_path / "ada.xlsx").write_bytes(b"PK\x03\x04\x14\x00\x9c")
-    with pytest.raises(InputError, match="is a workbook, no scenario; `gridpact init NAME --from"):
+    with pytest.raises(
+        InputError, match="is a workbook, not a scenario; `gridpact init NAME --from"
+    ):
         load_scenario(tmp_path / "ada.xlsx")
 
 

@@ -179,7 +179,7 @@ def test_prices_in_currency_and_energy_in_kwh(tmp_path: Path) -> None:
 
 def test_one_number_in_two_units_is_refused(tmp_path: Path) -> None:
     (told,) = problems(tmp_path, f"{HEADER},price\nb1,ann,7,bid,6,2,0.3\n")
-    assert "has price_micro_per_kwh and price; leave one of them" in told
+    assert "has price_micro_per_kwh and price; keep only one of these columns" in told
 
 
 def test_numbers_of_slots_as_spreadsheets_save_them(tmp_path: Path) -> None:

@@ -626,8 +626,8 @@ def test_not_a_scenario(folder: Path, content: bytes, expected: str) -> None:
         ("version = \u00a01\n", "the line has a no-break space"),
         ("a = 1\nname = \u201cvillage\u201d\n", "curly quotes: write straight ones"),
         ("```toml\nversion = 1\n```\n", "remove such lines"),
-        ("days = 1\ndays = 2  # = two\n", "days is there twice: remove one"),
-        ("a = [1]\na = [\n  2,\n]\n", "a key is there twice: remove one"),
+        ("days = 1\ndays = 2  # = two\n", "days occurs twice: remove one"),
+        ("a = [1]\na = [\n  2,\n]\n", "a key occurs twice: remove one"),
     ],
 )
 def test_remedy_matches_the_content_of_the_line(folder: Path, pasted: str, remedy: str) -> None:

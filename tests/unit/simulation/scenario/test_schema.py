@@ -19,8 +19,9 @@ from tests.unit.apps.cli.small_run import call
 from tests.unit.simulation.scenario.every_key import SCENARIOS, Ask, asks
 from tests.unit.simulation.scenario.json_schema import violations
 
+from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.energy.metering.plausibility import HIGHEST_W
-from gridpact.energy.tables.toml_table import MICRO, NAME_PATTERN, short_name
+from gridpact.energy.tables.toml_table import NAME_PATTERN, short_name
 from gridpact.simulation.scenario.home_tables import DEFAULT_PERMILLE
 from gridpact.simulation.scenario.members import DEFAULT_SHADE_PERCENT
 
@@ -69,7 +70,7 @@ def test_schema_allows_the_same_values_as_the_loader(asked: list[Ask]) -> None:
             short = short_name(ask.path)
             if short:
                 money = KEYS[short]
-                micro = [round(MICRO * money[end]) for end in ("minimum", "maximum")]
+                micro = [round(MICRO_PER_CURRENCY * money[end]) for end in ("minimum", "maximum")]
                 assert (money["type"], *micro) == ("number", *ask.allowed), ask
         elif ask.kind == "real":
             assert (held["type"], held["minimum"], held["maximum"]) == ("number", *ask.allowed), ask

@@ -329,7 +329,7 @@ def test_readings_at_odd_times_are_named(tmp_path: Path) -> None:
     file.write_text(
         "last_changed,state\n2025-06-01 00:00:07,1\n2025-06-01 00:15:44,2\n2025-06-01 00:31:21,3\n"
     )
-    with pytest.raises(InputError, match="has readings at odd times, most of them 937 s apart"):
+    with pytest.raises(InputError, match="has readings mostly 937 s apart"):
         run_survey(tmp_path, file)
 
 

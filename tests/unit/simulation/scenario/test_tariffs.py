@@ -162,7 +162,7 @@ def test_agrees_with_marking_every_minute_of_a_week(windows: list[TariffWindow],
         ('retail = "0.32"', "tariff.retail: '0.32' is not allowed"),
         (
             "retail = 0.3\nretail_micro_per_kwh = 300_000",
-            "stands beside retail, which says the sam",
+            "sets the same value as retail",
         ),
         ("retial = 0.3", "tariff.retial: is not a known key; did you mean 'retail'?"),
     ],

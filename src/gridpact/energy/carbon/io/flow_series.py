@@ -15,7 +15,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.model.carbon import FlowToTrace, SourceKind
 from gridpact.energy.carbon import FACTORS
-from gridpact.energy.carbon.io.solved_flow_elements import T_PER_MWH_MAX
+from gridpact.energy.carbon.checks import T_PER_MWH_MAX
 
 if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, FlowNetwork
@@ -128,7 +128,7 @@ def parse_factor(text: str) -> tuple[str, tuple[float, float]]:
     name, sign, value = text.rpartition("=")
     where = f"--factor {text}"
     if not sign or not name:
-        raise InputError([Problem(where, "allowed: ID=VALUE, as in import=0.4")])
+        raise InputError([Problem(where, "is not of the form ID=VALUE; example: import=0.4")])
     if value in FACTORS:
         return name, technology_factor(value, where)
     try:
@@ -136,8 +136,8 @@ def parse_factor(text: str) -> tuple[str, tuple[float, float]]:
     except ValueError:
         return name, technology_factor(value, where)
     if len(numbers) > 2:
-        message = f"{shown(value)} is not allowed; allowed: VALUE or LOW..HIGH"
-        raise InputError([Problem(where, f"{message}, as in 0.3..0.45")])
+        message = f"{shown(value)} is not allowed; allowed: VALUE or LOW..HIGH, as in 0.3..0.45"
+        raise InputError([Problem(where, message)])
     return name, checked_interval(numbers[0], numbers[-1], where)
 
 

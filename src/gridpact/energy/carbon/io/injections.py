@@ -120,7 +120,7 @@ def read_injections(path: Path, bus_ids: Sequence[str]) -> Injections:
             message = f"bus {shown(bus)} is not in the network{closest(bus, bus_index)}; correct it"
             problem_log.note(line, message)
         elif bus in seen:
-            problem_log.note(line, f"bus {bus} is there twice at {previous_text}; give one row")
+            problem_log.note(line, f"bus {bus} occurs twice at {previous_text}; give one row")
         seen.add(bus)
         for column, (name, value, cell) in enumerate(zip(POWERS, powers, cells[2:], strict=True)):
             if not cell and name in REQUIRED:

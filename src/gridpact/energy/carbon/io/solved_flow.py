@@ -42,7 +42,9 @@ def read_with_stores(path: Path) -> tuple[FlowToTrace, tuple[Store, ...]]:
     reader = TableReader(read_object(path), findings)
     reader.choice("format", {FORMAT: FORMAT})
     if not reader.boolean("converged", default=True):
-        reader.problem("converged", "is false: there is no flow to trace; solve it first")
+        reader.problem(
+            "converged", "is false, so there is no flow to trace; solve the power flow first"
+        )
     elements, powers = read_elements(findings, reader, TableReader.real)
     traceable = build_flow(elements, powers)
     try:

@@ -17,6 +17,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, closest, shown
 from gridpact.core.model.carbon import FlowNetwork, FlowToTrace, LoadKind, SolvedFlow, SourceKind
 from gridpact.energy.carbon import FACTORS, CoalCurve, MeterPolicy, Store, metered
+from gridpact.energy.carbon.checks import T_PER_MWH_MAX
 from gridpact.energy.tables.toml_table import Findings, TableReader
 
 if TYPE_CHECKING:
@@ -28,7 +29,6 @@ if TYPE_CHECKING:
 POWER_MAX_MW = 1e6
 """One terawatt; a larger value indicates a wrong unit."""
 ENERGY_MAX_MWH = 1e9
-T_PER_MWH_MAX = 3.0
 KINDS = {
     "generation": SourceKind.GENERATION,
     "import": SourceKind.IMPORT,
@@ -77,13 +77,13 @@ class Powers:
     """Element powers of T snapshots in MW, as given in the file."""
 
     load_mw: FloatArray
-    """Shape (T, buses)."""
+    """Load at each bus, shape (T, buses)."""
     source_mw: FloatArray
-    """Shape (T, sources); negative for export to the upstream grid and for charging."""
+    """Power of each source, shape (T, sources); negative for export and for charging."""
     from_mw: FloatArray
-    """Shape (T, branches)."""
+    """Power into each branch at its from-end, shape (T, branches)."""
     to_mw: FloatArray
-    """Shape (T, branches)."""
+    """Power into each branch at its to-end, shape (T, branches)."""
     start_s: IntArray | None = None
 
 
@@ -123,7 +123,10 @@ def read_bus_id(reader: TableReader, key: str, buses: dict[str, float]) -> str:
     """Read a bus id, which must be defined in the file."""
     bus = reader.text(key, "the id of a bus")
     if bus and bus not in buses:
-        reader.problem(key, f"{shown(bus)} is not a bus{closest(bus, buses)}; allowed: a bus's id")
+        reader.problem(
+            key,
+            f"{shown(bus)} is not a bus of this file{closest(bus, buses) or '; add it to buses'}",
+        )
     return bus
 
 
@@ -165,8 +168,11 @@ def _read_interval(row: TableReader) -> tuple[float, float]:
     ]
     if len(given) == len(numbers) == 2 and 0.0 <= numbers[0] <= numbers[1] <= T_PER_MWH_MAX:
         return numbers[0], numbers[1]
-    message = f"{shown(given)} is not allowed; allowed: a number or [low, high]"
-    row.problem("t_per_mwh", f"{message} from 0 to {T_PER_MWH_MAX:g}; 400 g/kWh is 0.4")
+    row.problem(
+        "t_per_mwh",
+        f"{shown(given)} is not allowed; allowed: a number or [low, high] from 0 to "
+        f"{T_PER_MWH_MAX:g}; 400 g/kWh is 0.4",
+    )
     return 0.0, 0.0
 
 
@@ -201,7 +207,7 @@ def _read_store(row: TableReader, name: str, kind: SourceKind) -> Store | None:
         message = f"{energy:g} is not allowed; allowed: 0 to capacity_mwh, {capacity:g}"
         table.problem("energy_mwh", f"{message}; correct one of them")
     if capacity == 0.0 and table.sound:
-        table.problem("capacity_mwh", "0 is not allowed; allowed: above 0; leave the store out")
+        table.problem("capacity_mwh", "must be above 0; give the capacity, or remove the store")
     table.finish()
     return Store(name, energy, carbon, efficiency[0], efficiency[1], capacity)
 
@@ -255,12 +261,13 @@ def read_elements(
 def _check_power(row: TableReader, source: SourceRow, p_mw: float) -> None:
     """Reject a power that is invalid for the source, or for which it has no valid intensity."""
     if p_mw < 0 and source.kind not in REVERSE_LOAD_KIND:
-        message = (
-            f"{p_mw:g} is not allowed; allowed: >= 0, because only an import or a store can absorb"
+        row.problem(
+            "p_mw",
+            f"{p_mw:g} is not allowed; allowed: >= 0, because only an import or a store can absorb "
+            'power; make it a load, or set its kind to "import" or "store"',
         )
-        row.problem("p_mw", f"{message} power; make it a load, or name its kind")
     if source.store is None and p_mw > 0.0 and not any(row.has(key) for key in INTENSITY_KEYS):
-        message = f"0 of {', '.join(INTENSITY_KEYS)} are given; allowed: exactly one"
+        message = f"none of {', '.join(INTENSITY_KEYS)} is given; add exactly one of them"
         row.problem("t_per_mwh", message)
     if source.curve is not None and p_mw > 0.0:
         value = float(source.curve.t_per_mwh(np.array(p_mw)))

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 COLUMNS = ("start", "mg_per_kwh")
 MG_PER_KWH_MAX = 3_000_000
-"""3 t/MWh."""
+"""Largest plausible carbon intensity of imports, equal to 3 t/MWh."""
 MG_PER_KWH_PER_T_PER_MWH = 1e6
 
 

@@ -16,11 +16,10 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, shown
 from gridpact.core.model.carbon import FlowToTrace
 from gridpact.core.units import SECONDS_PER_DAY
-from gridpact.energy.carbon.checks import start_text
+from gridpact.energy.carbon.checks import T_PER_MWH_MAX, start_text
 from gridpact.energy.carbon.io.solved_flow_elements import (
     POWER_MAX_MW,
     REVERSE_LOAD_KIND,
-    T_PER_MWH_MAX,
     Elements,
     Powers,
     build_flow,

@@ -28,7 +28,8 @@ RESIDUAL_MAX = 1e-9
 CONSERVATION_TOLERANCE = 1e-9
 """Tolerance of the conservation check, relative to total generation."""
 DRAWS = 3
-"""Number of random directions; in exact arithmetic one detects an error with probability 1."""
+"""Number of random test vectors in the residual check. In exact arithmetic, one would detect an
+error with probability 1."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +37,7 @@ class Answer:
     """A provider's result after unmasking."""
 
     x_mw: FloatArray
-    """X, shape (N, g)."""
+    """Solution X: the power from each of g sources through each of N nodes, shape (N, g)."""
     coal_t_per_mwh: FloatArray
     """Coal consumption rate w of the units with a curve, shape (k,)."""
     t_per_mwh: FloatArray
@@ -44,7 +45,10 @@ class Answer:
 
 
 def difference(first: FloatArray, second: FloatArray) -> float:
-    """Return the largest difference over the largest value; inf for NaN or unequal shapes."""
+    """Return the largest difference between two arrays, relative to their largest value.
+
+    The result is infinite if a value is NaN or the shapes differ.
+    """
     if first.shape != second.shape or not (np.isfinite(first).all() and np.isfinite(second).all()):
         return float("inf")
     if not first.size:

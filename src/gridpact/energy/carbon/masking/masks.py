@@ -61,9 +61,9 @@ class MaskedProblem:
     """The masked system A' X' = B', which is all that a provider learns of the flow."""
 
     matrix: csc_array
-    """Shape (N, N)."""
+    """Masked matrix A', shape (N, N)."""
     right: FloatArray
-    """Shape (N, g)."""
+    """Masked right-hand side B', shape (N, g)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,13 +71,13 @@ class Mask:
     """The secret mask of one task for one provider."""
 
     left: csc_array | FloatArray
-    """L, shape (N, N)."""
+    """Matrix L, which multiplies the system from the left; shape (N, N)."""
     right: csc_array
-    """R, shape (N, N)."""
+    """Matrix R, which multiplies the system matrix from the right; shape (N, N)."""
     scale: FloatArray
-    """d, shape (g,), > 0."""
+    """Diagonal of D, a positive scale factor for each source; shape (g,)."""
     offset: FloatArray
-    """Z, shape (N, g), MW."""
+    """Offset Z that is added to the solution, in MW; shape (N, g)."""
 
     def __post_init__(self) -> None:
         """Reject a mask that would not hide the data.
@@ -110,8 +110,10 @@ def unmask_solution(masked_mw: FloatArray, mask: Mask) -> FloatArray:
         MaskError: the solution has the wrong shape or is not finite.
     """
     if masked_mw.shape != mask.offset.shape:
-        message = f"the provider's result has shape {masked_mw.shape}; allowed: {mask.offset.shape}"
-        raise MaskError(f"{message}, so it is invalid")
+        raise MaskError(
+            f"the provider's result has shape {masked_mw.shape} instead of {mask.offset.shape}, "
+            "so it is invalid"
+        )
     if not np.isfinite(masked_mw).all():
         raise MaskError("the provider's result contains NaN or infinity, so it is invalid")
     solved: FloatArray = (mask.right @ masked_mw - mask.offset) / mask.scale

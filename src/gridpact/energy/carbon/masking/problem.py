@@ -32,7 +32,7 @@ class Problem:
     without flow has only its diagonal entry.
     """
     right: FloatArray
-    """B, shape (N, g), MW: the power of each source at its bus."""
+    """Right-hand side B: the power of each source at its bus, in MW; shape (N, g)."""
     through_mw: FloatArray
     """Throughflow P of each node, shape (N,)."""
     demand_mw: FloatArray

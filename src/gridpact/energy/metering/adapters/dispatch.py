@@ -1,4 +1,4 @@
-"""Entry point that opens a meter file through the adapter that its first bytes call for."""
+"""Entry point that recognises a meter file by its first bytes and opens it with its adapter."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.table import Table
 
 BYTES_MAX = 100_000_000
-"""Lower than the limit of plain tables, because parsed XML takes about ten times its size."""
+"""Size limit of files that need an adapter. It is lower than that of plain tables, because parsed
+XML takes about ten times its size in memory."""
 CELLS_MAX = 30_000_000
 _BATCH_CELLS = 300_000
 _HEAD_BYTES = 8192

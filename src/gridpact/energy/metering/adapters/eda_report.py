@@ -26,9 +26,10 @@ METER_CODES = {
     Role.EXPORT: ("erzeugung lt. messung entsprechend", "gesamte gemeinschaftliche erzeugung"),
     Role.SURPLUS: ("restüberschuss bei eg", "gesamt/überschusserzeugung"),
 }
-"""Meter codes by role. The energy scaled by the participation factor precedes the total."""
+"""German column labels ("meter codes") of each role, in order of preference. Energy that is scaled
+by the participation factor is preferred to the total."""
 QUALITY_POINTS = {"MM", "QoV"}
-"""Texts in place of a metering point above a column of quality codes."""
+"""Header cells that mark a column of quality codes; they replace the metering point's id."""
 QUALITY_SHEET = "[QoV Log]"
 
 
@@ -37,7 +38,7 @@ class _Source(NamedTuple):
 
     values: str
     quality: str
-    """Empty if the sheet has no quality codes."""
+    """Name of the column with the quality codes; empty if the sheet has none."""
 
 
 def adapt_reports(tables: Sequence[Table]) -> list[Table]:

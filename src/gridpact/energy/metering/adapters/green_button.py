@@ -31,10 +31,10 @@ class _Resource(NamedTuple):
 
 
 class _SafeBuilder(TreeBuilder):
-    """Rejects document types, whose entities can expand without limit or name other files."""
+    """XML builder that rejects a DOCTYPE, whose entities can expand without limit or read files."""
 
     def doctype(self, name: str, pubid: str, system: str) -> None:
-        raise ValueError("it declares a document type")
+        raise ValueError("it declares a document type (DOCTYPE), which is not safe to parse")
 
 
 def read_rows(path: Path) -> Iterator[list[str]]:
@@ -99,7 +99,7 @@ def _list_resources(feed: Element, kind: str) -> Iterator[_Resource]:
 
 
 def _find_parent(child: _Resource, parents: dict[str, _Resource], kind: str) -> _Resource:
-    """Return the resource whose address the child's extends, or else the only candidate."""
+    """Return a resource's parent, found by address or link, or else the only candidate."""
     address = child.address.rpartition("/")[0]
     for candidate in (address, address.rpartition("/")[0], *child.related):
         if candidate in parents:

@@ -11,6 +11,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.units import SECONDS_PER_HOUR
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -20,7 +21,7 @@ ENERGY_SIGNATURE = re.compile(rb"entity_id,type,unit,\d{4}-")
 HISTORY_SIGNATURE = re.compile(rb"entity_id,state,last_changed\r?\n[^\n]*T[\d:]+\.\d{3}Z")
 _NUMBER = re.compile(r"-?\d+(\.\d+)?([eE][+-]?\d+)?")
 _NO_STATE = {"unavailable", "unknown"}
-_QUARTER_S, _HOUR_S = 900, 3600
+_QUARTER_S = 900
 
 
 def read_energy_rows(path: Path) -> Iterator[list[str]]:
@@ -47,11 +48,11 @@ def read_history_rows(path: Path) -> Iterator[list[str]]:
     histories = _read_histories(path)
     times = [[time_s for time_s, _ in history] for history in histories.values()]
     has_statistics = any(
-        earlier % _HOUR_S == 0 and later - earlier == _HOUR_S
+        earlier % SECONDS_PER_HOUR == 0 and later - earlier == SECONDS_PER_HOUR
         for entity_times in times
         for earlier, later in pairwise(entity_times)
     )
-    step_s = _HOUR_S if has_statistics else _QUARTER_S
+    step_s = SECONDS_PER_HOUR if has_statistics else _QUARTER_S
     first_s, last_s = min(map(min, times)), max(map(max, times))
     yield ["last_changed", *histories]
     for time_s in range(int(-(-first_s // step_s)) * step_s, int(last_s) + 1, step_s):

@@ -13,6 +13,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.units import MINUTES_PER_DAY
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -24,7 +25,7 @@ SIGNATURE = re.compile(
 )
 COLUMNS = ("NMI", "NMISuffix", "UOM", "IntervalLength", "start", "value", "QualityMethod")
 MARKET_TIME = timezone(timedelta(hours=10))
-"""The market keeps standard time all year, so every day has 24 hours."""
+"""Time zone of NEM12 files. The market keeps standard time all year, so days have 24 hours."""
 _EXPONENT_TO_KWH = {"wh": -3, "kwh": 0, "mwh": 3}
 _NUMBER = re.compile(r"-?(\d{1,15}(\.\d*)?|\.\d+)")
 _QUALITY = re.compile(r"[AEFNSV]\d*")
@@ -73,7 +74,7 @@ def _parse_channel(record: list[str]) -> _Channel:
 
 
 def _parse_day(record: list[str], channel: _Channel) -> list[list[str]]:
-    count = 24 * 60 // channel.minutes
+    count = MINUTES_PER_DAY // channel.minutes
     if len(record) < count + 2 or not _QUALITY.fullmatch(quality := record[count + 1]):
         raise ValueError(f"the 300 record does not have {count} values followed by a quality flag")
     try:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Literal
 
 import numpy as np
 
-from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.layout import combine_codes
 from gridpact.energy.metering.numbers import BLOCK_CELLS
@@ -31,24 +31,26 @@ SAMPLE_SIZE = 4_000
 REGISTER_STEPS_MIN = 4
 NIGHT_HOURS = (22, 23, 0, 1, 2, 3)
 NIGHT_SHARE_MAX = 0.002
-"""Share of its energy that a PV plant's meter can count at night."""
+"""Largest share of a curve's energy at night for which it is classified as PV generation."""
 NIGHT_SHARE_DOUBTFUL = 0.02
-"""Share up to which a curve may still be a PV plant's, as in a northern summer."""
+"""Largest share of a curve's energy at night for which it may still be PV generation, as in a
+northern summer."""
 Trend = Literal["varying", "constant", "register", "mostly_rising"]
 
 
 @dataclass(slots=True, eq=False)
 class Channel:
-    """A value column, restricted to the rows with certain selector cells."""
+    """A candidate series: one value column in the rows of one direction, register or unit."""
 
     column: str
     where: dict[str, str]
     name: str
     """The name in messages and in the setting `columns.NAME`."""
     text: str
-    """The column's name and the selector cells, in which words are looked up."""
+    """Text that is searched for keywords: the column's name and the cells that select the rows."""
     sample: FloatArray
-    """Values of the same meters and times in every channel; NaN where there is none."""
+    """Sample for comparing channels: values at the same meters and times in each; NaN if
+    missing."""
     trend: Trend
     positive: float
     """Sum of the positive values, in the file's unit."""
@@ -61,7 +63,7 @@ class Channel:
     """Whether the positive values, or the increases of a register, occur only by day."""
     is_solar_below_zero: bool
     may_be_solar: bool
-    """Whether so little occurs at night that consumption must not be assumed."""
+    """Whether the curve has so little energy at night that it might be PV generation."""
     # The remaining fields are the decisions, which `roles` and `units` make.
     owner: str = ""
     role: Role | None = None
@@ -86,8 +88,8 @@ class Channel:
 
 def local_hours(instants_s: IntArray, zone: tzinfo) -> IntArray:
     """Return the hour of the local day at each instant."""
-    hours, index = np.unique(instants_s // 3600, return_inverse=True)
-    local = [datetime.fromtimestamp(hour * 3600, zone).hour for hour in hours.tolist()]
+    hours, index = np.unique(instants_s // SECONDS_PER_HOUR, return_inverse=True)
+    local = [datetime.fromtimestamp(hour * SECONDS_PER_HOUR, zone).hour for hour in hours.tolist()]
     return np.array(local, dtype=np.int64)[index]
 
 

@@ -1,4 +1,4 @@
-"""Tables with a row for each day and a column for each interval, as detection sees them."""
+"""Format detection for tables with a row for each day and a column for each interval."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def has_day_rows(table: Table) -> bool:
 
 
 class UnpivotedTable(FrameTable):
-    """The same readings with a row for each interval, so that the usual rules apply to them.
+    """A table with a row per day, reshaped to a row per interval so that detection can read it.
 
     Raises:
         InputError: the columns are not the intervals from midnight to midnight.

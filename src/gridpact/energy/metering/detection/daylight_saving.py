@@ -10,7 +10,7 @@ import numpy as np
 from msgspec.structs import replace
 
 from gridpact.core.model import IntervalLabel
-from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.detection.time_axis import OFFSET
 from gridpact.energy.tables import timestamps
@@ -61,7 +61,7 @@ def choose_clock(
         return time
     skipped_starts, _ = _find_changed_hours(starts_s[near_change], zone)
     # An end label may name the first skipped time, so one of them proves nothing.
-    if min(len(skipped), len(skipped_starts)) >= max(1, 3600 // axis.interval_s):
+    if min(len(skipped), len(skipped_starts)) >= max(1, SECONDS_PER_HOUR // axis.interval_s):
         is_skipped = np.isin(starts_s, skipped_starts)
         if starts_s[is_skipped].max() + axis.interval_s not in starts_s:
             return time  # The next hour may be mislabelled, which the reader reports.

@@ -21,7 +21,8 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.profile import Role
 
 SAME_SHARE = 0.8
-"""Share of equal non-zero readings from which two curves are one meter's, with some corrected."""
+"""Minimum share of equal non-zero readings for two curves to count as the same meter's. The other
+readings may have been corrected."""
 _MONTHS = (
     "januar|january|janvier|enero|gennaio|februar|february|février|febrero|febbraio|märz|march|mars"
     "|marzo|april|avril|abril|aprile|mai|may|mayo|maggio|juni|june|juin|junio|giugno|juli|july"
@@ -46,7 +47,7 @@ class Curve(NamedTuple):
     """The energy of one meter and role in the slots that a file covers."""
 
     meter: str
-    """Empty if the file does not name it."""
+    """Name of the meter; empty if the file does not name it."""
     role: Role
     starts_s: IntArray
     """Start of each slot in ascending order, in Unix seconds."""
@@ -54,7 +55,7 @@ class Curve(NamedTuple):
 
 
 class Grouping(NamedTuple):
-    """The meters of several files."""
+    """Result of grouping several files: the meters that each one holds."""
 
     meters: dict[Path, dict[str, str]]
     """The final name of each file's meters. Copies of another file are absent."""
@@ -153,7 +154,7 @@ def _drop_copies(files: Sequence[_File]) -> tuple[list[_File], list[str]]:
 
 
 def _common(first: Curve, second: Curve) -> tuple[IntArray, IntArray]:
-    """Return the energy of both curves in the slots that both cover."""
+    """Return the energy of each of two curves in the slots that both cover."""
     _, here, there = np.intersect1d(
         first.starts_s, second.starts_s, assume_unique=True, return_indices=True
     )
@@ -161,7 +162,7 @@ def _common(first: Curve, second: Curve) -> tuple[IntArray, IntArray]:
 
 
 def _contains(whole: _File, part: _File) -> bool:
-    """Test whether a file has every reading of another, which has some energy."""
+    """Test whether `whole` contains every reading of `part`; False if `part` has only zeros."""
     if whole.first_s > part.first_s or whole.last_s < part.last_s:
         return False
     return (
@@ -205,7 +206,7 @@ def _any_apart(files: Sequence[_File]) -> bool:
 
 
 def _are_apart(first: _File, second: _File) -> bool:
-    """Test whether two files hold different meters under the same name, or under none."""
+    """Test whether two files are from different meters that have the same name or none."""
     meters = first.meters | second.meters
     if all(map(_METER_ID.search, meters)):
         return False
@@ -233,7 +234,7 @@ def _begin_differently(*files: _File) -> bool:
 
 
 def _is_same_meter(first: Curve, second: Curve) -> bool | None:
-    """Compare two curves; return None if they share no slot with energy."""
+    """Test whether two curves are the same meter's; None if they share no slot with energy."""
     here, there = _common(first, second)
     has_energy = (here != 0) | (there != 0)
     return bool((here == there)[has_energy].mean() >= SAME_SHARE) if has_energy.any() else None

@@ -25,10 +25,11 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.table import Table
 
 SAMPLE_TEXTS = 200
-"""Number of distinct cells that decide the kind of a column."""
+"""Number of distinct cells that are sampled to classify a column."""
 REPEATED_SHARE = 0.2
-"""Share of rows with a repeated key above which a further key must exist. The rest is left to the
-reader, which resolves the repeated hour in autumn and reports true duplicates."""
+"""Share of rows with duplicate times above which a further column, such as a meter id, must
+distinguish them. Fewer duplicates are left to the reader, which resolves the repeated hour in
+autumn and reports the others."""
 COLUMN_KEYS = ("meter_column", "quality_column", "value_column", "import_column", "export_column")
 NUMBER = re.compile(
     r"[+-]?[.,]?\d[\d.,' \u00a0\u202f\u2019]*([eE][+-]?\d+)?( ?[kK]?[wW][hH]?)?", re.ASCII
@@ -161,7 +162,7 @@ def _find_meter_column(
     candidates: Sequence[str],
     cells: Mapping[str, Sequence[str]],
 ) -> str:
-    """Find the column that tells rows of the same time apart, or else one with metering points."""
+    """Find the meter column: it distinguishes rows of the same time, or holds metering points."""
     keys = combine_codes(axis, selectors, axis.rows)
     # Prefer the metering point to the meter's serial number, which changes with the device.
     ranked = sorted(
@@ -183,13 +184,13 @@ def _find_meter_column(
             return name
     raise reject(
         table,
-        "has several rows for most times, and no column tells whose they are; add one with the "
-        "meter",
+        "has several rows for most times, and no column says which meter they belong to; add a "
+        "column with the meter's id",
     )
 
 
 def combine_codes(axis: TimeAxis, columns: Sequence[str], keys: IntArray) -> IntArray:
-    """Return a number for each row that is equal where `keys` and all the columns are equal."""
+    """Return a group number per row, equal for rows that agree in `keys` and in all the columns."""
     for name in columns:
         column = axis.data.text(name)
         keys = keys * len(column.texts) + column.codes

@@ -37,7 +37,8 @@ if TYPE_CHECKING:
 
 SENDER = "detected format"
 FOLLOW_UPS_MAX = 8
-"""Number of further questions that are answered provisionally to compute an answer's totals."""
+"""Maximum number of follow-up questions that are answered by a guess in order to estimate the
+energy totals of one interpretation."""
 
 
 class _Proposal(NamedTuple):
@@ -86,7 +87,7 @@ def _describe(interpretation: Interpretation) -> str:
 def _estimate_totals(
     table: Table, options: ReadOptions, answer: Mapping[str, str]
 ) -> tuple[int, int] | None:
-    """Return import and export in Wh under an answer, or None if it makes the file unreadable."""
+    """Return import and export in Wh if the file is read with these settings; None if it fails."""
     for _ in range(FOLLOW_UPS_MAX):
         options = replace(options, settings={**options.settings, **answer})
         try:

@@ -1,4 +1,4 @@
-"""Detection of channels that repeat energy which other channels of the same table hold."""
+"""Detection of redundant channels, such as sums, whose energy would otherwise count twice."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import shown
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.questions import UndecidedError
 from gridpact.energy.metering.detection.roles import (
@@ -29,12 +30,13 @@ if TYPE_CHECKING:
     from gridpact.energy.metering.types import ReadOptions
 
 ROUNDING = 0.001
-"""Difference between a sum and its parts for each part, because files round to three decimals."""
+"""Tolerance per summand when a sum column is checked, because files round to three decimals."""
 REGISTER_TOLERANCE = 0.1
-"""Relative difference between a register's rise and the energy beside it. The rise lacks the first
-interval, and registers are often rounded more coarsely."""
+"""Relative tolerance between a register's increase and the sum of the interval energies in the same
+table. The increase lacks the first interval, and registers are often rounded more coarsely."""
 PAIRWISE_MAX = 8
-"""Largest number of channels among which unnamed parts are searched; more are a community's."""
+"""Maximum number of channels that are compared pairwise to find one that is part of another. A
+table with more is assumed to hold a community's separate meters."""
 
 
 def discard_parts(channels: Sequence[Channel]) -> None:
@@ -63,7 +65,7 @@ def discard_parts(channels: Sequence[Channel]) -> None:
 def resolve_registers(
     channels: Sequence[Channel], interval_s: int, settings: Mapping[str, str]
 ) -> None:
-    """Mark cumulative registers, and discard those that stand beside their interval energy.
+    """Mark cumulative registers, and discard those whose interval energy is in the table too.
 
     Raises:
         UndecidedError: a counter is reset, or a register disagrees with the energy beside it.
@@ -95,7 +97,10 @@ def resolve_registers(
 
 
 def _is_idle_register(channel: Channel, used: Sequence[Channel]) -> bool:
-    """Tell a register that stands still from a constant load, by comparing it with their steps."""
+    """Test whether a constant channel is an idle register rather than a constant load.
+
+    It is if it is named like a register, is zero, or far exceeds the other registers' steps.
+    """
     steps = [c.rise / c.readings for c in used if c.trend == "register"]
     level = channel.positive / channel.readings
     return channel.text in words.REGISTER or not level or level > 10 * max(steps, default=0)
@@ -114,7 +119,9 @@ def _discard_register_beside_energy(
         return
     amounts = [sum(channel.amount for channel in energies), *(c.amount for c in energies)]
     # The two may differ in unit: Wh or kWh, and energy or mean power.
-    factors = [scale * hours for scale in (1, 1000, 0.001) for hours in (1, interval_s / 3600)]
+    factors = [
+        scale * hours for scale in (1, 1000, 0.001) for hours in (1, interval_s / SECONDS_PER_HOUR)
+    ]
     agrees = any(
         abs(amount * factor - register.rise) <= REGISTER_TOLERANCE * register.rise
         for amount in amounts
@@ -137,7 +144,7 @@ def _is_same_way(first: Channel, second: Channel) -> bool:
 
 
 def discard_power_beside_energy(channels: Sequence[Channel]) -> None:
-    """Discard power where the same owner's energy in that direction is given too."""
+    """Discard a power channel if the table also has energy for the same owner and direction."""
     for group in by_owner(channels).values():
         energies = [c for c in group if words.units_in(c.text) & {"wh", "kwh", "mwh"}]
         for channel in group:

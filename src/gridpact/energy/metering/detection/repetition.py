@@ -23,9 +23,11 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.problems import ProblemLog
 
 SCALE_RATIO_MAX = 10
-"""Factor by which the typical values of two files may differ. Another unit makes it 1,000."""
+"""Maximum ratio between the typical values of files that are joined. Files in different units, such
+as Wh and kWh, differ by 1,000."""
 TOTAL_BYTES_MAX = 8 * BLOCK_CHARACTERS
-"""Size up to which files are joined. Larger ones gain nothing, and need less memory one by one."""
+"""Maximum total size of files that are joined. Larger ones are read as fast one by one, and with
+less memory."""
 _POSITIVE = re.compile(r"(?=.*[1-9])\d+(?:[.,]\d+)?")
 
 
@@ -63,9 +65,9 @@ def join_tables(tables: Sequence[Table]) -> Table | None:
 
 
 def names_its_meters(profile: FormatProfile) -> bool:
-    """Test whether every column holds the interval energy of a meter that it names itself.
+    """Test whether every used column names its meter and holds interval energy.
 
-    Otherwise a file's name or its first reading may matter, which joining would lose.
+    Only then can files be joined: otherwise a file's name or its first register reading may matter.
     """
     used = [rule for rule in profile.columns if rule.role is not Role.UNUSED]
     return not profile.recognise.files and all(

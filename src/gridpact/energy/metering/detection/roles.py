@@ -54,12 +54,12 @@ def list_names(channels: Sequence[Channel]) -> str:
 
 
 def choose(channels: Iterable[Channel], role: Role | None) -> dict[str, str]:
-    """Return the settings that give channels a role, or that confirm their own if it is None."""
+    """Return the settings that assign a role to the channels; None keeps each one's own role."""
     return {f"columns.{c.name}": role or c.role or Role.IMPORT for c in channels}
 
 
 def ask_role(question: str, channels: Sequence[Channel], *roles: Role) -> UndecidedError:
-    """Return the question which role the channels have, with the likeliest `roles` first."""
+    """Return the error that asks the user for the channels' role, offering `roles` first."""
     roles += (Role.IMPORT, Role.EXPORT, Role.UNUSED)
     return UndecidedError(
         f"{list_names(channels)} {question}", {_ANSWERS[r]: choose(channels, r) for r in roles}
@@ -67,7 +67,7 @@ def ask_role(question: str, channels: Sequence[Channel], *roles: Role) -> Undeci
 
 
 def read_names(channels: Sequence[Channel], layout: Layout, options: ReadOptions) -> None:
-    """Set the owners and roles that the user's settings and the channels' own names state."""
+    """Set each channel's owner and role from the user's settings and from the channel's name."""
     settings = _column_settings(options.settings)
     for channel in channels:
         channel.owner = "" if layout.meter else words.owner_in(channel.name)
@@ -180,7 +180,10 @@ def _resolve_sign(channel: Channel) -> None:
 
 
 def _resolve_two_sided(channel: Channel, group: Sequence[Channel]) -> Role:
-    """Resolve a word such as `Lieferung` by the curve, or as the opposite of another channel."""
+    """Choose import or export for a channel with an ambiguous name, such as `Lieferung`.
+
+    A PV-shaped curve is export. Otherwise the channel gets the opposite direction of its group.
+    """
     stated = {other.role in OUTGOING for other in group if other.role and other is not channel}
     if channel.is_solar or stated == {False}:
         return Role.EXPORT
@@ -190,7 +193,7 @@ def _resolve_two_sided(channel: Channel, group: Sequence[Channel]) -> Role:
 
 
 def _role_around(text: str, group: Sequence[Channel], *, can_defer: bool) -> Role | None:
-    """Return the role that a title or a file name gives to channels that state none."""
+    """Infer a role from a title or a file name, for channels whose own names state none."""
     is_solar = all(channel.is_solar for channel in group)
     if is_solar and (text in words.DATA_EXPORT or text in words.TWO_SIDED):
         return Role.EXPORT
@@ -209,7 +212,7 @@ def _role_around(text: str, group: Sequence[Channel], *, can_defer: bool) -> Rol
 
 
 def _settle_gross_and_net(group: Sequence[Channel]) -> None:
-    """Tell one owner's energy at the connection from gross energy behind the meter."""
+    """Decide which of an owner's channels are grid import or export, and which are gross values."""
     exports = [c for c in group if c.role is Role.EXPORT and c.text in words.EXPORT]
     for channel in group:
         is_production = channel.text in words.PRODUCTION and channel.text not in words.EXPORT

@@ -12,7 +12,7 @@ import numpy as np
 
 from gridpact.core.errors import shown
 from gridpact.core.model import IntervalLabel
-from gridpact.core.units import SECONDS_PER_DAY
+from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.metering.detection.questions import UndecidedError, reject
 from gridpact.energy.metering.detection.vocabulary import Words
 from gridpact.energy.metering.profile import TimeFormat
@@ -49,7 +49,7 @@ class TimeAxis:
     columns: tuple[str, ...]
     """The columns of the profile's `TimeFormat`."""
     all_columns: tuple[str, ...]
-    """Also the other columns with dates or times, such as the end of each interval."""
+    """All columns with dates or times, including unused ones such as the end of each interval."""
     kind: Literal["timestamp", "unix", "numbered"]
     dates: Literal["day_first", "month_first"] | None
     zone: str
@@ -128,7 +128,7 @@ def _is_date(cell: str) -> bool:
 
 
 def is_clock(cell: str) -> bool:
-    """Test for a time of day or a span of two. A number such as 0.25 is neither."""
+    """Test whether a cell is a time of day or a time range. A number such as 0.25 is neither."""
     return ":" in cell and timestamps.looks_like_a_clock(re.split(r" ?[-\u2013] ?\d\d?:", cell)[0])
 
 
@@ -228,8 +228,8 @@ def _find_interval(table: Table, instants_s: IntArray, labels: Sequence[str], he
     if SECONDS_PER_DAY % interval_s:
         raise reject(
             table,
-            f"has readings at odd times, most of them {interval_s} s apart; export those of each "
-            "quarter of an hour, or each hour",
+            f"has readings mostly {interval_s} s apart, which does not divide a day evenly; export "
+            "quarter-hourly or hourly readings",
         )
     return interval_s
 
@@ -260,7 +260,7 @@ def choose_time_format(
 
 
 def find_stated_label(table: Table, columns: Sequence[str]) -> Label | None:
-    """Return the label that a column's name or a span of two times states."""
+    """Return whether times are interval starts or ends, if a column name or time range shows it."""
     name = " ".join(columns)
     if (name in _START) != (name in _END):
         return "start" if name in _START else "end"
@@ -273,11 +273,11 @@ def find_stated_label(table: Table, columns: Sequence[str]) -> Label | None:
 
 
 def _compare_with_second_column(table: Table, axis: TimeAxis) -> Label | None:
-    """Find the label from a second time column that is always one interval earlier or later."""
+    """Tell start times from end times by a second time column that is one interval apart."""
 
     def read_clocks_s(column: str) -> list[int]:
         clocks = (re.search(r"(\d\d?):(\d\d)", cell) for cell in sample_cells(table, column)[:20])
-        return [int(clock[1]) * 3600 + int(clock[2]) * 60 for clock in clocks if clock]
+        return [int(clock[1]) * SECONDS_PER_HOUR + int(clock[2]) * 60 for clock in clocks if clock]
 
     own_s = read_clocks_s(axis.columns[-1])
     for other in axis.all_columns:
@@ -292,7 +292,7 @@ def _compare_with_second_column(table: Table, axis: TimeAxis) -> Label | None:
 
 
 def _infer_label(axis: TimeAxis, user_zone: tzinfo) -> Label | None:
-    """Infer the label from the first and last time, since senders export whole days.
+    """Tell start times from end times by the first and last one, as senders export whole days.
 
     The days may be those of the user's zone or those of the file's own clock.
     """

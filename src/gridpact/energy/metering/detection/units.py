@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.energy.metering.catalogue import matches
 from gridpact.energy.metering.detection import vocabulary as words
 from gridpact.energy.metering.detection.channels import daily_amount
@@ -25,14 +26,15 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.table import Table
 
 HOUSEHOLD_WH_A_DAY = (1_000, 100_000)
-"""Range of a household's energy. It spans less than a factor of 1000, so one prefix fits."""
+"""Plausible range of a household's daily energy, in Wh. It spans less than a factor of 1000, so
+only one of Wh and kWh fits a file."""
 _POINT_ID = re.compile(r"[0-9]{11}")
 _SYMBOLS: dict[words.Unit, str] = {"kwh": "kWh", "wh": "Wh", "mwh": "MWh", "kw": "kW", "w": "W"}
 
 
 def wh_per_unit(unit: words.Unit, interval_s: int) -> float:
-    """Return the energy of an interval in which a value is 1."""
-    hours = interval_s / 3600
+    """Return the factor that converts a value in this unit to the Wh of one interval."""
+    hours = interval_s / SECONDS_PER_HOUR
     return {"wh": 1, "kwh": 1e3, "mwh": 1e6, "w": hours, "kw": 1e3 * hours}[unit]
 
 
@@ -66,7 +68,7 @@ def contradicts_stated_unit(table: Table, profile: FormatProfile) -> bool:
 def infer_units(
     table: Table, channels: Sequence[Channel], interval_s: int, settings: Mapping[str, str]
 ) -> None:
-    """Check the stated units, and set that of every other channel in use.
+    """Check the stated units, and infer the unit of each used channel that states none.
 
     Raises:
         UndecidedError: no unit or several are plausible, or the stated one is not.
@@ -106,7 +108,7 @@ def _check_stated_units(channels: Sequence[Channel], interval_s: int) -> None:
 def _infer_unit(
     channels: Sequence[Channel], interval_s: int, named: set[words.Unit], *, is_power: bool
 ) -> words.Unit:
-    """Return the only unit in which the typical channel has a household's energy.
+    """Return the only unit that gives the median channel a plausible household's daily energy.
 
     Args:
         named: the units in the file's name, which can contradict but not decide.
@@ -121,7 +123,7 @@ def _infer_unit(
     is_energy = any(
         c.is_register or c.text in words.ENERGY or _POINT_ID.search(c.owner) for c in channels
     )
-    if not is_power and not is_energy and interval_s != 3600:
+    if not is_power and not is_energy and interval_s != SECONDS_PER_HOUR:
         candidates += ["kw", "w"]
     daily = median(daily_amount(channel, interval_s) for channel in typical)
     low, high = HOUSEHOLD_WH_A_DAY

@@ -46,14 +46,14 @@ IMPORT = Words(
     r"|\btaken\b|\blevering|uttag|pobran|pobór|\b1\.(?:8|9|29)\.\d+|\ba\+(?!\w)|(?<!\w)\+a\b"
 )
 TWO_SIDED = Words(r"lieferung|geliefert|abgabe|delivered|received")
-"""Directions that depend on who is speaking: a DSO delivers what a household imports."""
+"""Words whose direction is ambiguous: a DSO "delivers" what a household imports."""
 DATA_EXPORT = Words(r"export")
-"""In a file's name or title, this usually means an export of data."""
+"""The word "export", which in a file's name or title usually means a download of data."""
 CONSUMPTION = Words(
     r"verbrauch|consum|consom|\bconso\b|\bload|usage|demand|verbruik|f[oö]rbru[gk]|kulutus|zużyci"
 )
 PRODUCTION = Words(r"erzeug|produ|\bprod\b|opwek|tuotanto")
-"""DSOs, who cannot see behind the meter, use these words for the export."""
+"""Words for production. DSOs cannot see behind the meter, and so use them for the export."""
 GENERATION = Words(r"pv|solar|photovol|gener(?!al)|plant|roof")
 NET = Words(r"\bnet(?:to)?\b|saldo|\bgrid\b|balance")
 TARIFF = Words(
@@ -62,16 +62,16 @@ TARIFF = Words(
     r"|(?:l|phase ?)[123])\b"
     r"|(?:hoch|nieder|einheits)tarif|(?:heures? )?(?:pleines?|creuses?)\b"
 )
-"""Tariffs and phases, whose registers add up to the meter's energy."""
+"""Words for tariffs and phases, whose registers add up to the meter's energy."""
 TOTAL = Words(r"total|gesamt|\bsumme?\b|\bsom\b|totaal|\bsuma\b")
 SHARE = Words(
     r"restnetzbezug|restbezug|restverbrauch|eigendeckung|rest(?:ü|ue)berschuss|gemeinschafts(?:ü|ue)berschuss"
 )
-"""A part of a column beside it, which it can never exceed."""
+"""Words for a column that is a part of another column, and so never exceeds it."""
 DERIVED = Words(
     r"autoconsum|self.?consum|eigenverbrauch|direktverbrauch|\banteil\b|teilnahmefaktor"
 )
-"""Energy that is computed from the metered energy, and may exceed the column beside it."""
+"""Words for energy that is computed from the metered energy, and may exceed it."""
 REGISTER = Words(r"z(?:ä|ae)hlerst|meterstand|register|\bindex\b|cumul|kumul|reading|\bstand\b")
 ENERGY = Words(
     r"energ|verbrauch|consum|consom|\bconso\b|usage|verbruik|f[oö]rbru[gk]|kulutus|volume|menge"
@@ -89,7 +89,7 @@ OTHER_QUANTITY = Words(
     r"|w ?/ ?m[²2]|\bm/s\b|km/h|\bhpa\b|\bdegrees\b|strahlung|radiation|irradian|humidity|rainfall"
     r"|^(?:hora|hour|stunde|year|jahr|month|monat|week|woche|weekday|minutes?)$"
 )
-"""Numbers that are not active electrical energy."""
+"""Words for quantities other than active electrical energy."""
 METERING_POINT = Words(
     r"z(?:ä|ae)hlpunkt|metering.?point|me(?:ss|et)punk?t|messlokation|marktlokation|m[åä][lt]\w*punkt"
     r"|\b(?:ean|cups|mpan|mprn|prm|pdl|pod|cpe|nmi|malo|gsrn|zp)\b"

@@ -114,7 +114,7 @@ def test_loads_that_are_connected_to_nothing(tmp_path: Path) -> None:
         (("--imports", "IMPORTS"), "--imports: needs --at, the start of the snapshot"),
         (("--at", "noon"), "--at: 'noon' is not a time with a UTC offset; write 2024-"),
         (("--injections", "x.csv"), "--injections: is for networks, and "),
-        (("--factor", "import"), "--factor import: allowed: ID=VALUE"),
+        (("--factor", "import"), "--factor import: is not of the form ID=VALUE"),
         (("--hours", "0"), "--hours: 0 is not allowed"),
     ],
 )

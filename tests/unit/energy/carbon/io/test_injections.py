@@ -104,7 +104,7 @@ def test_unsolvable_snapshot_is_reported_with_its_start(tmp_path: Path) -> None:
         ("load_mw", "load_kw", r"loads\.csv:1: has no column load_mw"),
         ("12:00:00Z,b,", "12:00:00,b,", r"loads\.csv:2: start '2024-06-01T12:00:00' is not a time"),
         (",b2,0.003", ",bx,0.003", r"loads\.csv:3: bus 'bx' is not in the network; did you mean"),
-        (",b2,0.003", ",b,0.003", r"loads\.csv:3: bus b is there twice at 2024-06-01T12:00:00Z"),
+        (",b2,0.003", ",b,0.003", r"loads\.csv:3: bus b occurs twice at 2024-06-01T12:00:00Z"),
         ("0.006", "-0.006", r"loads\.csv:4: load_mw '-0.006' of bus b is not allowed; .* 0 to 1e"),
         ("0.006", "six", r"loads\.csv:4: load_mw 'six' of bus b is not allowed"),
         ("0.006", "nan", r"loads\.csv:4: load_mw 'nan' of bus b is not allowed"),

@@ -116,7 +116,7 @@ def test_negative_import_is_an_export_and_negative_store_charges(tmp_path: Path)
         ("sources.0.t_per_mwh", -0.1, r"sources\[1\]\.t_per_mwh: -0.1 is not allowed"),
         ("sources.0.t_per_mwh", 400, r"sources\[1\]\.t_per_mwh: 400 is not allowed"),
         ("sources.0.t_per_mwh", [0.5, 0.4], r"sources\[1\]\.t_per_mwh: \[0.5, 0.4\] is not"),
-        ("sources.0.t_per_mwh", KeyError, r"sources\[1\]\.t_per_mwh: 0 of t_per_mwh, tech"),
+        ("sources.0.t_per_mwh", KeyError, r"sources\[1\]\.t_per_mwh: none of t_per_mwh, tech"),
         ("sources.0.technology", "coal", r"sources\[1\]\.technology: 2 of t_per_mwh, tech"),
         ("sources.0.behind_meter", True, r"sources\[1\]\.behind_meter: applies only"),
         ("sources.1.p_mw", -0.5, r"sources\[2\]\.p_mw: -0.5 is not allowed"),
