@@ -126,7 +126,7 @@ def test_invalid_headers_are_rejected(tmp_path: Path, change: dict[str, Any], wo
         ({"carbon_t": None}, r"sources\[3\]\.store\.carbon_t: none is not allowed"),
         ({"charge_efficiency": 0.0}, r"store\.charge_efficiency: 0 is not allowed; .* above 0"),
         ({"energy_mwh": 5.0}, r"store\.energy_mwh: 5 is not allowed; allowed: 0 to capacity_mwh"),
-        ({"capacity_mwh": 0.0, "energy_mwh": 0.0}, r"store\.capacity_mwh: 0 is not allowed"),
+        ({"capacity_mwh": 0.0, "energy_mwh": 0.0}, r"store\.capacity_mwh: must be above 0"),
         ({"size": 1}, r"store\.size: is not a known key"),
     ],
 )
