@@ -97,7 +97,7 @@ def test_plant_of_unknown_technology_gets_no_certificates(tmp_path: Path) -> Non
     assert technologies(ran) == {}
     (remark,) = ran.json["remarks"]
     assert remark.startswith("1 plant gets no certificates")
-    assert "mill. Write technology" in remark
+    assert "mill. Set it in each [[participant]], as in technology" in remark
     assert remark in " ".join(call("validate", tmp_path / "green.toml").out.split("\n"))
 
 
