@@ -12,13 +12,12 @@ from pathlib import Path
 
 import numpy as np
 
-from gridpact.apps.api.runs import choose_scenario, run
+from gridpact.apps.api.runs import choose_scenario, study_scenario
 from gridpact.core.errors import InputError, Problem, needed
 from gridpact.core.model import Quoting, Scenario, Settlement, Tariff, TariffWindow
 from gridpact.core.registry import MARKETS, order_books
 from gridpact.core.text.times import date_text
 from gridpact.energy.tables.toml_table import Findings, TableReader
-from gridpact.node.engine.identity import MEMORY
 from gridpact.node.runtime.workers import worker_pool
 from gridpact.simulation.reports.comparison.metrics import (
     TARIFFS,
@@ -202,7 +201,7 @@ def _run_all(jobs: Mapping[Key, Scenario], progress: Progress | None) -> dict[Ke
 def _run_one(name: str, scenario: Scenario) -> Outcome:
     """Run one scenario; problems are returned because these errors cannot cross processes."""
     try:
-        return market_day(run(scenario, engine=MEMORY).result, name)
+        return market_day(study_scenario(scenario), name)
     except InputError as error:
         return tuple(map(str, error.problems))
     except ModuleNotFoundError as error:

@@ -32,6 +32,7 @@ from gridpact.simulation.scenario import (
 from gridpact.simulation.scenario.dictionary import DICTIONARY, convert_dictionary
 from gridpact.simulation.scenario.market_settings import in_market
 from gridpact.simulation.scenario.setting_effects import is_about_setting
+from gridpact.simulation.study import Study, run_study
 
 DAYS_MAX = 366
 SEED_MAX = 2**63 - 1
@@ -102,6 +103,16 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
         shutil.rmtree(temporary, ignore_errors=True)
         raise
     return Result(finished, temporary, log)
+
+
+@hide_frames
+def study_scenario(scenario: Scenario) -> Study:
+    """Do `run_study` with the warnings and errors of `run`."""
+    _log_warnings_only()
+    study = run_study(scenario)
+    for warning in study.warnings:
+        warnings.warn(warning, SettingWarning, stacklevel=3)
+    return study
 
 
 def choose_scenario(

@@ -14,57 +14,24 @@ import polars as pl
 
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, make_folder, take_lock, write_atomically
-from gridpact.core.model import RunResult
-from gridpact.simulation.reports.export.bill_columns import MEMBERS
-from gridpact.simulation.reports.export.carbon_columns import CARBON_SLOTS
-from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS
-from gridpact.simulation.reports.export.tables import frame_of
 from gridpact.simulation.scenario.variants import Variant
+from gridpact.simulation.study import Study
 
 FILE = "runs.parquet"
-INPUTS, FIRST_TOTAL = "inputs_sha256", "orders"
-"""The last and the first of the columns that follow the varied fields."""
-TOTALS = (
-    (
-        SLOTS,
-        pl.sum(
-            *("orders", "trades", "traded_wh", "turnover_nano", "load_wh", "pv_wh", "stored_wh"),
-            *("spilled_wh", "curtailed_wh", "grid_import_wh", "grid_export_wh"),
-        ),
-    ),
-    (
-        MEMBERS,
-        pl.sum(
-            *("purchases_nano", "sales_nano", "network_fees_nano", "grid_import_nano"),
-            *("grid_export_nano", "total_nano", "without_market_nano", "difference_nano"),
-        ),
-    ),
-    (HOMES, pl.sum("charged_wh", "discharged_wh", "missing_wh")),
-    (GRID_SLOTS, pl.min("vm_min_pu")),
-    (GRID_SLOTS, pl.max("vm_max_pu", "loading_max_percent")),
-    (GRID_SLOTS, pl.sum("losses_wh", "violations")),
-    (CARBON_SLOTS, pl.sum("imported_ug", "load_ug")),
-)
-"""Tables of a run and the aggregates taken from each, which keep their column names."""
+INPUTS = "inputs_sha256"
+FIRST_TOTAL = "orders"
+"""The first of the columns that follow the varied fields."""
 
 
-def row_of(variant: Variant, result: RunResult) -> pl.DataFrame:
-    """Return a run's row: parameter values, totals, ledger size and the hash of its inputs.
-
-    Totals of an empty table are null, such as the grid totals of a scenario without a network.
-    """
+def row_of(variant: Variant, study: Study) -> pl.DataFrame:
+    """Return a run's row: parameter values, totals, the hash of its inputs and its engine."""
     cells = dict(zip(variant.changes, cells_of(variant), strict=True))
-    parts = [pl.DataFrame([cells])]
-    for table, totals in TOTALS:
-        frame = frame_of(result, table)
-        sums = frame.select(totals)
-        parts.append(sums if len(frame) else sums.clear(1))
     rest = {
-        "transactions": result.ledger.transactions,
-        "transaction_bytes": result.sizes["envelopes"] + result.sizes["payloads"],
         INPUTS: variant.inputs_sha256,
+        "engine": study.engine,
+        "engine_reason": "; ".join(study.reasons),
     }
-    parts.append(pl.DataFrame([rest]))
+    parts = [pl.DataFrame([cells]), study.sum_tables(), pl.DataFrame([rest])]
     return pl.concat(parts, how="horizontal")
 
 
@@ -132,7 +99,7 @@ class SweepTable:
             StoreError: writing failed; the earlier rows are intact.
         """
         # Rows are sorted, since runs end in any order.
-        joined = pl.concat([self.frame, row], how="vertical_relaxed") if len(self.frame) else row
+        joined = pl.concat([self.frame, row], how="diagonal_relaxed") if len(self.frame) else row
         self.frame = joined.sort(self._fields)
         if self._path is not None:
             content = io.BytesIO()

@@ -14,11 +14,10 @@ from typing import Any
 
 import polars as pl
 
-from gridpact.apps.api.runs import run
+from gridpact.apps.api.runs import study_scenario
 from gridpact.apps.api.sweep_table import FILE, SweepTable, lock_folder, row_of
 from gridpact.core.errors import GridpactError, InputError, Problem, needed
 from gridpact.energy.tables.toml_file import read_toml
-from gridpact.node.engine.identity import MEMORY
 from gridpact.simulation.scenario import scenario_file
 from gridpact.simulation.scenario.variants import VARIANTS_MAX, Variant, read_variant, read_variants
 
@@ -39,7 +38,8 @@ def sweep(
 ) -> pl.DataFrame:
     """Run a scenario with every combination of values, and return a row for each run.
 
-    All combinations are validated before the first is run. The runs write no ledger.
+    All combinations are validated before the first is run. The runs write no ledger; the column
+    `engine` says whether one was computed on arrays or on the slower engine `memory`.
 
     Args:
         scenario: a TOML file or its folder.
@@ -153,7 +153,7 @@ def _run_one(file: Path, content: Mapping[str, Any], variant: Variant) -> Outcom
     """Run one variant; problems are returned because these errors cannot cross processes."""
     try:
         scenario = read_variant(file, content, variant.changes)
-        return row_of(variant, run(scenario, engine=MEMORY).result)
+        return row_of(variant, study_scenario(scenario))
     except InputError as error:
         return [
             Problem(f"{variant}: {problem.where}", problem.message) for problem in error.problems

@@ -64,19 +64,20 @@ def build_views(episode: Episode, rows: Sequence[int]) -> list[MemberView]:
 
     After the last slot, forecasts and tariffs are those of that slot.
     """
-    scenario, population, last = episode.scenario, episode.population, episode.last
-    first, end = episode.profiles.days[episode.day]
-    index = min(episode.index, end - 1)
-    slot, prices = episode.profiles.slots[index], episode.prices[index]
+    scenario, loop, last = episode.scenario, episode.loop, episode.last
+    population = loop.population
+    first, end = loop.profiles.days[loop.day]
+    index = min(loop.index, end - 1)
+    slot, prices = loop.profiles.slots[index], loop.prices[index]
     kw_per_wh, last_kw_per_wh = (
-        SECONDS_PER_HOUR / WH_PER_KWH / episode.profiles.slots[number].length_s
-        for number in (index, max(0, episode.index - 1))
+        SECONDS_PER_HOUR / WH_PER_KWH / loop.profiles.slots[number].length_s
+        for number in (index, max(0, loop.index - 1))
     )
     lowest, highest = price_limits(scenario.fee_payer, prices)
     lowest = max(0, lowest)
     band = max(0, highest - lowest)
-    planned_wh = [0] * len(scenario.members) if episode.is_over else population.orders_wh(index)
-    quotes = episode.quoter.quote(index, planned_wh, prices) if not episode.is_over else []
+    planned_wh = [0] * len(scenario.members) if loop.is_over else population.orders_wh(index)
+    quotes = loop.quoter.quote(index, planned_wh, prices) if not loop.is_over else []
     quoted = {quote.participant_id: quote.price_micro_per_kwh for quote in quotes}
     forecast_wh = population.expected_wh[rows, first:end]
     ahead_wh = forecast_wh[:, index - first :]
@@ -91,10 +92,10 @@ def build_views(episode: Episode, rows: Sequence[int]) -> list[MemberView]:
             battery_max_wh = max(storage.charge_max_wh, storage.discharge_max_wh)
             usable_uwh = planner.stored_uwh - storage.min_uwh
             capacity_uwh = storage.max_uwh - storage.min_uwh
-            setpoint_wh = 0 if episode.is_over else planner.get_setpoint_wh(slot.start_s)
+            setpoint_wh = 0 if loop.is_over else planner.get_setpoint_wh(slot.start_s)
         order_max_wh = max(1, abs(planned_wh[row]), peak_wh[number] + battery_max_wh)
         observation = Observation(
-            day_share=(episode.index - first) / (end - first),
+            day_share=(loop.index - first) / (end - first),
             forecast_kw=ahead_wh[number, 0] * kw_per_wh,
             surplus_ahead_kwh=surplus_wh[number] / WH_PER_KWH,
             demand_ahead_kwh=demand_wh[number] / WH_PER_KWH,

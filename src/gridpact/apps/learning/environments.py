@@ -32,6 +32,7 @@ from gridpact.core.errors import InputError, Problem, closest
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.grid_operator import Lines
 from gridpact.simulation.scenario import load_profiles
+from gridpact.simulation.study import ARRAYS, list_uncovered
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -144,7 +145,7 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
             InputError: no episode is running, or an action is missing or invalid; nothing changes.
         """
         episode = self._episode
-        if episode is None or episode.is_over:
+        if episode is None or episode.loop.is_over:
             raise InputError([Problem("step", "no episode is running; call reset first")])
         if wrong := sorted(map(repr, self._rows.keys() ^ actions.keys())):
             text = f"missing or unknown: {', '.join(wrong)}; give one action for each of agents"
@@ -157,10 +158,16 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
         observations, infos = self._observe(episode)
         rewards = {name: amounts_nano[row] / NANO_PER_UNIT for name, row in self._rows.items()}
         # The market goes on after the last slot, so an episode is truncated and never terminates.
-        truncations: dict[str, bool] = dict.fromkeys(self._rows, episode.is_over)
+        truncations: dict[str, bool] = dict.fromkeys(self._rows, episode.loop.is_over)
         if all(truncations.values()):
             self.agents = []
         return observations, rewards, dict.fromkeys(self._rows, False), truncations, infos
+
+    @property
+    def engine(self) -> str:
+        """`arrays` if the current episode runs on arrays, or else `rules` and the reasons."""
+        reasons = self._episode.reasons if self._episode else list_uncovered(self._scenario)
+        return f"rules: {'; '.join(reasons)}" if reasons else ARRAYS
 
     @property
     def episode_scenario(self) -> Scenario:
@@ -176,7 +183,7 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
             InputError: the episode has not ended.
         """
         episode = self._episode
-        if episode is None or not episode.is_over:
+        if episode is None or not episode.loop.is_over:
             text = "no episode has ended; call step until it is truncated"
             raise InputError([Problem("replay", text)])
         folder = Path(tempfile.mkdtemp(prefix="gridpact-"))

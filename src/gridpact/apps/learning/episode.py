@@ -1,26 +1,20 @@
-"""One episode in integers: the households, network and meters of a run around a `SlotMarket`."""
+"""One episode in integers: the slot loop of a study, steered by learners' decisions."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from gridpact.apps.learning.slot_market import SlotMarket
+from gridpact.apps.learning.slot_market import LedgerMarket
 from gridpact.apps.learning.steering import SteeredQuoter, steer_batteries
-from gridpact.core.model import Reading, Settlement
-from gridpact.simulation.runner.genesis import list_tariffs
-from gridpact.simulation.runner.market_agents import MemberMeter
-from gridpact.simulation.runner.metering import MeterValues
-from gridpact.simulation.runner.population import Population, Positions
-from gridpact.simulation.scenario import prices_of
+from gridpact.simulation.study.coverage import NotCoveredError, list_uncovered
+from gridpact.simulation.study.loop import SlotLoop
+from gridpact.simulation.study.market import ArrayMarket
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from gridpact.apps.learning.steering import Decisions
     from gridpact.core.model import Profiles, Scenario
-    from gridpact.ledger.rules.metered_settlement import Readings
-    from gridpact.ledger.rules.transactions import SlotReading
     from gridpact.simulation.runner.grid_operator import Lines
+    from gridpact.simulation.study.loop import SlotMarket
 
 
 class SlotOutcome(NamedTuple):
@@ -36,7 +30,7 @@ class SlotOutcome(NamedTuple):
 
 
 class Episode:
-    """Steps through the slots of a scenario in the same order as `DayTrader`.
+    """Steps through a scenario, on arrays if they cover it and else by the ledger's rules.
 
     Args:
         scenario: a scenario for which `list_unsupported` is empty.
@@ -45,74 +39,43 @@ class Episode:
     """
 
     def __init__(self, scenario: Scenario, profiles: Profiles, lines: Lines | None) -> None:
-        self.scenario, self.profiles, self._lines = scenario, profiles, lines
-        self.prices = prices_of(scenario, profiles)
-        self.population = Population(scenario, profiles, self.prices)
+        self.scenario, self._profiles, self._lines = scenario, profiles, lines
+        self.reasons = list_uncovered(scenario)
+        """Reasons why the episode does not run on arrays; empty if it does."""
         self.script: list[Decisions] = []
         """The decisions of the slots so far."""
-        self.quoter = SteeredQuoter(scenario, profiles)
-        self.quoter.script = self.script
-        self._market = SlotMarket(scenario)
-        members = scenario.members
-        self.meters: Sequence[MemberMeter] = [
-            MemberMeter(row, member.meter_id) for row, member in enumerate(members)
-        ]
-        self.metered_wh, self.substitute_wh = self.population.metered_wh, self.population.naive_wh
-        self._values = MeterValues(scenario, profiles, self)
-        self._rows = dict(sorted((m.participant_id, row) for row, m in enumerate(members)))
-        """Rows in id order, in which settlement breaks ties."""
-        zeros = [0] * len(members)
+        zeros = [0] * len(scenario.members)
         self.last = SlotOutcome(zeros, zeros, zeros, zeros, 0)
-        self.day = 0
-        self.population.begin_day(*profiles.days[0])
-
-    @property
-    def index(self) -> int:
-        """Index of the next slot."""
-        return len(self.script)
-
-    @property
-    def is_over(self) -> bool:
-        """Whether all slots are settled."""
-        return self.index == len(self.profiles.slots)
+        self._restart()
 
     def step(self, decisions: Decisions) -> SlotOutcome:
         """Trade, deliver and settle the next slot."""
-        index, slot, prices = self.index, self.profiles.slots[self.index], self.prices[self.index]
         self.script.append(decisions)
-        steer_batteries(self.population, slot.start_s, decisions)
-        expected_wh = self.population.orders_wh(index)
-        (tariff,) = list_tariffs(self.scenario, [prices], self.day)
-        quotes = self.quoter.quote(index, expected_wh, prices)
-        ordered_wh, traded_wh, trades, state = self._market.clear(slot.start_s, tariff, quotes)
-        self.quoter.learn(ordered_wh, traded_wh)
-
-        cuts = self._lines.carry(slot, expected_wh, trades).cuts if self._lines and trades else ()
-        cut_wh = [0] * len(expected_wh)
-        for cut in cuts:
-            cut_wh[self._rows[cut.seller]] += cut.curtailed_wh
-            cut_wh[self._rows[cut.buyer]] += cut.curtailed_wh
-        # Under metered settlement, sharing needs no trade, so households deliver as scheduled.
-        matched_wh = ordered_wh if self.scenario.settlement is Settlement.METERED else traded_wh
-        positions = Positions(ordered_wh, matched_wh, cut_wh)
-        delivered = self.population.deliver(index, expected_wh, positions)
-
-        actual = in_time = self._name_readings(self._values.read_actual(index))
-        if self.scenario.metering.late_permille:
-            in_time = self._name_readings(self._values.read_in_time(index))
-        amounts_nano = self._market.settle(slot.start_s, cuts, in_time, actual)
-        price = state.turnover_nano // state.traded_wh if state.traded_wh else 0
-        self.last = SlotOutcome(amounts_nano, ordered_wh, traded_wh, delivered.net_wh, price)
-        if self.index == self.profiles.days[self.day][1] and not self.is_over:
-            self._market.end_day()
-            self.day += 1
-            self.population.begin_day(*self.profiles.days[self.day])
+        try:
+            self._catch_up()
+        except NotCoveredError as error:
+            self.reasons = [str(error)]
+            self._restart()
+            self._catch_up()
         return self.last
 
-    def _name_readings(self, values: Sequence[SlotReading]) -> Readings:
-        readings = {}
-        for name, row in self._rows.items():
-            meter, value = self.meters[row].meter_id, values[row]
-            reading = Reading(meter, meter, 1, value.quality, value.import_wh, value.export_wh)
-            readings[name] = [reading]
-        return readings
+    def _restart(self) -> None:
+        quoter = SteeredQuoter(self.scenario, self._profiles)
+        quoter.script = self.script
+        market: SlotMarket = (LedgerMarket if self.reasons else ArrayMarket)(self.scenario)
+        self.loop = SlotLoop(self.scenario, self._profiles, self._lines, quoter, market)
+
+    def _catch_up(self) -> None:
+        """Simulate the slots of the script that the loop has not reached."""
+        loop = self.loop
+        for decisions in self.script[loop.index :]:
+            steer_batteries(loop.population, loop.profiles.slots[loop.index].start_s, decisions)
+            record = loop.step()
+            ordered_wh, traded_wh, _, state = record.cleared
+            self.last = SlotOutcome(
+                record.amount_nano.tolist(),
+                ordered_wh.tolist(),
+                traded_wh.tolist(),
+                record.delivered.net_wh,
+                state.turnover_nano // state.traded_wh if state.traded_wh else 0,
+            )

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
+
+import numpy as np
 
 from gridpact.core.model import (
     AccountMode,
     Phase,
+    Reading,
     Side,
     SlotOrders,
     SlotState,
@@ -16,6 +19,7 @@ from gridpact.core.registry import MARKETS, load
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.kernel.memory_state import PlainState
+from gridpact.ledger.orderbook.matching import Trades
 from gridpact.ledger.rules.keys import position_key, preference_key, slot_key
 from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
 from gridpact.ledger.rules.transactions import (
@@ -30,30 +34,19 @@ from gridpact.markets.order_book.ledger.orders import exposure_nano, open_order
 from gridpact.markets.order_book.ledger.terms import terms_of
 from gridpact.markets.order_book.market import SETTLING
 from gridpact.simulation.runner.genesis import market_of
-from gridpact.simulation.runner.market_agents import Trade
+from gridpact.simulation.study.loop import Cleared
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from gridpact.core.model import PlacedOrder, Scenario, SlotTariff, TradeCut
-    from gridpact.ledger.rules.metered_settlement import Readings
+    from gridpact.core.model import Scenario, Slot, SlotTariff, TradeCut
+    from gridpact.core.quantize import IntArray
+    from gridpact.simulation.agents.quote_strategies import QuoteColumns
+    from gridpact.simulation.runner.metering import ReadingColumns
 
 
-class Cleared(NamedTuple):
-    """Clearing result of a slot. Lists have one entry per member; positive energy is sold."""
-
-    ordered_wh: list[int]
-    """Energy of the accepted order; 0 if the account could not cover it."""
-    traded_wh: list[int]
-    trades: list[Trade]
-    state: SlotState
-
-
-class SlotMarket:
-    """The members' balances, and the ledger's clearing and billing on a scratch state.
-
-    This is the only part of an episode that touches ledger rules. Call `clear`, then `settle`.
-    """
+class LedgerMarket:
+    """A `SlotMarket` that runs the ledger's clearing and billing on a scratch state."""
 
     def __init__(self, scenario: Scenario) -> None:
         self._members, self._market = scenario.members, market_of(scenario)
@@ -71,13 +64,14 @@ class SlotMarket:
         self._corrections_nano = [0] * len(scenario.members)
         """Corrections for late readings, which reach the balances when the day is final."""
 
-    def clear(self, start_s: int, tariff: SlotTariff, quotes: Sequence[PlacedOrder]) -> Cleared:
-        """Accept the orders that the accounts cover, and match them; prices must be in the band."""
+    def clear(self, slot: Slot, tariff: SlotTariff, quotes: QuoteColumns) -> Cleared:
+        """Accept the orders that the accounts cover, and match them."""
         # The draft is never committed, so nothing of the previous slot remains.
         draft = self._draft = self._state.draft(0)
-        market, rows = self._market.market, self._rows
-        ordered_wh, traded_wh = [0] * len(self._rows), [0] * len(self._rows)
-        for quote in quotes:
+        market, rows, start_s = self._market.market, self._rows, slot.start_s
+        self._start_s = start_s
+        ordered_wh, traded_wh = np.zeros((2, len(rows)), np.int64)
+        for quote in quotes.list_orders(self._members):
             name, row = quote.participant_id, self._rows[quote.participant_id]
             payload = OrderPayload(
                 quote.side,
@@ -96,40 +90,38 @@ class SlotMarket:
         closed = SlotState(Phase.CLOSED, 0, tariff, 0, 0, 0, 0, 0, 0, NO_REFERENCE_PRICE, 0, 0, b"")
         state = self._clear(draft, self._market, start_s, closed)
         draft.put(slot_key(market, start_s), state)
-        trades = [
-            Trade(contract.trade, rows[name], rows[contract.counterparty], contract.energy_wh)
+        sales = {
+            contract.trade: (
+                contract.stage,
+                rows[name],
+                rows[contract.counterparty],
+                contract.energy_wh,
+                contract.price_sum_micro_per_kwh,
+            )
             for name, contracts in contracts_of(draft, self._market, start_s).items()
             for contract in contracts
             if contract.side == Side.OFFER
-        ]
-        trades.sort(key=lambda trade: trade.number)
-        for trade in trades:
-            traded_wh[trade.seller] += trade.energy_wh
-            traded_wh[trade.buyer] -= trade.energy_wh
+        }
+        trades = Trades(*np.array([sales[n] for n in sorted(sales)], np.int64).reshape(-1, 5).T)
+        np.add.at(traded_wh, trades.offer, trades.energy_wh)
+        np.subtract.at(traded_wh, trades.bid, trades.energy_wh)
         return Cleared(ordered_wh, traded_wh, trades, state)
 
     def settle(
-        self, start_s: int, cuts: Sequence[TradeCut], in_time: Readings, actual: Readings
-    ) -> list[int]:
-        """Bill the cleared slot, and return each member's amount by the actual readings, in nano.
-
-        Args:
-            start_s: start of the slot.
-            cuts: the trades that the network could not carry.
-            in_time: the readings at settlement, with substitutes for late ones.
-            actual: the readings once the late ones have arrived.
-        """
+        self, cuts: Sequence[TradeCut], in_time: ReadingColumns, actual: ReadingColumns
+    ) -> IntArray:
+        """Bill the cleared slot, and return each member's amount by the actual readings."""
         if cuts:
-            body = Curtail(self._market.market, start_s, 0)
+            body = Curtail(self._market.market, self._start_s, 0)
             trades = [CurtailedTrade(cut.trade, cut.curtailed_wh, cut.bound_by) for cut in cuts]
             copies = copies_of(self._draft, body)
             record_curtailment(self._draft, body, CurtailmentPayload(trades), copies)
-        billed = self._bill(start_s, in_time)
-        corrected = billed if actual == in_time else self._bill(start_s, actual)
+        billed = self._bill(in_time)
+        corrected = billed if actual is in_time else self._bill(actual)
         for row, amount_nano in enumerate(billed):
             self._balances_nano[row] += amount_nano
             self._corrections_nano[row] += corrected[row] - amount_nano
-        return corrected
+        return np.array(corrected)
 
     def end_day(self) -> None:
         """Post the day's corrections to the balances."""
@@ -137,7 +129,13 @@ class SlotMarket:
             self._balances_nano[row] += amount_nano
         self._corrections_nano = [0] * len(self._rows)
 
-    def _bill(self, start_s: int, readings: Readings) -> list[int]:
+    def _bill(self, columns: ReadingColumns) -> list[int]:
+        values = zip(self._members, *(column.tolist() for column in columns), strict=True)
+        by_member = {
+            member.participant_id: [Reading(member.meter_id, member.meter_id, 1, *value)]
+            for member, *value in values
+        }
+        start_s, readings = self._start_s, dict(sorted(by_member.items()))
         state = self._draft.require(slot_key(self._market.market, start_s), SlotState)
         lines, _ = self._settling.bills(self._draft, self._market, start_s, state, readings)
         return [sum(line.amount_nano for line in lines[name]) for name in self._rows]

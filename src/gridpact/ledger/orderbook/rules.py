@@ -36,6 +36,11 @@ def book_rules(market: Market) -> OrderBookRules:
     return market.rules if isinstance(market.rules, OrderBookRules) else NO_BOOK
 
 
+def book_name(market: str, start_s: int) -> str:
+    """Return the name of a slot's order book, which seeds the markets that draw lots."""
+    return f"{market}/{start_s}"
+
+
 def book_market(
     market: str,
     slot_length_s: int,

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from gridpact.core.model import SlotState, TieRule
-from gridpact.markets.order_book.report.page import OrderBookReport
+from gridpact.markets.order_book.report.page import TIE_TEXTS, OrderBookReport
 
 
 class ContinuousReport(OrderBookReport):
     """Order-book report of the busiest gate, with resting-order prices."""
 
-    @property
-    def tie(self) -> TieRule:
-        """Time priority, regardless of the scenario's tie rule."""
-        return TieRule.TIME
+    served_first = f"at equal prices {TIE_TEXTS[TieRule.TIME]}"
 
     def pricing(self, state: SlotState) -> str:
         """Explain that the resting order sets the price."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.core.model import FeePayer, LineKind, RunResult, Settlement
+from gridpact.core.model import FeePayer, LineKind, RunResult, Scenario, Settlement
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.text.amounts import (
     count_text,
@@ -114,7 +114,12 @@ class MarketReport:
     @property
     def rules(self) -> str:
         """One-line description of the clearing rule."""
-        return MARKETS[self.result.scenario.mechanism].summary
+        return self.describe_rules(self.result.scenario)
+
+    @classmethod
+    def describe_rules(cls, scenario: Scenario) -> str:
+        """Return `rules` for a scenario that need not have run."""
+        return MARKETS[scenario.mechanism].summary
 
     def gains_nano(self) -> dict[str, int]:
         """Return each member's gain from the market, by id; losses are negative."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from math import isnan
 
@@ -70,15 +71,15 @@ def grid_totals(result: RunResult) -> GridTotals | None:
         slots=len(slots),
         loading_max_percent=next(iter(by_loading[LOADING]), None),
         loading_max_branch=next(iter(by_loading["loading_max_branch"]), ""),
-        losses_wh=_sum(slots["losses_wh"]),
-        from_outside_wh=_sum(slots["from_outside_wh"]),
+        losses_wh=sum_in_order(slots["losses_wh"]),
+        from_outside_wh=sum_in_order(slots["from_outside_wh"]),
         cuts=len(cuts),
         most_cut_at=next(iter(most_curtailed), ""),
         violated_slots=violations[START].n_unique(),
     )
 
 
-def _sum(values: pl.Series) -> float | None:
+def sum_in_order(values: pl.Series) -> float | None:
     """Sum in chronological order, so that the last digit is the same on every machine."""
     return sum(values.drop_nulls().to_list()) if values.count() else None
 
@@ -277,8 +278,12 @@ def carbon_totals(result: RunResult) -> CarbonTotals | None:
     """Sum carbon over all slots; None if the scenario has no carbon tracing."""
     if result.carbon is None:
         return None
-    slots = frame_of(result, CARBON_SLOTS)
     stated = frame_of(result, CARBON_STATEMENTS).select(CONTRACTUAL.split()).sum()
+    return sum_carbon(frame_of(result, CARBON_SLOTS), result.carbon.residual_ug, stated.row(0))
+
+
+def sum_carbon(slots: pl.DataFrame, residual_ug: int, contractual: Sequence[int]) -> CarbonTotals:
+    """Sum the table `carbon_slots`; `contractual` has the totals that `CONTRACTUAL` names."""
     sums = slots.select(
         pl.col("imported_wh", "generated_wh", "load_wh", "lost_wh", "exported_wh").sum(),
         pl.col("imported_ug", "generated_ug", "load_ug", "lost_ug", "exported_ug").sum(),
@@ -286,7 +291,7 @@ def carbon_totals(result: RunResult) -> CarbonTotals | None:
     )
     return CarbonTotals(
         slots=len(slots),
-        residual_ug=result.carbon.residual_ug,
+        residual_ug=residual_ug,
         **sums.row(0, named=True),
-        **stated.select(pl.all().name.prefix("contractual_")).row(0, named=True),
+        **{f"contractual_{n}": v for n, v in zip(CONTRACTUAL.split(), contractual, strict=True)},
     )

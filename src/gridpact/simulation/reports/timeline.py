@@ -9,7 +9,7 @@ from math import gcd, isnan
 
 import polars as pl
 
-from gridpact.core.model import RunResult
+from gridpact.core.model import RunResult, Scenario
 from gridpact.core.text.times import offset_of, zone_of
 from gridpact.core.units import SECONDS_PER_DAY, WH_PER_KWH
 from gridpact.simulation.reports.export.columns import GRID_SLOTS, SLOTS
@@ -92,17 +92,21 @@ def later(at: str, seconds: int) -> str:
 
 
 def timeline_of(result: RunResult) -> Timeline:
-    """Return the timeline of a run.
+    """Return the timeline of a run."""
+    return build_timeline(result.scenario, frame_of(result, SLOTS), frame_of(result, GRID_SLOTS))
+
+
+def build_timeline(scenario: Scenario, slots: pl.DataFrame, grid: pl.DataFrame) -> Timeline:
+    """Return the timeline of the tables `slots` and `grid_slots`.
 
     The axis cannot represent clock changes. Slots are therefore placed in the UTC offset at the
     start of the run, and a note says so if the offset changes. Daily steps are local calendar days.
     """
-    scenario = result.scenario
-    slots, zone = frame_of(result, SLOTS), zone_of(scenario.time_zone)
+    zone = zone_of(scenario.time_zone)
     daily = scenario.slot_length_s == SECONDS_PER_DAY
     if daily or len(slots) > SLOTS_DRAWN_MAX:
         slots = slots.with_columns(at=pl.col("billing_day") + " 00:00:00")
-        steps = _aggregate_steps(result, slots).with_columns(length_s=SECONDS_PER_DAY)
+        steps = _aggregate_steps(slots, grid).with_columns(length_s=SECONDS_PER_DAY)
         return Timeline(steps, True, "Day", "" if daily else _BY_DAY, slots.select(START, "at"))
     starts = [start.astimezone(zone) for start in slots[START]]
     fixed_zone = offset_of(starts[0])
@@ -112,12 +116,12 @@ def timeline_of(result: RunResult) -> Timeline:
     if any(offset_of(start) != fixed_zone for start in starts):
         title = f"Time in {fixed_zone}"
         note = f"Clocks in {scenario.time_zone} change on the way; the plots stay in {fixed_zone}."
-    return Timeline(_aggregate_steps(result, slots), False, title, note, slots.select(START, "at"))
+    return Timeline(_aggregate_steps(slots, grid), False, title, note, slots.select(START, "at"))
 
 
-def _aggregate_steps(result: RunResult, slots: pl.DataFrame) -> pl.DataFrame:
+def _aggregate_steps(slots: pl.DataFrame, grid: pl.DataFrame) -> pl.DataFrame:
     """Aggregate slots by step; means are weighted by slot length."""
-    grid = frame_of(result, GRID_SLOTS).select(START, "vm_min_pu", "vm_max_pu", LOADING)
+    grid = grid.select(START, "vm_min_pu", "vm_max_pu", LOADING)
     length = pl.col("length_s")
     retail, feed_in = (
         (pl.col(f"{name}_micro_per_kwh") * length).sum() / length.sum()

@@ -28,10 +28,10 @@ if TYPE_CHECKING:
     from gridpact.core.model import CarbonPolicy, NetworkPolicy, Profiles, Scenario
     from gridpact.core.model.carbon import FloatArray, Trace
     from gridpact.core.model.grid import Network, PowerFlow
-    from gridpact.node.client.submitter import Written
+    from gridpact.node import EnginePort
     from gridpact.operations.carbon_tracing import Connections, TracedSlot
+    from gridpact.operations.duty import Request
     from gridpact.simulation.runner.market_agents import Delivered
-    from gridpact.simulation.runner.outbox import Outbox
 
 MG_PER_KWH_MAX = 3_000_000
 """Cap on the carbon intensity of storage discharge. Self-discharge removes energy but no carbon, so
@@ -40,12 +40,11 @@ the intensity of an idle storage would grow without bound. Carbon above the cap 
 
 @dataclass(slots=True)
 class CarbonRun:
-    """Traces slots in time order and signs the grid operator's carbon transactions."""
+    """Traces slots in time order and builds the grid operator's carbon transactions."""
 
     scenario: Scenario
     profiles: Profiles
     network: Network
-    outbox: Outbox
     policy: CarbonPolicy
     told: bool = True
     """Whether the ledger records carbon for this market, as set in the genesis file."""
@@ -100,9 +99,9 @@ class CarbonRun:
         for row, part in enumerate(traced.members):
             self.held_ug[row] += part.charged_ug - part.discharged_ug
 
-    def of_day(self, first: int, end: int) -> list[Written]:
-        """Sign the carbon allotments of a day whose readings are complete."""
-        transactions = []
+    def list_allotments(self, first: int, end: int) -> list[Request]:
+        """Return the carbon allotments of a day whose readings are complete."""
+        requests: list[Request] = []
         for indices in _group_consecutive([i for i in range(first, end) if i in self._traced]):
             traced = [self._traced.pop(index) for index in indices]
             self._sent += [self.profiles.slots[index].start_s for index in indices]
@@ -110,17 +109,20 @@ class CarbonRun:
             market = self.scenario.market_id
             allocations = [SlotAllocation(result.slot, result.members) for result in traced]
             names, connections = self._connections.members, self._connections.compute_hash()
-            transactions += [
-                self.outbox.by_operator(request.kind, request.body, request.payload)
-                for request in build_allotment(market, start_s, names, allocations, connections)
-            ]
-        return transactions
+            requests += build_allotment(market, start_s, names, allocations, connections)
+        return requests
 
-    async def confirm(self) -> None:
+    def compute_residual_ug(self) -> int:
+        """Return the imbalance of the traced slots and of the storages, which must be 0."""
+        traced = [slot for slot in self.slots if slot is not None]
+        stored_ug = sum(slot.charged_ug - slot.discharged_ug for slot in traced)
+        return sum(abs(slot.residual_ug) for slot in traced) + abs(stored_ug - sum(self.held_ug))
+
+    async def confirm(self, engine: EnginePort) -> None:
         """Check that the ledger holds every allotment submitted since the previous call."""
         keys = [slot_carbon_key(self.scenario.market_id, start_s) for start_s in self._sent]
         self._sent.clear()
-        for key, value in zip(keys, await self.outbox.engine.values(keys), strict=True):
+        for key, value in zip(keys, await engine.values(keys), strict=True):
             invariant(value is not None, f"{key} was rejected")
 
     def _without(self, index: int, why: str) -> None:

@@ -44,6 +44,7 @@ from gridpact.simulation.runner.registration import Joining, registering
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from gridpact.core.codec import Wire
     from gridpact.node import SimulatedKeys
     from gridpact.simulation.runner.market_agents import MemberMeter
 
@@ -188,27 +189,35 @@ def registrations(
     scenario: Scenario, meters: Sequence[MemberMeter], outbox: Outbox
 ) -> list[Written]:
     """Return the registrations of members and meters; deposits apply at the first barrier."""
-    keys = outbox.wallet.keys
-    transactions: list[Written] = []
-    for row, member in enumerate(scenario.members):
+    listed = list_registrations(scenario, meters, outbox.wallet.keys)
+    return [outbox.by_operator(*fields) for fields in listed]
+
+
+def list_registrations(
+    scenario: Scenario, meters: Sequence[MemberMeter], keys: SimulatedKeys
+) -> list[tuple[Kind, Wire, Wire | None]]:
+    """Return the kind, body and payload of each of the operator's `registrations`."""
+    meter_ids: list[list[str]] = [[] for _ in scenario.members]
+    for row, meter_id in meters:
+        meter_ids[row].append(meter_id)
+    transactions = []
+    for member, ids in zip(scenario.members, meter_ids, strict=True):
         account = member.account
         joining = Joining(
             participant_id=member.participant_id,
             mode=account.mode,
             limit_nano=account.limit_micro * 1000,
             deposit_nano=account.deposit_micro * 1000,
-            meters=tuple(meter.meter_id for meter in meters if meter.row == row),
+            meters=tuple(ids),
         )
-        transactions += [outbox.by_operator(*fields) for fields in registering(keys, joining)]
+        transactions += registering(keys, joining)
     return transactions
 
 
-def preferences(scenario: Scenario, outbox: Outbox) -> list[Written]:
+def list_preferences(scenario: Scenario) -> list[tuple[Kind, Wire, Wire | None]]:
     """Return the transactions that state the members' areas and seller preferences."""
     return [
-        outbox.by_operator(
-            Kind.PREFERENCE, StatePreference(member.participant_id, 0), member.preference
-        )
+        (Kind.PREFERENCE, StatePreference(member.participant_id, 0), member.preference)
         for member in scenario.members
         if member.preference != NO_PREFERENCE
     ]

@@ -253,14 +253,11 @@ class ResultBuilder:
         """Return the traced carbon of a market whose ledger does not record carbon."""
         names = (member.participant_id for member in self.scenario.members)
         held_ug = dict(zip(names, run.held_ug, strict=True))
-        traced = [slot for slot in run.slots if slot is not None]
-        stored_ug = sum(slot.charged_ug - slot.discharged_ug for slot in traced)
-        residual_ug = sum(abs(slot.residual_ug) for slot in traced)
         return CarbonResult(
             tuple(run.slots),
             (),
             held_ug,
-            residual_ug + abs(stored_ug - sum(run.held_ug)),
+            run.compute_residual_ug(),
             tuple(run.untraced),
             CarbonMix(run.import_share, run.storage_share, run.mixed),
         )

@@ -43,9 +43,9 @@ from gridpact.simulation.runner.clock import BATCH, MarketClock
 from gridpact.simulation.runner.duties import SimulatedDuties
 from gridpact.simulation.runner.genesis import (
     billing_day,
+    list_preferences,
     list_tariffs,
     market_of,
-    preferences,
     registrations,
 )
 from gridpact.simulation.runner.grid_operator import Carried, Lines
@@ -115,9 +115,7 @@ class DayTrader:
         if self.lines is not None and scenario.carbon is not None:
             on_ledger = market_of(scenario).carbon is not None
             lines = self.lines.network
-            self.carbon = CarbonRun(
-                scenario, profiles, lines, self.outbox, scenario.carbon, told=on_ledger
-            )
+            self.carbon = CarbonRun(scenario, profiles, lines, scenario.carbon, told=on_ledger)
         self.carbon_checks: CarbonCheckRun | None = None
         """Set by the run if its validators trace the carbon too."""
         self.certificates: CertificateRun | None = None
@@ -164,7 +162,8 @@ class DayTrader:
     async def _register(self) -> None:
         """Register the members, and whatever the scenario needs before its first day."""
         await self.outbox.send_sound(registrations(self.scenario, self.players.meters, self.outbox))
-        await self.outbox.send_sound(preferences(self.scenario, self.outbox))
+        stated = list_preferences(self.scenario)
+        await self.outbox.send_sound(self.outbox.by_operator(*fields) for fields in stated)
         if list_registrations := getattr(self.players, "list_registrations", None):
             await self.outbox.send_sound(list_registrations())
         if self._routes is not None:
@@ -236,7 +235,10 @@ class DayTrader:
             await self.outbox.send_sound(self.metering.late_of_day(first, end))
         if self.carbon is not None:
             with self._allow_repeats(first):
-                await self.outbox.send_sound(self.carbon.of_day(first, end))
+                await self.outbox.send_sound(
+                    self.outbox.by_operator(request.kind, request.body, request.payload)
+                    for request in self.carbon.list_allotments(first, end)
+                )
         if self.carbon_checks is not None:
             await self.carbon_checks.collect(billing_day(self.scenario, number))
         if self.certificates is not None:
@@ -247,7 +249,7 @@ class DayTrader:
             await report_participation(self.outbox.engine, self.outbox)
         if self.carbon is not None:
             with self._allow_repeats(first):
-                await self.carbon.confirm()
+                await self.carbon.confirm(self.outbox.engine)
         if self.carbon_checks is not None:
             await self.carbon_checks.review(billing_day(self.scenario, number))
         if self.certificates is not None:
@@ -352,14 +354,9 @@ class DayTrader:
         slot = self.profiles.slots[index]
         carried = self.lines.carry(slot, agreed.expected_wh, agreed.trades)
         body = Curtail(self.scenario.market_id, slot.start_s, 0)
-        trades = [CurtailedTrade(cut.trade, cut.curtailed_wh, cut.bound_by) for cut in carried.cuts]
         await self.outbox.send_sound(
-            self.outbox.by_operator(
-                Kind.CURTAILMENT,
-                body,
-                CurtailmentPayload(trades[start : start + CUTS_PER_TRANSACTION]),
-            )
-            for start in range(0, len(trades), CUTS_PER_TRANSACTION)
+            self.outbox.by_operator(Kind.CURTAILMENT, body, payload)
+            for payload in list_curtailments(carried.cuts)
         )
         return carried
 
@@ -379,19 +376,37 @@ class DayTrader:
     def _result(
         self, cleared: _ClearedSlot, state: SlotState, shared: SharedEnergy | None
     ) -> SlotResult:
-        delivered = cleared.delivered
         cut_wh = sum(cut.curtailed_wh for cut in cleared.cuts)
         is_curtailed = state.curtailed_wh == cut_wh or self._is_past(cleared.place)
         invariant(is_curtailed, f"{state.curtailed_wh} of {cut_wh} Wh curtailed")
-        return SlotResult(
-            slot=self.profiles.slots[cleared.place],
-            state=state,
-            load_wh=sum(delivered.load_wh),
-            pv_wh=delivered.pv_wh,
-            metered_net_wh=sum(delivered.net_wh),
-            stored_wh=sum(delivered.charged_wh) - sum(delivered.discharged_wh),
-            spilled_wh=delivered.spilled_wh,
-            grid=None,
-            shared=shared,
-            paths=cleared.paths,
-        )
+        slot = self.profiles.slots[cleared.place]
+        return summarize_slot(slot, state, cleared.delivered, shared, cleared.paths)
+
+
+def list_curtailments(cuts: Sequence[TradeCut]) -> list[CurtailmentPayload]:
+    """Return the payloads that record the curtailments of a slot."""
+    trades = [CurtailedTrade(cut.trade, cut.curtailed_wh, cut.bound_by) for cut in cuts]
+    starts = range(0, len(trades), CUTS_PER_TRANSACTION)
+    return [CurtailmentPayload(trades[start : start + CUTS_PER_TRANSACTION]) for start in starts]
+
+
+def summarize_slot(
+    slot: Slot,
+    state: SlotState,
+    delivered: Delivered,
+    shared: SharedEnergy | None,
+    paths: SlotPaths | None,
+) -> SlotResult:
+    """Return the result of a settled slot, still without its power flow."""
+    return SlotResult(
+        slot=slot,
+        state=state,
+        load_wh=sum(delivered.load_wh),
+        pv_wh=delivered.pv_wh,
+        metered_net_wh=sum(delivered.net_wh),
+        stored_wh=sum(delivered.charged_wh) - sum(delivered.discharged_wh),
+        spilled_wh=delivered.spilled_wh,
+        grid=None,
+        shared=shared,
+        paths=paths,
+    )

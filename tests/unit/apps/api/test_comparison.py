@@ -131,7 +131,7 @@ def test_a_market_whose_extra_is_missing_is_left_out_with_the_remedy(
     def lacking(*_: object, **__: object) -> None:
         raise ModuleNotFoundError("No module named 'scipy'", name="scipy.sparse")
 
-    monkeypatch.setattr(comparison, "run", lacking)
+    monkeypatch.setattr(comparison, "study_scenario", lacking)
     (reason,) = comparison._run_one("microgrid", comparison.choose_scenario(day, days=1, seed=None))
     assert reason.startswith("it needs scipy; install it: ")
     assert ".[microgrid]" in reason

@@ -24,7 +24,7 @@ from gridpact.core.model.preferences import SellerChoice
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.units import fits_int64, money_nano, split_half_unit
 from gridpact.ledger.kernel import Draft, Leg, account_key, owner_of
-from gridpact.ledger.orderbook.rules import book_rules
+from gridpact.ledger.orderbook.rules import book_name, book_rules
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.interfaces import Step
 from gridpact.ledger.rules.keys import position_group, position_key
@@ -207,11 +207,6 @@ def _open_orders(
             )
             placed[order.side].append((owner, booked_order))
     return placed, escrows, count
-
-
-def book_name(market: str, start_s: int) -> str:
-    """Return the name of a slot's order book, which seeds the markets that draw lots."""
-    return f"{market}/{start_s}"
 
 
 def _book(

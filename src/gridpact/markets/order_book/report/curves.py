@@ -10,7 +10,7 @@ from operator import itemgetter
 from gridpact.core.model import PlacedOrder, RunResult, Scenario, Side, SlotResult
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.user_functions import using_rule
-from gridpact.markets.order_book.ledger.clearing import book_name
+from gridpact.ledger.orderbook.rules import book_name
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from gridpact.core.model import SlotState, TieRule
+from gridpact.core.model import Scenario, SlotState, TieRule
 from gridpact.core.text.amounts import counted, kwh_text, price_text
 from gridpact.core.text.markup import joined, tag
 from gridpact.core.text.times import slot_text, zone_of
@@ -34,21 +34,14 @@ class OrderBookReport(MarketReport):
     """Caption that explains the supply and demand curves."""
     at_the_curves = True
     """Whether the traded volume is given by the intersection of the curves."""
+    served_first = ""
+    """Description of the priority rule for rationing, if the market ignores the scenario's."""
 
-    @property
-    def rules(self) -> str:
-        """Description of the clearing rule and the priority rule."""
-        return f"{super().rules}; {self.served_first}"
-
-    @property
-    def served_first(self) -> str:
-        """Description of the priority rule for rationing."""
-        return f"at equal prices {TIE_TEXTS[self.tie]}"
-
-    @property
-    def tie(self) -> TieRule:
-        """Tie-break rule among orders with equal prices."""
-        return self.result.scenario.tie
+    @classmethod
+    def describe_rules(cls, scenario: Scenario) -> str:
+        """Describe the clearing rule and the priority rule."""
+        served_first = cls.served_first or f"at equal prices {TIE_TEXTS[scenario.tie]}"
+        return f"{super().describe_rules(scenario)}; {served_first}"
 
     def details(self, timeline: Timeline) -> list[Section]:
         """Return the order-book section, and the gate section if slots have several gates."""

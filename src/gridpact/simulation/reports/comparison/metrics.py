@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from typing import TYPE_CHECKING
 
-from gridpact.core.model import RunResult
+import polars as pl
+
 from gridpact.core.text.amounts import energy_text
 from gridpact.core.text.times import zone_of
 from gridpact.core.units import SECONDS_PER_HOUR
-from gridpact.simulation.reports.market import market_report
-from gridpact.simulation.reports.off_bill import describe_off_bill_money
-from gridpact.simulation.reports.physics import CarbonTotals, carbon_totals, grid_totals
-from gridpact.simulation.reports.timeline import Timeline, timeline_of
-from gridpact.simulation.reports.totals import accounts_of, elapsed_s, totals_of
+from gridpact.simulation.reports.export.tables import START
+from gridpact.simulation.reports.physics import CarbonTotals, sum_in_order
+from gridpact.simulation.reports.timeline import Timeline, build_timeline
+
+if TYPE_CHECKING:
+    from gridpact.simulation.study import Study
 
 TARIFFS = "tariffs"
 """Name of the baseline, which has the feed-in and retail tariffs and no market."""
@@ -62,6 +64,8 @@ class MarketDay:
     shading_gain_nano: int | None = None
     """Gain of one member from shading its quotes (see `Comparison.shading`); None if members do not
     choose their quotes."""
+    engine: str = "memory"
+    """`arrays` or `memory`: the path that computed the day."""
 
     @property
     def gain_nano(self) -> int:
@@ -114,46 +118,41 @@ class Comparison:
         return tuple(day for day in self.days if day.market != TARIFFS)
 
 
-def market_day(result: RunResult, market: str) -> MarketDay:
+def market_day(study: Study, market: str) -> MarketDay:
     """Compute the metrics of one run."""
-    totals, grid, report = totals_of(result), grid_totals(result), market_report(result)
-    gains_nano = {entry.participant_id: entry.difference_nano for entry in accounts_of(result)}
-    owners = {
-        member.participant_id
-        for member in result.scenario.members
-        if member.pv_column or member.plant.column
-    }
-    shared = [entry.shared for entry in result.slots if entry.shared is not None]
-    drawn_w = [
-        -entry.metered_net_wh * SECONDS_PER_HOUR // entry.slot.length_s for entry in result.slots
-    ]
+    scenario, slots = study.scenario, study.slots
+    gains_nano = {account.participant_id: account.difference_nano for account in study.accounts}
+    owners = {m.participant_id for m in scenario.members if m.pv_column or m.plant.column}
+    later_wh = pl.col("traded_wh") - pl.col("contracted_wh")  # null under firm settlement
+    totals = slots.select(
+        pl.sum("orders", "load_wh", "grid_import_wh", "traded_wh"), later_wh=later_wh.sum()
+    ).row(0, named=True)
+    drawn_w = (-slots["metered_net_wh"] * SECONDS_PER_HOUR // slots["length_s"]).to_list()
     peak = max(range(len(drawn_w)), key=drawn_w.__getitem__)
-    at = datetime.fromtimestamp(result.slots[peak].slot.start_s, zone_of(result.scenario.time_zone))
-    other_gains = "" if report.gains_nano() == gains_nano else report.bills_text()
+    at = slots[START][peak].astimezone(zone_of(scenario.time_zone))
     return MarketDay(
         market=market,
-        rules=report.rules,
-        timeline=timeline_of(result),
+        rules=study.rules,
+        timeline=build_timeline(scenario, slots, study.grid_slots),
         gains_nano=gains_nano,
         plant_gain_nano=sum(nano for name, nano in gains_nano.items() if name in owners),
-        paid_nano=result.gains.buyer_cost_nano,
-        received_nano=result.gains.seller_income_nano,
-        load_wh=totals.load_wh,
-        grid_import_wh=totals.grid_import_wh,
-        traded_wh=totals.traded_wh,
+        paid_nano=study.buyer_cost_nano,
+        received_nano=study.seller_income_nano,
+        load_wh=totals["load_wh"],
+        grid_import_wh=totals["grid_import_wh"],
+        traded_wh=totals["traded_wh"],
         # In a market without orders, sharing is the clearing rule itself.
-        shared_later_wh=sum(entry.shared_wh - entry.contracted_wh for entry in shared)
-        if totals.orders
-        else 0,
-        net_wh=tuple(entry.metered_net_wh for entry in result.slots),
+        shared_later_wh=totals["later_wh"] if totals["orders"] else 0,
+        net_wh=tuple(slots["metered_net_wh"]),
         import_peak_w=max(0, drawn_w[peak]),
         import_peak_at=f"{at:%H:%M}",
-        losses_wh=None if grid is None else grid.losses_wh,
-        carbon=carbon_totals(result),
-        transactions=result.ledger.transactions,
-        transaction_bytes=result.sizes["envelopes"] + result.sizes["payloads"],
-        elapsed_s=elapsed_s(result) - result.timings_s.get("compilation", 0.0),
-        why_other_gains=" ".join(filter(None, (other_gains, describe_off_bill_money(result)))),
+        losses_wh=sum_in_order(study.grid_slots["losses_wh"]),
+        carbon=study.carbon,
+        transactions=study.transactions,
+        transaction_bytes=study.transaction_bytes,
+        elapsed_s=study.elapsed_s,
+        why_other_gains=study.why_other_gains,
+        engine=study.engine,
     )
 
 

@@ -191,6 +191,12 @@ _LEDGER = (
         "for the whole day without a ledger; the markets run in parallel",
         lambda day: real_text(day.elapsed_s, 1),
     ),
+    Measure(
+        "Engine",
+        "",
+        "arrays is the fast path; memory executes every transaction, with the same results",
+        lambda day: day.engine,
+    ),
 )
 
 

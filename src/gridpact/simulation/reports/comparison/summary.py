@@ -12,7 +12,7 @@ FIGURES = (
     *("rules", "gain_nano", "plant_gain_nano", "paid_nano", "received_nano"),
     *("load_wh", "traded_wh", "shared_later_wh", "grid_import_wh", "self_sufficiency_permille"),
     *("gini_permille", "shading_gain_nano", "import_peak_w", "import_peak_at", "losses_wh"),
-    *("transactions", "transaction_bytes", "elapsed_s"),
+    *("transactions", "transaction_bytes", "elapsed_s", "engine"),
 )
 """Attributes of `MarketDay` that are exported under their own names."""
 

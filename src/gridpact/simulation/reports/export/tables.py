@@ -106,16 +106,17 @@ def frame_of(result: RunResult, table: Table[Any]) -> pl.DataFrame:
         cached: pl.DataFrame = result.frames[table.name]
         return cached
     rows = iter(table.rows(result))
-    parts = [_frame([], table)]
+    parts = [build_frame([], table)]
     while batch := list(islice(rows, ROWS_AT_ONCE)):
-        parts.append(_frame(batch, table))
+        parts.append(build_frame(batch, table))
     frame = pl.concat(parts, rechunk=False)
     if len(frame) <= ROWS_KEPT_MAX:
         result.frames[table.name] = frame
     return frame
 
 
-def _frame(rows: Sequence[Any], table: Table[Any]) -> pl.DataFrame:
+def build_frame(rows: Sequence[Any], table: Table[Any]) -> pl.DataFrame:
+    """Convert rows of a table to a data frame."""
     series = []
     for column in table.columns:
         values = [column.read(row) for row in rows]

@@ -22,14 +22,15 @@ from gridpact.simulation.reports.comparison.plots import gains_figure
 from gridpact.simulation.reports.comparison.rows import measures_of
 from gridpact.simulation.reports.comparison.sentences import lead_of
 from gridpact.simulation.reports.comparison.terminal import ComparisonTable
+from gridpact.simulation.study import summarize_run
 
 NAME = '<b>&"x'
 
 
 @pytest.fixture
 def comparison(full_run: RunResult, trading_run: RunResult) -> Comparison:
-    alone = market_day(trading_run, TARIFFS)
-    other = market_day(full_run, "auction")
+    alone = market_day(summarize_run(trading_run), TARIFFS)
+    other = market_day(summarize_run(full_run), "auction")
     moved = replace(
         other, net_wh=(alone.net_wh[0] + 70, alone.net_wh[1]), shading_gain_nano=-(10**9)
     )

@@ -1,0 +1,174 @@
+"""An order-book market whose accounts, orders and bills are arrays."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.model import AccountMode, Phase, Settlement, SharedEnergy, Side, SlotState
+from gridpact.core.model.preferences import SellerChoice
+from gridpact.core.registry import MARKETS, load
+from gridpact.core.units import QUANTITY_MAX
+from gridpact.ledger.kernel import Account
+from gridpact.ledger.orderbook.lots import ranked_by_lot
+from gridpact.ledger.orderbook.matching import Trades
+from gridpact.ledger.orderbook.orders import BookTerms, Orders, Senders
+from gridpact.ledger.orderbook.rules import book_name
+from gridpact.ledger.rules.slots import NO_REFERENCE_PRICE
+from gridpact.ledger.rules.tariffs import leaves_room
+from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh
+from gridpact.simulation.study.coverage import MONEY_MAX_NANO, NotCoveredError
+from gridpact.simulation.study.loop import Cleared
+from gridpact.simulation.study.settlement import (
+    Bills,
+    Contracts,
+    settle_firm,
+    settle_metered,
+    sum_by_member,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.model import Scenario, Slot, SlotTariff, TradeCut
+    from gridpact.core.quantize import IntArray
+    from gridpact.simulation.agents.quote_strategies import QuoteColumns
+    from gridpact.simulation.runner.metering import ReadingColumns
+
+_NO_TRADES = Trades(*np.zeros((5, 0), np.int64))
+
+
+class ArrayMarket:
+    """The `SlotMarket` of a scenario that `list_uncovered` accepts.
+
+    Its methods raise `NotCoveredError` before any number could overflow.
+    """
+
+    bills: Bills
+    """Bills of the last settled slot, including their corrections."""
+    shared: SharedEnergy | None
+    """Totals of the energy shared in that slot; None under firm settlement."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._scenario, members = scenario, scenario.members
+        listing = MARKETS[scenario.mechanism]
+        self._match, self._is_timed = load(listing.match), listing.timed
+        self._is_firm = scenario.settlement is Settlement.FIRM
+        self._names = np.array([member.participant_id for member in members], object)
+        self._id_rank = self._names.argsort().argsort()
+        self._choices: dict[str, SellerChoice] = {}
+        if any(member.preference.near or member.preference.green for member in members):
+            # Without certificates nobody is a green seller.
+            self._choices = {m.participant_id: SellerChoice(m.preference, False) for m in members}
+        accounts = [member.account for member in members]
+        self._value_nano = 0
+        limits_nano = [
+            Account.DEBT_MAX if item.mode is AccountMode.POSTPAID else item.limit_micro * 1000
+            for item in accounts
+        ]
+        deposits_nano = [item.deposit_micro * 1000 for item in accounts]
+        self._headroom_nano = np.array(deposits_nano, np.int64) + np.array(limits_nano, np.int64)
+        """Balance plus credit limit."""
+        self._corrections_nano = np.zeros(len(members), np.int64)
+        """Corrections for late readings, which reach the balances when the day is final."""
+
+    def clear(self, slot: Slot, tariff: SlotTariff, quotes: QuoteColumns) -> Cleared:
+        """Accept the orders that the accounts cover, and match them."""
+        if self._is_firm and not leaves_room(tariff):
+            raise NotCoveredError("a tariff leaves no price band for firm contracts")
+        members, payer = len(self._names), self._scenario.fee_payer
+        energy_wh = np.abs(quotes.energy_wh)
+        self._check_range(energy_wh, tariff)
+        is_offer = quotes.energy_wh > 0
+        escrow_nano = self._compute_exposure(is_offer, quotes, tariff) * energy_wh
+        is_funded = escrow_nano <= self._headroom_nano[quotes.row]
+        ordered_wh = np.zeros(members, np.int64)
+        ordered_wh[quotes.row] = quotes.energy_wh * is_funded
+        bids, offers = (is_funded & ~is_offer).nonzero()[0], (is_funded & is_offer).nonzero()[0]
+        trades, reference = _NO_TRADES, None
+        traded_wh = np.zeros(members, np.int64)
+        if len(bids) and len(offers):
+            terms = BookTerms(replace(slot, length_s=self._scenario.slot_length_s), tariff, payer)
+            sides = (self._build_side(quotes, rows, terms) for rows in (bids, offers))
+            matching = self._match(*sides, self._scenario.tie)
+            trades, reference = matching.trades, matching.reference_price_micro_per_kwh
+            sellers, buyers = quotes.row[offers[trades.offer]], quotes.row[bids[trades.bid]]
+            trades = replace(trades, offer=sellers, bid=buyers)
+            traded_wh = sum_by_member(sellers, trades.energy_wh, members)
+            np.subtract.at(traded_wh, buyers, trades.energy_wh)
+        self._contracts = Contracts(trades, ordered_wh, tariff, payer, self._id_rank)
+        state = _build_state(tariff, len(bids) + len(offers), trades, reference)
+        return Cleared(ordered_wh, traded_wh, trades, state)
+
+    def settle(
+        self, cuts: Sequence[TradeCut], in_time: ReadingColumns, actual: ReadingColumns
+    ) -> IntArray:
+        """Bill the cleared slot, and return each member's amount by the actual readings."""
+        contracts = self._contracts
+        if cuts:
+            energy_wh = contracts.trades.energy_wh.copy()
+            energy_wh[[cut.trade for cut in cuts]] -= [cut.curtailed_wh for cut in cuts]
+            contracts = contracts._replace(trades=replace(contracts.trades, energy_wh=energy_wh))
+        billed_nano = self._bill(contracts, in_time)
+        self._headroom_nano += billed_nano
+        if actual is not in_time:
+            self._corrections_nano += self._bill(contracts, actual) - billed_nano
+        return self.bills.total_nano
+
+    def end_day(self) -> None:
+        """Post the day's corrections to the balances."""
+        self._headroom_nano += self._corrections_nano
+        self._corrections_nano.fill(0)
+
+    def _bill(self, contracts: Contracts, readings: ReadingColumns) -> IntArray:
+        self._check_range(readings.import_wh + readings.export_wh, contracts.tariff)
+        settle = settle_firm if self._is_firm else settle_metered
+        self.bills, self.shared = settle(contracts, readings.import_wh, readings.export_wh)
+        return self.bills.total_nano
+
+    def _compute_exposure(
+        self, is_offer: IntArray, quotes: QuoteColumns, tariff: SlotTariff
+    ) -> IntArray:
+        """Return each order's worst-case cost per kWh, as `Terms.exposure_nano` defines it."""
+        payer, limit = self._scenario.fee_payer, quotes.limit_micro_per_kwh
+        selling = fee_micro_per_kwh(payer, Side.OFFER, tariff) - limit
+        selling = selling + tariff.retail_micro_per_kwh if self._is_firm else np.maximum(selling, 0)
+        return np.where(is_offer, selling, limit + fee_micro_per_kwh(payer, Side.BID, tariff))
+
+    def _build_side(self, quotes: QuoteColumns, rows: IntArray, terms: BookTerms) -> Orders:
+        """Return some quotes as one side of the book, as `clear_slot` builds it."""
+        name = book_name(self._scenario.market_id, terms.slot.start_s)
+        orders = Orders(
+            quotes.price_micro_per_kwh[rows],
+            np.abs(quotes.energy_wh[rows]),
+            quotes.limit_micro_per_kwh[rows],
+            np.ones_like(rows) if self._is_timed else quotes.submitted_ms[rows],
+            np.arange(len(rows)),
+            Senders(name, self._names[quotes.row[rows]].tolist(), self._choices, terms),
+        )
+        return ranked_by_lot(orders) if self._is_timed else orders
+
+    def _check_range(self, energy_wh: IntArray, tariff: SlotTariff) -> None:
+        # Below this bound, the product of two energies or of a price sum and an energy fits int64.
+        total_wh = int(energy_wh.sum())
+        if total_wh > QUANTITY_MAX:
+            raise NotCoveredError(f"a slot has {total_wh} Wh, more than {QUANTITY_MAX}")
+        grid_prices = tariff.retail_micro_per_kwh + abs(tariff.feed_in_micro_per_kwh)
+        self._value_nano += (grid_prices + tariff.network_fee_micro_per_kwh) * total_wh
+        if self._value_nano > MONEY_MAX_NANO:
+            raise NotCoveredError("the amounts of money could exceed 64 bits")
+
+
+def _build_state(
+    tariff: SlotTariff, orders: int, trades: Trades, reference: int | None
+) -> SlotState:
+    """Return the public totals of a cleared slot."""
+    traded_wh = second_stage_wh = turnover_nano = 0
+    if len(trades):
+        traded_wh, turnover_nano = int(trades.energy_wh.sum()), int(trades.payment_nano.sum())
+        second_stage_wh = int(trades.energy_wh[trades.stage > 1].sum())
+    price = NO_REFERENCE_PRICE if reference is None or not traded_wh else reference
+    totals = (orders, len(trades), traded_wh, 0, second_stage_wh, turnover_nano)
+    return SlotState(Phase.CLEARED, 0, tariff, *totals, price, 0, 0, b"")

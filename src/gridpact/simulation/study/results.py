@@ -1,0 +1,124 @@
+"""The result of a study, which sweeps and comparisons read whichever path computed it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import polars as pl
+
+from gridpact.simulation.reports.export.carbon_columns import CARBON_SLOTS
+from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS
+from gridpact.simulation.reports.export.tables import frame_of
+from gridpact.simulation.reports.market import market_report
+from gridpact.simulation.reports.off_bill import describe_off_bill_money
+from gridpact.simulation.reports.physics import carbon_totals
+from gridpact.simulation.reports.totals import accounts_of, elapsed_s
+from gridpact.simulation.scenario.setting_effects import is_about_setting
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from gridpact.core.model import RunResult, Scenario
+    from gridpact.simulation.reports.physics import CarbonTotals
+    from gridpact.simulation.reports.totals import Account
+
+ARRAYS = "arrays"
+"""Name of the array path, where results name their engine."""
+
+_SLOT_SUMS = (
+    *("orders", "trades", "traded_wh", "turnover_nano", "load_wh", "pv_wh", "stored_wh"),
+    *("spilled_wh", "curtailed_wh", "grid_import_wh", "grid_export_wh"),
+)
+_ACCOUNT_SUMS = {
+    "purchases_nano": "purchases_nano",
+    "sales_nano": "sales_nano",
+    "network_fees_nano": "fees_nano",
+    "grid_import_nano": "grid_import_nano",
+    "grid_export_nano": "grid_export_nano",
+    "total_nano": "total_nano",
+    "without_market_nano": "baseline_nano",
+    "difference_nano": "difference_nano",
+}
+"""Columns of the table `members`, with the attributes of `Account` that they hold."""
+
+
+@dataclass(frozen=True, slots=True)
+class Study:
+    """The totals of a run. Its data frames are the run's tables of the same names."""
+
+    scenario: Scenario
+    engine: str
+    """`ARRAYS`, or the engine of the run."""
+    reasons: tuple[str, ...]
+    """Reasons why the array path did not cover the scenario."""
+    slots: pl.DataFrame
+    grid_slots: pl.DataFrame
+    carbon_slots: pl.DataFrame
+    homes: pl.DataFrame
+    accounts: list[Account]
+    """Sums of the bills and corrections of each member that has any, by id."""
+    buyer_cost_nano: int
+    """As in `Gains`, like `seller_income_nano`."""
+    seller_income_nano: int
+    carbon: CarbonTotals | None
+    transactions: int
+    transaction_bytes: int
+    rules: str
+    """Description of the clearing rule."""
+    why_other_gains: str
+    """Explanation if the market's report shows other gains than the bills; otherwise empty."""
+    warnings: tuple[str, ...]
+    """Warnings about settings that had no effect."""
+    elapsed_s: float
+    """Run time in seconds, excluding the loading of the market's solvers."""
+
+    def sum_tables(self) -> pl.DataFrame:
+        """Return the totals as one row; those of an empty table are null."""
+        accounts = pl.DataFrame(
+            {
+                column: pl.Series([getattr(account, name) for account in self.accounts], dtype=int)
+                for column, name in _ACCOUNT_SUMS.items()
+            }
+        )
+        grid = (pl.max("vm_max_pu", "loading_max_percent"), pl.sum("losses_wh", "violations"))
+        tables = (
+            (self.slots, [pl.sum(*_SLOT_SUMS)]),
+            (accounts, [pl.all().sum()]),
+            (self.homes, [pl.sum("charged_wh", "discharged_wh", "missing_wh")]),
+            # A sum of floats depends on the chunks in which they are stored.
+            (self.grid_slots.rechunk(), [pl.min("vm_min_pu"), *grid]),
+            (self.carbon_slots, [pl.sum("imported_ug", "load_ug")]),
+        )
+        parts = [
+            frame.select(totals) if len(frame) else frame.select(totals).clear(1)
+            for frame, totals in tables
+        ]
+        sizes = {"transactions": self.transactions, "transaction_bytes": self.transaction_bytes}
+        return pl.concat([*parts, pl.DataFrame([sizes])], how="horizontal")
+
+
+def summarize_run(result: RunResult, reasons: Sequence[str] = ()) -> Study:
+    """Reduce the result of a run on an engine to a study."""
+    report, accounts = market_report(result), accounts_of(result)
+    gains_nano = {account.participant_id: account.difference_nano for account in accounts}
+    other_gains = "" if report.gains_nano() == gains_nano else report.bills_text()
+    return Study(
+        scenario=result.scenario,
+        engine=result.engine,
+        reasons=tuple(reasons),
+        slots=frame_of(result, SLOTS),
+        grid_slots=frame_of(result, GRID_SLOTS),
+        carbon_slots=frame_of(result, CARBON_SLOTS),
+        homes=frame_of(result, HOMES),
+        accounts=accounts,
+        buyer_cost_nano=result.gains.buyer_cost_nano,
+        seller_income_nano=result.gains.seller_income_nano,
+        carbon=carbon_totals(result),
+        transactions=result.ledger.transactions,
+        transaction_bytes=result.sizes["envelopes"] + result.sizes["payloads"],
+        rules=report.rules,
+        why_other_gains=" ".join(filter(None, (other_gains, describe_off_bill_money(result)))),
+        warnings=tuple(filter(is_about_setting, result.remarks)),
+        elapsed_s=elapsed_s(result) - result.timings_s.get("compilation", 0.0),
+    )

@@ -1,0 +1,178 @@
+"""Entry point of a study: the array path day by day, or else the engine `memory`."""
+
+from __future__ import annotations
+
+import tempfile
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import msgspec
+import numpy as np
+import polars as pl
+
+from gridpact.core.model import SlotResult
+from gridpact.core.registry import MARKETS, load
+from gridpact.ledger.rules.paths import SetRoutes
+from gridpact.ledger.rules.transactions import Kind
+from gridpact.ledger.settlement.carbon import contractual_ug
+from gridpact.node.engine.identity import MEMORY
+from gridpact.simulation.reports.export.carbon_columns import CARBON_SLOTS, TracedSlot
+from gridpact.simulation.reports.export.columns import GRID_SLOTS, HOMES, SLOTS, SolvedSlot
+from gridpact.simulation.reports.export.tables import build_frame
+from gridpact.simulation.reports.physics import sum_carbon
+from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.runner.carbon import CarbonRun
+from gridpact.simulation.runner.grid_operator import Lines
+from gridpact.simulation.runner.quoter import Quoter
+from gridpact.simulation.runner.trader import summarize_slot
+from gridpact.simulation.scenario import load_profiles
+from gridpact.simulation.scenario.setting_effects import list_ineffective_settings
+from gridpact.simulation.study.accounts import AccountSums
+from gridpact.simulation.study.coverage import NotCoveredError, list_uncovered
+from gridpact.simulation.study.loop import SlotLoop
+from gridpact.simulation.study.market import ArrayMarket
+from gridpact.simulation.study.results import ARRAYS, Study, summarize_run
+from gridpact.simulation.study.transactions import TransactionCounter
+
+if TYPE_CHECKING:
+    from gridpact.core.model import Scenario
+    from gridpact.simulation.reports.physics import CarbonTotals
+    from gridpact.simulation.study.loop import SlotRecord
+
+CARBON_MAX_UG = 2**62
+"""Bound on the carbon of a run, below which no statement on a ledger overflows."""
+
+
+def run_study(scenario: Scenario) -> Study:
+    """Compute the totals of a scenario, on arrays if they cover it and else on the engine `memory`.
+
+    Both paths give the same figures; `Study.engine` names the one that ran.
+
+    Raises:
+        InputError: the scenario's data are invalid.
+    """
+    reasons = list_uncovered(scenario)
+    if not reasons:
+        try:
+            return _ArrayStudy(scenario).run()
+        except NotCoveredError as error:
+            reasons = [str(error)]
+    with tempfile.TemporaryDirectory(prefix="gridpact-") as folder:
+        result = run_scenario(scenario, Path(folder) / "ledger", engine=MEMORY)
+    return summarize_run(result, reasons)
+
+
+class _ArrayStudy:
+    """Reduces each slot to sums at once, and each day to rows of data frames."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._started = time.perf_counter()
+        self._scenario, network = scenario, scenario.network
+        profiles = load_profiles(scenario)
+        self._lines = None if network is None else Lines(network, scenario.members)
+        self._market = ArrayMarket(scenario)
+        quoter = Quoter(scenario, profiles)
+        self._loop = SlotLoop(scenario, profiles, self._lines, quoter, self._market)
+        self._accounts = AccountSums(scenario)
+        self._counter = TransactionCounter(scenario, self._loop.meters)
+        self._routes = None if self._lines is None else self._lines.routes()
+        if self._routes is not None:
+            self._counter.add(Kind.ROUTES, SetRoutes(scenario.market_id, 0), self._routes)
+        self._carbon: CarbonRun | None = None
+        if self._lines is not None and scenario.carbon is not None:
+            self._carbon = CarbonRun(scenario, profiles, self._lines.network, scenario.carbon)
+        self._bought_wh = self._supplied_wh = 0
+        """Consumption in the traced slots that came from members, and from the supplier."""
+        self._slots: list[pl.DataFrame] = []
+        self._grid_slots: list[pl.DataFrame] = []
+
+    def run(self) -> Study:
+        """Simulate all days."""
+        scenario, profiles = self._scenario, self._loop.profiles
+        for first, end in profiles.days:
+            self._run_day(first, end)
+        traced = zip(profiles.slots, self._carbon.slots if self._carbon else (), strict=False)
+        rows = [TracedSlot(slot.start_s, carbon) for slot, carbon in traced if carbon is not None]
+        carbon_slots = build_frame(rows, CARBON_SLOTS)
+        buyer_cost_nano, seller_income_nano = self._accounts.split_by_side()
+        transactions, transaction_bytes = self._counter.compute_totals()
+        return Study(
+            scenario=scenario,
+            engine=ARRAYS,
+            reasons=(),
+            slots=pl.concat(self._slots),
+            grid_slots=pl.concat(self._grid_slots or [build_frame([], GRID_SLOTS)]),
+            carbon_slots=carbon_slots,
+            homes=build_frame(self._loop.population.homes(), HOMES),
+            accounts=self._accounts.list_accounts(),
+            buyer_cost_nano=buyer_cost_nano,
+            seller_income_nano=seller_income_nano,
+            carbon=self._sum_carbon(rows, carbon_slots),
+            transactions=transactions,
+            transaction_bytes=transaction_bytes,
+            rules=load(MARKETS[scenario.mechanism].report).describe_rules(scenario),
+            why_other_gains="",
+            warnings=tuple(list_ineffective_settings(scenario, MEMORY, 1)),
+            elapsed_s=time.perf_counter() - self._started,
+        )
+
+    def _run_day(self, first: int, end: int) -> None:
+        slots = self._loop.profiles.slots[first:end]
+        self._counter.add_day(slots, self._loop.tariffs)
+        results, deliveries, cuts, purchases_wh = [], [], [], []
+        for _ in slots:
+            record = self._loop.step()
+            self._accounts.add_slot(record, self._market.bills)
+            self._counter.add_slot(record, records_paths=self._routes is not None)
+            results.append(self._summarize_slot(record))
+            if self._lines is not None:
+                deliveries.append(record.delivered)
+                cuts.append(record.carried.cuts)
+                purchases_wh.append(self._sum_purchases())
+        self._accounts.end_day()
+        self._slots.append(build_frame(results, SLOTS))
+        if self._lines is None:
+            return
+        flow, grids = self._lines.observe(first, slots, deliveries, cuts)
+        self._grid_slots.append(build_frame(list(map(SolvedSlot, results, grids)), GRID_SLOTS))
+        if self._carbon is None:
+            return
+        for row, (bought_wh, supplied_wh) in enumerate(purchases_wh):
+            self._carbon.trace(first + row, flow.snapshot(row), deliveries[row])
+            if self._carbon.slots[first + row] is not None:
+                self._bought_wh += bought_wh
+                self._supplied_wh += supplied_wh
+        for request in self._carbon.list_allotments(first, end):
+            self._counter.add(request.kind, request.body, request.payload)
+
+    def _summarize_slot(self, record: SlotRecord) -> SlotResult:
+        bills, delivered = self._market.bills, record.delivered
+        state = msgspec.structs.replace(
+            record.cleared.state,
+            curtailed_wh=sum(cut.curtailed_wh for cut in record.carried.cuts),
+            grid_import_wh=int(bills.grid_import_wh.sum()),
+            grid_export_wh=int(bills.grid_export_wh.sum()),
+        )
+        return summarize_slot(
+            record.slot, state, delivered, self._market.shared, record.carried.paths
+        )
+
+    def _sum_purchases(self) -> tuple[int, int]:
+        """Return the last slot's consumption from members and from the supplier."""
+        bills = self._market.bills
+        bought_wh = bills.bought_wh
+        if self._market.shared is None:  # Under firm settlement, unused purchases go to the grid.
+            bought_wh = np.maximum(bought_wh - bills.grid_export_wh, 0)
+        return int(bought_wh.sum()), int(bills.grid_import_wh.sum())
+
+    def _sum_carbon(self, rows: list[TracedSlot], frame: pl.DataFrame) -> CarbonTotals | None:
+        if self._carbon is None:
+            return None
+        bought_wh, supplied_wh = self._bought_wh, self._supplied_wh
+        bought_ug, supplied_ug = contractual_ug(bought_wh, supplied_wh, self._carbon.policy.rules)
+        emitted_ug = sum(slot.imported_ug + slot.generated_ug for _, slot in rows)
+        if max(emitted_ug, bought_ug, supplied_ug) > CARBON_MAX_UG:
+            raise NotCoveredError("the carbon could exceed 64 bits")
+        contractual = (bought_wh, bought_ug, supplied_wh, supplied_ug)
+        return sum_carbon(frame, self._carbon.compute_residual_ug(), contractual)

@@ -1,0 +1,151 @@
+"""Settlement of one slot of an order book on arrays, with one entry per member.
+
+These functions compute the sums of the bill lines that `markets/order_book/ledger` writes. A member
+has at most one order in a slot, so it never resells.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from gridpact.core.model import SharedEnergy, Side
+from gridpact.ledger.rules.tariffs import leaves_room
+from gridpact.ledger.settlement.network_fees import fee_micro_per_kwh, price_limits
+
+if TYPE_CHECKING:
+    from gridpact.core.model import FeePayer, SlotTariff
+    from gridpact.core.quantize import IntArray
+    from gridpact.ledger.orderbook.matching import Trades
+
+
+class Contracts(NamedTuple):
+    """The contracts of a slot and their terms."""
+
+    trades: Trades
+    """Trades net of curtailment; `offer` and `bid` are the members' rows."""
+    ordered_wh: IntArray
+    """Energy of each member's order; positive is offered."""
+    tariff: SlotTariff
+    payer: FeePayer
+    id_rank: IntArray
+    """Position of each member in id order, which breaks ties."""
+
+
+class Bills(NamedTuple):
+    """The members' bills for a slot. Amounts are positive if the member receives them."""
+
+    bought_wh: IntArray
+    sold_wh: IntArray
+    grid_import_wh: IntArray
+    grid_export_wh: IntArray
+    purchases_nano: IntArray
+    sales_nano: IntArray
+    fees_nano: IntArray
+    grid_import_nano: IntArray
+    grid_export_nano: IntArray
+    total_nano: IntArray
+
+
+class _Exchange(NamedTuple):
+    """The energy and money that pass between members."""
+
+    bought_wh: IntArray
+    sold_wh: IntArray
+    paid_nano: IntArray
+    received_nano: IntArray
+
+
+def settle_firm(
+    contracts: Contracts, import_wh: IntArray, export_wh: IntArray
+) -> tuple[Bills, SharedEnergy | None]:
+    """Pay contracts in full and settle the imbalances with the grid, as `FirmMarket` does."""
+    exchange = _sum_trades(contracts.trades, len(import_wh))
+    imbalance_wh = export_wh - import_wh - exchange.sold_wh + exchange.bought_wh
+    shortage_wh, surplus_wh = np.maximum(-imbalance_wh, 0), np.maximum(imbalance_wh, 0)
+    return _build_bills(contracts, exchange, shortage_wh, surplus_wh), None
+
+
+def settle_metered(
+    contracts: Contracts, import_wh: IntArray, export_wh: IntArray
+) -> tuple[Bills, SharedEnergy | None]:
+    """Settle contracts as far as both meters confirm them and share the rest, as `divide` does."""
+    trades = contracts.trades
+
+    def confirm(rows: IntArray, metered_wh: IntArray) -> IntArray:
+        due_wh = np.abs(contracts.ordered_wh[rows])
+        return trades.energy_wh * np.minimum(metered_wh[rows], due_wh) // due_wh
+
+    counted_wh = np.minimum(confirm(trades.offer, export_wh), confirm(trades.bid, import_wh))
+    exchange = _sum_trades(replace(trades, energy_wh=counted_wh), len(import_wh))
+    contracted_wh, need_wh, surplus_wh = (int(x.sum()) for x in (counted_wh, import_wh, export_wh))
+    shared_wh, price = 0, None
+    if leaves_room(contracts.tariff):
+        shared_wh = min(need_wh, surplus_wh)
+        if contracted_wh:
+            price = int(trades.price_sum_micro_per_kwh @ counted_wh) // (2 * contracted_wh)
+        else:
+            price = sum(price_limits(contracts.payer, contracts.tariff)) // 2
+        rest_wh = shared_wh - contracted_wh
+        if rest_wh:
+            bought_wh = split_in_proportion(
+                rest_wh, import_wh - exchange.bought_wh, contracts.id_rank
+            )
+            sold_wh = split_in_proportion(rest_wh, export_wh - exchange.sold_wh, contracts.id_rank)
+            shares = (bought_wh, sold_wh, price * bought_wh, price * sold_wh)
+            exchange = _Exchange(*map(np.add, exchange, shares))
+    shortage_wh, rest_of_export_wh = import_wh - exchange.bought_wh, export_wh - exchange.sold_wh
+    turnover_nano = int(exchange.paid_nano.sum())
+    return (
+        _build_bills(contracts, exchange, shortage_wh, rest_of_export_wh),
+        SharedEnergy(surplus_wh, need_wh, shared_wh, contracted_wh, turnover_nano, price),
+    )
+
+
+def split_in_proportion(total: int, weights: IntArray, rank: IntArray) -> IntArray:
+    """Do `split_by_largest_remainder` on an array; equal remainders are served by rank.
+
+    >>> split_in_proportion(10, np.array([4, 4, 4]), np.array([2, 0, 1]))
+    array([3, 4, 3])
+    """
+    weight_sum = int(weights.sum())
+    if total == weight_sum:
+        return weights
+    parts, remainders = np.divmod(total * weights, weight_sum)
+    parts[np.lexsort((rank, -remainders))[: total - int(parts.sum())]] += 1
+    return parts
+
+
+def sum_by_member(rows: IntArray, values: IntArray, members: int) -> IntArray:
+    """Add up values by row. `np.bincount` would do so in floats."""
+    sums = np.zeros(members, np.int64)
+    np.add.at(sums, rows, values)
+    return sums
+
+
+def _sum_trades(trades: Trades, members: int) -> _Exchange:
+    if not len(trades):
+        return _Exchange(*np.zeros((4, members), np.int64))
+    return _Exchange(
+        sum_by_member(trades.bid, trades.energy_wh, members),
+        sum_by_member(trades.offer, trades.energy_wh, members),
+        sum_by_member(trades.bid, trades.payment_nano, members),
+        sum_by_member(trades.offer, trades.income_nano, members),
+    )
+
+
+def _build_bills(
+    contracts: Contracts, exchange: _Exchange, grid_import_wh: IntArray, grid_export_wh: IntArray
+) -> Bills:
+    tariff, (bought_wh, sold_wh, paid_nano, sales_nano) = contracts.tariff, exchange
+    buyer_fee = fee_micro_per_kwh(contracts.payer, Side.BID, tariff)
+    seller_fee = fee_micro_per_kwh(contracts.payer, Side.OFFER, tariff)
+    fees_nano = -buyer_fee * bought_wh - seller_fee * sold_wh
+    import_nano = -tariff.retail_micro_per_kwh * grid_import_wh
+    export_nano = tariff.feed_in_micro_per_kwh * grid_export_wh
+    total_nano = sales_nano - paid_nano + fees_nano + import_nano + export_nano
+    energies_wh = (bought_wh, sold_wh, grid_import_wh, grid_export_wh)
+    amounts_nano = (-paid_nano, sales_nano, fees_nano, import_nano, export_nano, total_nano)
+    return Bills(*energies_wh, *amounts_nano)

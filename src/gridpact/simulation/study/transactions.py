@@ -1,0 +1,165 @@
+"""The number and size of the transactions that a ledger would hold, without building them.
+
+MessagePack writes an integer below 128 in one byte and larger ones in up to nine. The size of an
+order or a reading is therefore that of a sample with zeros, plus the extra bytes of its numbers.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from itertools import groupby
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from gridpact.core.model import METERING_OPERATOR, OPERATOR, PRICE_AUTHORITY, Phase, Quality, Side
+from gridpact.ledger.kernel.envelope import SALT_BYTES, sealed_payload, unsigned_envelope
+from gridpact.ledger.rules.paths import PathsPayload
+from gridpact.ledger.rules.transactions import (
+    Curtail,
+    Kind,
+    MovePhase,
+    OrderPayload,
+    PlaceOrder,
+    ReadingPayload,
+    ReportReading,
+    SetDayTariff,
+)
+from gridpact.node import SimulatedKeys
+from gridpact.node.client.signing import NEVER_S
+from gridpact.simulation.runner.genesis import list_preferences, list_registrations
+from gridpact.simulation.runner.metering import EXPIRY_S
+from gridpact.simulation.runner.trader import list_curtailments
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from numpy.typing import ArrayLike
+
+    from gridpact.core.codec import Wire
+    from gridpact.core.model import Member, Scenario, Slot, SlotTariff
+    from gridpact.core.quantize import IntArray
+    from gridpact.simulation.runner.market_agents import MemberMeter
+    from gridpact.simulation.study.loop import SlotRecord
+
+_THRESHOLDS = np.array([2**7, 2**8, 2**16, 2**32])
+_EXTRA_BYTES = np.array([0, 1, 2, 4, 8])
+"""Bytes beyond the first, for a natural number that reaches none to all of the thresholds."""
+_SLOT_PHASES = (Phase.CLOSED, Phase.CLEARED, Phase.DELIVERED, Phase.METERED, Phase.SETTLED)
+
+
+class _BlankKeys(SimulatedKeys):
+    """Keys of the right length; deriving real ones would take longer than a day's settlement."""
+
+    def pair(self, party: str) -> tuple[bytes, bytes]:
+        return bytes(32), bytes(64)
+
+
+class TransactionCounter:
+    """Counts the transactions that `DayTrader` sends for the same slots."""
+
+    def __init__(self, scenario: Scenario, meters: Sequence[MemberMeter]) -> None:
+        self._members, self._market = scenario.members, scenario.market_id
+        self._bytes = self._phases = 0
+        self._sent: Counter[str] = Counter()
+        """Transactions by sender, apart from orders and readings."""
+        self._orders, self._readings, self._substitutes = np.zeros((3, len(meters)), np.int64)
+        """Transactions by member; the metering operator sends the substitutes."""
+        for fields in list_registrations(scenario, meters, _BlankKeys(0)):
+            self.add(*fields)
+        for fields in list_preferences(scenario):
+            self.add(*fields)
+
+    def add(self, kind: Kind, body: Wire, payload: Wire | None, sender: str = OPERATOR) -> None:
+        """Count one transaction."""
+        self._sent[sender] += 1
+        self._bytes += _measure(sender, kind, body, payload, NEVER_S)
+
+    def add_day(self, slots: Sequence[Slot], tariffs: Sequence[SlotTariff]) -> None:
+        """Count the tariffs and the phases of a day."""
+        for tariff, pairs in groupby(zip(slots, tariffs, strict=True), key=lambda pair: pair[1]):
+            run = [slot for slot, _ in pairs]
+            body = SetDayTariff(self._market, run[0].start_s, len(run), run[-1].length_s, tariff, 0)
+            self.add(Kind.DAY_TARIFF, body, None, PRICE_AUTHORITY)
+        # The whole day opens and becomes final at once.
+        starts = [slot.start_s for slot in slots] * len(_SLOT_PHASES) + [slots[0].start_s] * 2
+        sample = MovePhase(self._market, 0, Phase.OPEN, 0, 1, 0)
+        self._phases += len(starts)
+        self._bytes += len(starts) * _measure(OPERATOR, Kind.PHASE, sample, None, NEVER_S)
+        self._bytes += _count_extra_bytes(starts, [len(slots)] * 2)
+
+    def add_slot(self, record: SlotRecord, *, records_paths: bool) -> None:
+        """Count the orders, curtailments and readings of a slot."""
+        start_s, quotes, actual = record.slot.start_s, record.quotes, record.actual
+        numbers = [quotes.price_micro_per_kwh, quotes.limit_micro_per_kwh, quotes.submitted_ms]
+        numbers += [np.abs(quotes.energy_wh), actual.import_wh, actual.export_wh]
+        self._orders[quotes.row] += 1  # An order without funds is stored with its rejection.
+        is_substitute = actual.quality == Quality.SUBSTITUTED
+        self._substitutes += is_substitute
+        self._readings += ~is_substitute
+        readings = len(actual.quality)
+        if record.in_time is not actual:
+            late = (record.in_time.quality != actual.quality).nonzero()[0]
+            numbers += [record.in_time.import_wh[late], record.in_time.export_wh[late]]
+            self._substitutes[late] += 1
+            readings += len(late)
+        # Each has the slot's start in its body, and a time of expiry.
+        times = _THRESHOLDS.searchsorted((start_s, start_s + EXPIRY_S), "right")
+        start_bytes, expiry_bytes = _EXTRA_BYTES[times].tolist()
+        self._bytes += 2 * start_bytes * len(quotes.row) + (start_bytes + expiry_bytes) * readings
+        self._bytes += _count_extra_bytes(*numbers)
+        cuts, paths = record.carried
+        for payload in list_curtailments(cuts):
+            self.add(Kind.CURTAILMENT, Curtail(self._market, start_s, 0), payload)
+        if records_paths and paths is not None:
+            queue = PathsPayload(bytes.fromhex(paths.queue_hash))
+            self.add(Kind.PATHS, Curtail(self._market, start_s, 0), queue)
+
+    def compute_totals(self) -> tuple[int, int]:
+        """Return the number of transactions, and the bytes of their envelopes and payloads."""
+        sent = self._sent + Counter({OPERATOR: self._phases})
+        sent[METERING_OPERATOR] += int(self._substitutes.sum())
+        by_sender = np.concatenate((list(sent.values()), self._orders, self._readings))
+        size = self._bytes + _count_sequence_bytes(by_sender)  # nonces
+        size += _count_sequence_bytes(np.array([self._phases]))  # phase numbers
+        size += self._sum_samples(self._orders, self._measure_order)
+        size += self._sum_samples(self._readings, lambda m: self._measure_reading(m, m.meter_id))
+        size += self._sum_samples(
+            self._substitutes, lambda member: self._measure_reading(member, METERING_OPERATOR)
+        )
+        return int(by_sender.sum()), size
+
+    def _sum_samples(self, counts: IntArray, measure: Callable[[Member], int]) -> int:
+        """Multiply each member's count by the size of its sample, which depends only on its id."""
+        lengths = [len(member.participant_id) for member in self._members]
+        members = dict(zip(lengths, self._members, strict=True))
+        sizes = {length: measure(member) for length, member in members.items()}
+        return int(counts @ [sizes[length] for length in lengths])
+
+    def _measure_order(self, member: Member) -> int:
+        body, payload = PlaceOrder(self._market, 0), OrderPayload(Side.BID, 0, 1, 0, 0)
+        return _measure(member.participant_id, Kind.ORDER, body, payload, 0)
+
+    def _measure_reading(self, member: Member, sender: str) -> int:
+        body = ReportReading(self._market, 0, member.participant_id, member.meter_id)
+        return _measure(sender, Kind.READING, body, ReadingPayload(1, Quality.MEASURED, 0, 0), 0)
+
+
+def _measure(sender: str, kind: Kind, body: Wire, payload: Wire | None, expiry_s: int) -> int:
+    """Return the bytes of a transaction with the nonce 1."""
+    sealed = b"" if payload is None else sealed_payload(bytes(SALT_BYTES), payload)
+    envelope = unsigned_envelope(
+        sender=sender, nonce=1, kind=int(kind), expiry_s=expiry_s, body=body, sealed=sealed
+    )
+    return len(envelope) + len(sealed)
+
+
+def _count_extra_bytes(*columns: ArrayLike) -> int:
+    """Return the bytes beyond the first of all natural numbers in the columns."""
+    return int(_EXTRA_BYTES[_THRESHOLDS.searchsorted(np.concatenate(columns), "right")].sum())
+
+
+def _count_sequence_bytes(lengths: IntArray) -> int:
+    """Return the bytes beyond the first of the numbers from 1 to each of the lengths."""
+    reaching = np.maximum(lengths[:, None] - _THRESHOLDS + 1, 0).sum(axis=0)
+    return int(reaching @ np.diff(_EXTRA_BYTES))

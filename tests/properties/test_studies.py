@@ -1,0 +1,158 @@
+"""The array path of a study gives exactly the results of the engine `memory`."""
+
+from collections import Counter
+from dataclasses import fields, replace
+from datetime import date
+from random import Random
+
+import numpy as np
+import polars as pl
+import pytest
+
+from gridpact.core.model import (
+    AccountMode,
+    AccountPolicy,
+    AgentPolicy,
+    FeePayer,
+    MeteringPolicy,
+    Quality,
+    Quoting,
+    Settlement,
+    SlotPrices,
+    TieRule,
+)
+from gridpact.core.model.preferences import NO_PREFERENCE, Preference
+from gridpact.core.model.routes import RoutingMethod
+from gridpact.simulation.runner import run_scenario
+from gridpact.simulation.scenario import builtin_scenario, load_profiles
+from gridpact.simulation.study import ARRAYS, run_study, summarize_run
+from gridpact.simulation.study.coverage import COVERED_MARKETS
+
+VILLAGE = builtin_scenario()
+BATTERY_HOME = next(member.home for member in VILLAGE.members if member.home)
+DAYS = (date(2016, 3, 27), date(2016, 10, 30), date(2016, 6, 9))
+"""Days of 23, 25 and 24 hours."""
+ACCOUNTS = (
+    AccountPolicy(AccountMode.PREPAID, 0, 50_000_000),
+    AccountPolicy(AccountMode.PREPAID, 0, 900_000),
+    AccountPolicy(AccountMode.CREDIT_LIMIT, 1_500_000, 0),
+    AccountPolicy(AccountMode.POSTPAID, 0, 0),
+)
+
+
+def draw_member(rng, member, *, registers):
+    return replace(
+        member,
+        participant_id=member.participant_id[-rng.randint(5, 8) :].lstrip("-"),
+        account=rng.choice(ACCOUNTS),
+        agent=AgentPolicy(rng.choice((1, 7)), rng.choice(list(Quoting)), rng.choice((0, 35, 100))),
+        home=rng.choice((None, None, BATTERY_HOME)),
+        registers=registers and rng.random() < 0.5,
+        preference=rng.choice((NO_PREFERENCE, Preference("north", 1, 0), Preference("west", 0, 0))),
+    )
+
+
+def draw_prices(rng, settlement):
+    """Draw odd prices; under metered settlement, also negative ones and some without a band."""
+    lowest = -60_000 if settlement is Settlement.METERED else 0
+    feed_in, fee = rng.randint(lowest, 90_000), rng.choice((0, rng.randint(1, 70_000)))
+    return SlotPrices(max(0, feed_in + fee + rng.randint(lowest + 1, 250_000)), feed_in, fee)
+
+
+def draw_profiles(rng, scenario):
+    profiles, numbers = load_profiles(scenario), np.random.default_rng(scenario.seed)
+    shape, step_wh = profiles.load_wh.shape, rng.choice((1, 1000))  # Round energies give ties.
+    # Some members never use energy, and get no bill.
+    is_active = numbers.random((shape[0], 1)) < 0.9
+    load_wh, pv_wh = (
+        numbers.integers(0, most_wh // step_wh, shape) * step_wh * (numbers.random(shape) < share)
+        for most_wh, share in ((6_000, 0.8), (20_000, 0.4))
+    )
+    prices = [draw_prices(rng, scenario.settlement) for _ in range(4)]
+    return replace(
+        profiles,
+        load_wh=load_wh * is_active,
+        pv_wh=pv_wh * is_active,
+        stated_plant_wh=None,
+        stated_quality=numbers.choice(list(Quality), shape, p=(0.9, 0.05, 0.05)).astype(np.uint8),
+        prices=tuple(prices[index // 2 % 4] for index in range(len(profiles.slots))),
+    )
+
+
+def draw_scenario(seed, slot_lengths_s):
+    """Draw a scenario; consecutive seeds go through the markets, days and kinds of settlement."""
+    rng = Random(seed)
+    payer = rng.choice((FeePayer.BUYER, FeePayer.SELLER, FeePayer.SHARED))
+    members = rng.sample(VILLAGE.members, rng.randint(4, 7))
+    limits = replace(VILLAGE.network.limits, loading_max_percent=rng.choice((1, 2, 100)))
+    network = replace(VILLAGE.network, limits=limits, routing=rng.choice((None, *RoutingMethod)))
+    has_grid = seed % 4 in {1, 2}
+    scenario = replace(
+        VILLAGE,
+        seed=seed,
+        first_day=DAYS[seed % 3],
+        days=rng.choice((1, 2)),
+        slot_length_s=rng.choice(slot_lengths_s),
+        mechanism=COVERED_MARKETS[seed // 2 % len(COVERED_MARKETS)],
+        gates=1,
+        tie=rng.choice(list(TieRule)),
+        settlement=(Settlement.METERED, Settlement.FIRM)[seed % 2],
+        fee_payer=payer,
+        members=tuple(draw_member(rng, m, registers=payer is not FeePayer.SHARED) for m in members),
+        metering=MeteringPolicy(late_permille=rng.choice((0, 100, 400))),
+        network=network if has_grid else None,
+        carbon=VILLAGE.carbon if has_grid and rng.random() < 0.8 else None,
+    )
+    return replace(scenario, profiles=draw_profiles(rng, scenario))
+
+
+def compare_paths(scenario, folder):
+    """Assert that both paths agree in everything, and count the cases that the scenario has."""
+    result = run_scenario(scenario, folder, engine="memory")
+    study, expected = run_study(scenario), summarize_run(result)
+    assert (study.engine, study.reasons) == (ARRAYS, ())
+    for name in {field.name for field in fields(study)} - {"scenario", "engine", "elapsed_s"}:
+        value, wanted = getattr(study, name), getattr(expected, name)
+        is_equal = value.equals(wanted) if isinstance(value, pl.DataFrame) else value == wanted
+        assert is_equal, f"seed {scenario.seed}: {name}: {value} != {wanted}"
+    assert study.sum_tables().equals(expected.sum_tables())
+    kind = scenario.settlement.name.lower()
+    days = study.slots.group_by("billing_day").agg(pl.sum("length_s"))["length_s"]
+    return Counter(
+        {
+            f"{kind} curtailment": study.slots["curtailed_wh"].sum(),
+            f"{kind} correction": sum(bool(note.note.change.total_nano) for note in result.credits),
+            f"{kind} carbon": study.carbon.contractual_bought_wh if study.carbon else 0,
+            "rejected order": result.receipts.get("INSUFFICIENT_FUNDS", 0),
+            "member without a bill": len(scenario.members) - len(study.accounts),
+            "battery": study.homes["discharged_wh"].sum(),
+            **{f"{length_s // 3600} hours": 1 for length_s in days},
+        }
+    )
+
+
+CASES = {"23 hours", "24 hours", "25 hours", "rejected order", "member without a bill", "battery"}
+CASES |= {
+    f"{kind} {case}"
+    for kind in ("metered", "firm")
+    for case in ("curtailment", "correction", "carbon")
+}
+
+
+@pytest.mark.parametrize(
+    ("seeds", "slot_lengths_s"),
+    [
+        pytest.param(range(12), (4 * 3600, 6 * 3600), id="quick"),
+        pytest.param(range(12, 60), (900, 3600, 7200, 86_400), id="many", marks=pytest.mark.slow),
+    ],
+)
+def test_every_bill_and_figure_equals_that_of_the_engine_memory(seeds, slot_lengths_s, tmp_path):
+    cases = Counter()
+    for seed in seeds:
+        cases += compare_paths(draw_scenario(seed, slot_lengths_s), tmp_path)
+    assert set(cases) == CASES
+
+
+@pytest.mark.slow
+def test_the_built_in_village_is_covered_as_it_is(tmp_path):
+    assert compare_paths(VILLAGE, tmp_path)["metered correction"]
