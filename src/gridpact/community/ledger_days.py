@@ -1,7 +1,8 @@
-"""Lookups of a day's entries in a community's ledger; each returns None if there is none."""
+"""Lookups of days in a community's ledger; a day's missing entry is returned as None."""
 
 from __future__ import annotations
 
+from datetime import date
 from typing import TYPE_CHECKING
 
 from gridpact.community.office import MARKET
@@ -21,8 +22,6 @@ from gridpact.ledger.days.types import (
 )
 
 if TYPE_CHECKING:
-    from datetime import date
-
     from gridpact.community.office import Office
 
 
@@ -47,3 +46,16 @@ def energy_of(office: Office, member: str, day: date) -> MarkedEnergy | None:
 def member_day(office: Office, member: str, day: date) -> MemberDay | None:
     """Return a member's charges and credits for a settled day, until the day has ended."""
     return office.value(member_day_key(member, MARKET, day.isoformat()), MemberDay)
+
+
+def unsettled_days(office: Office) -> set[date]:
+    """Return the days that were not settled since their readings changed."""
+    days = set()
+    for key, entry in office.entries.items():
+        if isinstance(entry.value, DayEnergy):
+            _, member, _, text = key.split("/")
+            day = date.fromisoformat(text)
+            settled = member_day(office, member, day)
+            if settled is None or settled.version != entry.value.version:
+                days.add(day)
+    return days

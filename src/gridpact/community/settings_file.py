@@ -10,12 +10,12 @@ from typing import Any, NamedTuple
 import tomlkit
 from tomlkit.items import InlineTable, Item
 
+from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.editing import plan_refresh
 from gridpact.community.membership.registration import apply_update
 from gridpact.community.office import SETTINGS, Office
 from gridpact.community.periods.issue_log import require_issued
-from gridpact.community.readings.importer import unsettled_days
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.settlement import repriced_days, settling
 from gridpact.community.readings.updates import plan_reports

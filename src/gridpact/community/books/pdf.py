@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.books.tables import Table, format_cell
 from gridpact.community.invoicing.labels import REHEARSAL, list_tax_numbers, mark_rehearsal
-from gridpact.community.invoicing.pdf import draw_payment_code, format_address
+from gridpact.community.invoicing.payment_code import draw_payment_code
+from gridpact.community.invoicing.pdf import format_address
 from gridpact.community.periods.documents import community_of
 from gridpact.community.typesetting import typeset
 from gridpact.core.errors import InputError, Problem

@@ -19,12 +19,12 @@ from gridpact.community.contracts.clauses import (
     suggest_notice_days,
 )
 from gridpact.community.contracts.records import find_contract, list_contracts
+from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.membership.terms import point_id
 from gridpact.community.office import MARKET, send_with_shared_keys
 from gridpact.community.periods.issue_log import require_issued
-from gridpact.community.readings.importer import unsettled_days
 from gridpact.community.readings.settlement import settling
 from gridpact.community.restore import require_confirmed_restore
 from gridpact.community.tariffs.prices import MICRO_PER_CENT

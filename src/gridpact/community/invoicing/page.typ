@@ -5,7 +5,8 @@
 #let grey = rgb("#5b6762")
 #let light = rgb("#c9d1cd")
 
-#set document(title: d.title, author: d.community)
+#let files = json(bytes(sys.inputs.files))
+#set document(title: d.title, author: d.community, description: d.subject, keywords: if files.len() > 0 { "Factur-X" } else { () })
 #set text(font: ("Open Sans", "Liberation Sans", "DejaVu Sans"), size: 9.5pt, lang: d.language, number-width: "tabular")
 #set par(leading: 0.55em)
 #let small(body) = text(8pt, grey, body)
@@ -22,6 +23,10 @@
     }
   },
 )
+
+#for file in files {
+  pdf.attach(file.name, bytes(file.data), relationship: file.relationship, mime-type: file.type, description: file.name)
+}
 
 // The address lies where the window of an envelope shows it (DIN 5008, form B).
 #block(height: 75mm, width: 100%, {

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import io
 import json
+import mimetypes
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import date
 from decimal import Decimal
 from pathlib import Path
@@ -13,7 +13,6 @@ from typing import Any, Literal
 
 from gridpact.community.invoicing import labels
 from gridpact.community.invoicing.factur_x import write_xml
-from gridpact.community.invoicing.references import is_creditor_reference
 from gridpact.community.invoicing.types import Document, Line, Party
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.typesetting import typeset
@@ -24,6 +23,9 @@ from gridpact.core.text.translation import Energy, Message, Translator
 HOME = Path(__file__).parent
 DAYS_MAX = 62
 """More days than this are shown as months."""
+XML_NAME = "factur-x.xml"
+_MEDIA_TYPES = {".xml": "text/xml", ".json": "application/json"}
+"""Factur-X prescribes `text/xml`, whereas the system's table may say `application/xml`."""
 
 
 class MissingFontError(InputError):
@@ -48,33 +50,31 @@ def write_pdf(
         InputError: something in the document is missing or wrong.
     """
     check_document(document)
-    page = _draw(document, logo, "pdf")
     if not document.number:
-        return page
-    from facturx import generate_from_file
+        return _draw(document, logo, "pdf")
+    from gridpact.community.invoicing.pdf_metadata import declare_factur_x
 
-    translator = Translator(document.language, document.community.country)
-    pdf = io.BytesIO(page)  # `generate_from_binary` reads a file on disk, byte by byte
-    generate_from_file(
-        pdf,
-        write_xml(document),
-        flavor="factur-x",
-        level="en16931",
-        afrelationship="alternative",  # the XML is the same invoice, as ZUGFeRD requires
-        check_xsd=False,  # `write_xml` has done it
-        lang=document.language.replace("_", "-"),
-        pdf_metadata={
-            "author": document.issuer.name,
-            "title": labels.format_title(document, translator),
-            "subject": translator.format_period(document.first_day, document.last_day),
-            "keywords": "Factur-X",
-        },
-        attachments={
-            name: {"filedata": content, "afrelationship": "supplement"}
-            for name, content in (attachments or {}).items()
-        },
-    )
-    return pdf.getvalue()
+    # The XML is the same invoice in another form, as ZUGFeRD requires.
+    files = [_describe_file(XML_NAME, write_xml(document), "alternative")]
+    files += [_describe_file(*file, "supplement") for file in (attachments or {}).items()]
+    pdf = _draw(document, logo, "pdf", files)
+    return declare_factur_x(pdf, document.language.replace("_", "-"))
+
+
+def _describe_file(name: str, content: bytes, relationship: str) -> dict[str, object]:
+    """Return an attachment as `page.typ` takes it."""
+    data: str | list[int]
+    try:
+        data = content.decode()  # Typst reads text much faster than an array of bytes.
+    except UnicodeDecodeError:
+        data = list(content)
+    media_type = _MEDIA_TYPES.get(Path(name).suffix) or mimetypes.guess_type(name)[0]
+    return {
+        "name": name,
+        "data": data,
+        "relationship": relationship,
+        "type": media_type or "application/octet-stream",
+    }
 
 
 def draw_first_page(document: Document, logo: bytes = b"") -> bytes:
@@ -83,11 +83,17 @@ def draw_first_page(document: Document, logo: bytes = b"") -> bytes:
     return _draw(document, logo, "png")
 
 
-def _draw(document: Document, logo: bytes, file_format: Literal["pdf", "png"]) -> bytes:
+def _draw(
+    document: Document,
+    logo: bytes,
+    file_format: Literal["pdf", "png"],
+    files: Sequence[Mapping[str, object]] = (),
+) -> bytes:
     import typst
 
     # Typst's inputs are strings, so the logo travels as a JSON array of bytes.
-    inputs = {"page": json.dumps(page_of(document)), "logo": json.dumps(list(logo))}
+    values = {"page": page_of(document), "logo": list(logo), "files": files}
+    inputs = {name: json.dumps(value) for name, value in values.items()}
     try:
         return typeset(HOME / "page.typ", inputs, document.issued, file_format)
     except typst.TypstError as error:
@@ -123,6 +129,7 @@ def page_of(document: Document, *, with_payment: bool = True) -> dict[str, Any]:
     return {
         "language": document.language.partition("_")[0],
         "title": labels.format_title(document, translator),
+        "subject": translator.format_period(document.first_day, document.last_day),
         "community": issuer.name,
         "community_lines": [*format_address(issuer)[1:], *contact, *numbers.values()],
         "sender": ", ".join(format_address(issuer)),
@@ -255,6 +262,8 @@ def _payment(
     """Return the payment instructions, with a QR code for a SEPA transfer."""
     from stdnum import iban
 
+    from gridpact.community.invoicing.payment_code import draw_payment_code
+
     payee, member = document.payee, document.member
     code = ""
     if payment == "pay" and not document.uses_sepa:
@@ -308,15 +317,3 @@ def _payment(
 def _mask_iban(iban: str) -> str:
     """Show enough of an account for its owner to recognise it: letters get lost."""
     return f"{iban[:4]}{NO_BREAK}…{NO_BREAK}{iban[-4:]}"
-
-
-def draw_payment_code(payee: Party, amount_cents: int, reference: str) -> str:
-    """Draw the code that banks' apps read (EPC069-12)."""
-    from segno.helpers import make_epc_qr
-
-    amount = Decimal(amount_cents).scaleb(-2)
-    text, structured = (None, reference) if is_creditor_reference(reference) else (reference, None)
-    code = make_epc_qr(payee.name[:70], payee.iban, amount, text, structured, payee.bic)
-    picture = io.BytesIO()
-    code.save(picture, kind="svg", border=0)
-    return picture.getvalue().decode()

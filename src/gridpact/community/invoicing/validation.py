@@ -37,7 +37,7 @@ def check_document(document: Document, profile: TaxProfile | None = None) -> Non
 
 def _control_characters(value: object, where: str = "") -> Iterator[tuple[str, Message]]:
     """Neither XML nor a page can hold them; they come from damaged tables."""
-    if isinstance(value, str):
+    if isinstance(value, str) and not value.isprintable():
         wrong = sorted({c for c in value if unicodedata.category(c) in {"Cc", "Cs", "Cn"}})
         if wrong:
             yield (

@@ -221,10 +221,12 @@ class Writer:
     def _note_comparisons(self, kind: Kind, compared: Sequence[ComparedEnergy]) -> list[str]:
         """Name the comparison prices, with the first billed day of each if they change."""
         ordered = sorted(compared, key=lambda part: part.day)
+        # Formatting is slow, so each run of days with the same prices is formatted once.
+        changes = (next(parts) for _, parts in groupby(ordered, lambda part: part.prices))
         starts = [
             (note, next(parts).day)
             for note, parts in groupby(
-                ordered, lambda part: self._note_comparison(kind, part.prices)
+                changes, lambda part: self._note_comparison(kind, part.prices)
             )
         ]
         notes = [

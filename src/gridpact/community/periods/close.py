@@ -11,7 +11,7 @@ import msgspec
 from gridpact.community.contracts.records import restrict_to_contracts
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.references import make_reference
-from gridpact.community.ledger_days import settled_day
+from gridpact.community.ledger_days import settled_day, unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.office import MARKET, Task
@@ -37,7 +37,6 @@ from gridpact.community.periods.payment_terms import apply_payment_terms
 from gridpact.community.periods.replacements import draft_replacements
 from gridpact.community.periods.seller_invoices import draft_seller_bills
 from gridpact.community.readings.gaps import silent_days, waiting_days
-from gridpact.community.readings.importer import unsettled_days
 from gridpact.community.readings.quality import explain_wait_for_final_values
 from gridpact.community.readings.staleness import find_stale_days, require_current
 from gridpact.community.restore import require_confirmed_restore

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import operator
 import shutil
-from contextlib import contextmanager, suppress
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager, suppress
 from dataclasses import asdict, replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from stdnum import bic
@@ -20,14 +23,18 @@ from gridpact.core.files import OWNER_ONLY, make_folder, sync_folder, write_atom
 from gridpact.core.text.translation import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from gridpact.community.database.invoices import ClosedBill
     from gridpact.community.invoicing import Document, Party
     from gridpact.community.office import Office
 
+    Job = Callable[[], Sequence[Problem]]
+
 STAGING = ".staging"
+_THREADS = 3
+"""Typst and the disk release the GIL, so one thread can use each while a third runs Python."""
 
 
 @contextmanager
@@ -48,18 +55,19 @@ def stage_pdfs(
     make_folder(staging)
     try:
         parties = {person.id: person.member.party for person in read_people(office.folder)}
+        jobs = [
+            partial(_stage_pdf, office, document, bill, parties[bill.member], staging / name)
+            for bill in bills
+            for document in bill.documents
+            if not (target / (name := f"{document.number}.pdf")).exists()
+        ]
         problems: list[Problem] = []
-        for done, bill in enumerate(bills, start=1):
-            for document in bill.documents:
-                if not (target / (name := f"{document.number}.pdf")).exists():
-                    try:
-                        pdf = _render(office, document, bill, parties[bill.member])
-                    except InputError as error:
-                        problems += error.problems
-                    else:
-                        write_atomically(staging / name, pdf, OWNER_ONLY)
-            if progress is not None:
-                progress(done, len(bills))
+        # Closing the iterator stops its threads before the staging folder is removed.
+        with closing(_run_in_threads(jobs)) as results:
+            for done, job_problems in enumerate(results, start=1):
+                problems += job_problems
+                if progress is not None:
+                    progress(done, len(jobs))
         if problems:
             raise InputError(list(dict.fromkeys(problems)))
         yield
@@ -68,6 +76,29 @@ def stage_pdfs(
         shutil.rmtree(staging, ignore_errors=True)
         with suppress(OSError):  # it stays unless it is empty
             staging.parent.rmdir()
+
+
+def _run_in_threads(jobs: Sequence[Job]) -> Generator[Sequence[Problem], None, None]:
+    """Yield the results of jobs in their order."""
+    # The first job runs alone, because it imports the libraries and loads the fonts.
+    yield from (job() for job in jobs[:1])
+    pool = ThreadPoolExecutor(_THREADS)
+    try:
+        yield from pool.map(operator.call, jobs[1:])
+    finally:
+        pool.shutdown(cancel_futures=True)
+
+
+def _stage_pdf(
+    office: Office, document: Document, bill: ClosedBill, member: Party, path: Path
+) -> Sequence[Problem]:
+    """Write a document's PDF, or return the reasons why it cannot be rendered."""
+    try:
+        pdf = _render(office, document, bill, member)
+    except InputError as error:
+        return error.problems
+    write_atomically(path, pdf, OWNER_ONLY)
+    return ()
 
 
 def repair_bics(document: Document) -> Document:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import date
 from typing import TYPE_CHECKING, NamedTuple
 
+from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.periods.corrections import Correction, corrections
@@ -13,7 +14,7 @@ from gridpact.community.periods.market_days import plan_day_billing
 from gridpact.community.readings.amounts import DayTotals, sum_ledger, sum_updates
 from gridpact.community.readings.completeness import find_first_day
 from gridpact.community.readings.estimates import with_estimates
-from gridpact.community.readings.importer import has_ended, unsettled_days
+from gridpact.community.readings.importer import has_ended
 from gridpact.community.readings.settlement import awaits_files, settling
 from gridpact.community.readings.updates import plan_reports
 from gridpact.energy.tables.calendar import days_between

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from gridpact.community.contracts.operator_allocation import compare_with_shares, describe_uncovered
 from gridpact.community.contracts.records import restrict_to_contracts
-from gridpact.community.ledger_days import energy_of, member_day, settled_day
+from gridpact.community.ledger_days import energy_of, settled_day, unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.enrolment import require_enrolled
 from gridpact.community.membership.terms import point_id
@@ -51,7 +51,6 @@ from gridpact.energy.metering.folders import describe_skipped, listed
 from gridpact.energy.metering.types import FileFormat, ReadOptions
 from gridpact.energy.tables.calendar import parse_zone
 from gridpact.ledger.days.intervals import slot_wh
-from gridpact.ledger.days.types import DayEnergy
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -343,19 +342,6 @@ def _find_gaps(people: Sequence[Person], readings: Readings) -> dict[date, list[
         if names:
             by_day[day] = names
     return by_day
-
-
-def unsettled_days(office: Office) -> set[date]:
-    """Return the days that were not settled since their readings changed."""
-    days = set()
-    for key, entry in office.entries.items():
-        if isinstance(entry.value, DayEnergy):
-            _, member, _, text = key.split("/")
-            day = date.fromisoformat(text)
-            settled = member_day(office, member, day)
-            if settled is None or settled.version != entry.value.version:
-                days.add(day)
-    return days
 
 
 def has_ended(office: Office, day: date) -> bool:

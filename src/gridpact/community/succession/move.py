@@ -17,6 +17,7 @@ import msgspec
 from msgspec.structs import replace
 
 from gridpact.community.database.consistency import record_ledger_position
+from gridpact.community.ledger_days import unsettled_days
 from gridpact.community.membership.directory import read_people
 from gridpact.community.membership.editing import plan_refresh
 from gridpact.community.membership.registration import apply_update
@@ -31,7 +32,6 @@ from gridpact.community.office import (
     is_moving,
     require_empty,
 )
-from gridpact.community.readings.importer import unsettled_days
 from gridpact.community.readings.intervals import align_intervals
 from gridpact.community.readings.updates import plan_reports
 from gridpact.community.settings import read_settings

@@ -56,11 +56,29 @@ def test_pdf_holds_page_xml_and_attachments() -> None:
         assert expected in text
 
 
+def test_attachments_keep_their_bytes_and_their_relationship() -> None:
+    files = {"bill.proof.json": '{"ü": "\\n"}\r\n'.encode(), "scan": bytes(range(256))}
+    reader = PdfReader(io.BytesIO(write_pdf(INVOICE, files)), strict=True)
+    assert {name: reader.attachments[name][0] for name in files} == files
+    specs = [spec.get_object() for spec in reader.root_object["/AF"]]
+    assert {
+        spec["/F"]: (spec["/AFRelationship"], spec["/EF"]["/F"]["/Subtype"]) for spec in specs
+    } == {
+        "factur-x.xml": ("/Alternative", "/text/xml"),
+        "bill.proof.json": ("/Supplement", "/application/json"),
+        "scan": ("/Supplement", "/application/octet-stream"),
+    }
+
+
 def test_pdf_is_pdf_a_3_with_its_fonts() -> None:
     reader = PdfReader(io.BytesIO(write_pdf(INVOICE)))
     metadata = reader.trailer["/Root"]["/Metadata"].get_data()
     assert b"<pdfaid:part>3<" in metadata
     assert b"<fx:ConformanceLevel>EN 16931<" in metadata
+    # PDF/A allows the `fx` properties only with their schema, in the one list of schemas.
+    assert b"<pdfaSchema:prefix>fx<" in metadata
+    assert metadata.count(b"<pdfaExtension:schemas>") == 1
+    assert metadata.startswith(b"<?xpacket begin=")
     fonts = reader.pages[0]["/Resources"]["/Font"].values()
     assert {font.get_object()["/BaseFont"].partition("+")[2] for font in fonts} == {
         "OpenSans",

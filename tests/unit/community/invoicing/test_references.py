@@ -5,7 +5,7 @@ from segno import helpers
 from stdnum import iso11649
 from tests.unit.community.banking.books import COMMUNITY
 
-from gridpact.community.invoicing.pdf import draw_payment_code
+from gridpact.community.invoicing.payment_code import draw_payment_code
 from gridpact.community.invoicing.references import make_reference
 
 

@@ -97,6 +97,18 @@ def test_a_failed_cancellation_uses_no_number(office, monkeypatch):
     assert read_files(office.folder) == before
 
 
+def test_a_failure_in_a_rendering_thread_issues_nothing(office, monkeypatch):
+    before = read_files(office.folder)
+
+    def write_first_only(document, *_, **__):
+        return b"%PDF" if document.number == "2026-0001" else 1 / 0
+
+    monkeypatch.setattr(pdf_files, "write_pdf", write_first_only)
+    with pytest.raises(ZeroDivisionError):
+        run_close(office)
+    assert read_files(office.folder) == before
+
+
 @pytest.mark.parametrize("step", ["issue._make_task", "issue.write_list", "pdf_files._move_files"])
 def test_an_interrupted_close_is_completed_with_its_first_date(office, monkeypatch, step):
     with monkeypatch.context() as patch:

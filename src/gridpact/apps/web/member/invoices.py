@@ -21,7 +21,8 @@ from gridpact.apps.web.rendering import download, render
 from gridpact.apps.web.request_context import RequestContext, WebRequest, get_context, only
 from gridpact.community.database.invoices import ClosedBill
 from gridpact.community.invoicing.labels import name_kind
-from gridpact.community.invoicing.pdf import draw_payment_code, page_of
+from gridpact.community.invoicing.payment_code import draw_payment_code
+from gridpact.community.invoicing.pdf import page_of
 from gridpact.community.invoicing.types import Document
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.periods.pdf_files import repair_bics
