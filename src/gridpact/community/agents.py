@@ -49,7 +49,7 @@ def office_agents(folder: Path, key: SigningKey) -> Roster:
     """Return the roster of the agents whose members' keys the office holds.
 
     Args:
-        key: of the office, which unseals the members' keys.
+        key: the office's key, which unseals the members' keys.
     """
     return _OfficeAgents(folder, key)
 
@@ -124,7 +124,7 @@ def replace_instructions(
         text = "holds their own key, and gives instructions with `gridpact meter instruct`"
         raise InputError([Problem(name, text)])
     table = _resolve_members(office, person, table)
-    # The agent plans when its instructions change, so the orders must be gone by then.
+    # The agent plans again when its instructions change, so cancel its orders first.
     if cancellations := _plan_cancellations(office, person, table, key):
         send_with_shared_keys(office.folder, cancellations)
     send_instructions(office, [(person, table)], key)
@@ -176,9 +176,10 @@ def _resolve_members(office: Office, person: Person, table: Mapping[str, Any]) -
 
 
 def plan_site_instructions(office: Office, person: Person, plant_w: int) -> dict[str, Any] | None:
-    """Return a member's instructions with the member table's values, or None if nothing changes.
+    """Return a member's instructions updated from the member table, or None if unchanged.
 
-    Agents forecast from these values until the first readings arrive.
+    The table gives the plant's power and says whether the member consumes at all. Agents forecast
+    from these values until the first readings arrive.
     """
     has_agents = MARKETS[office.market.mechanism].agent
     if not (has_agents and person.sealed_key and person.member.holdings):

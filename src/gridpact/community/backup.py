@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 NAME = "%Y-%m-%dT%H%M%S"
 KEPT = (("%Y-%m-%d", 7), ("%G-%V", 4), ("%Y-%m", 12))
-"""Retention: the last backup is kept for this many of the latest days, weeks and months."""
+"""Retention policy: how many recent days, weeks and months each keep their last backup."""
 LAST = "last-backup.json"
 TRIES, PAUSE_S = 60, 10.0
 DATABASE = ".sqlite"
@@ -54,7 +54,10 @@ _NODE_FILES = (
     FAILURES,
     "retired-*",
 )
-"""A running node's own files, which are not copied. An old signer could sign twice."""
+"""Patterns of a node's runtime files, which a backup excludes.
+
+A restored copy of an old signer's state could sign twice.
+"""
 
 
 class Backup(msgspec.Struct, frozen=True):
@@ -111,7 +114,7 @@ def back_up(folder: Path, target: Path, now: datetime) -> tuple[Path, int]:
 
 
 def thin_out(folder: Path, target: Path) -> list[Path]:
-    """Delete the backups of a community that the retention does not keep, and return them."""
+    """Delete the backups that the retention policy does not keep, and return their paths."""
     # The backup of a restored, older state must not displace that day's newer one.
     if (folder / MARK).exists():
         return []
@@ -220,7 +223,7 @@ def _stat_files(folder: Path) -> dict[Path, tuple[int, int, int]]:
 
 
 def _list_files(folder: Path) -> Iterator[Path]:
-    """List all finished files that commands write. Hidden ones are locks, or not yet finished.
+    """List the files to copy, except hidden ones, which are locks or still being written.
 
     The ledger is not listed: a command that writes it also changes the office's database.
     """

@@ -69,7 +69,7 @@ def save_schedule(folder: Path, schedule: Schedule) -> None:
 
 
 def read_last_backup(folder: Path) -> Backup | None:
-    """Return the latest backup, also if a command made it."""
+    """Return the latest backup, whether it was scheduled or made from the command line."""
     return next(reversed(read_list(folder / LAST, Backup)), None)
 
 

@@ -1,4 +1,4 @@
-"""The document and the item under which each line of a ledger bill is invoiced."""
+"""The mapping of a ledger's bill lines to a kind of invoice and an invoice item."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ _FIXED: dict[LineKind, tuple[Purpose, Item]] = {
     LineKind.HANDLING_FEE: ("invoice", "handling-fee"),
     LineKind.DAMAGES: ("penalties", "penalty"),
 }
-"""The kinds of line on a period's bill, apart from premiums."""
+"""The kind of invoice and the item for each kind of bill line, except premiums."""
 
 
 def classify_line(line: BillLine) -> tuple[Purpose, Item] | None:
-    """Return the document and the item of a line.
+    """Return the kind of invoice and the invoice item under which a bill line appears.
 
     Returns:
-        None for a line without a day, with which closing adds fees and taxes to a bill.
+        None for a line without a day: a fee or tax that was added when the period was closed.
     """
     if not line.slot_start_s:
         return None
@@ -37,7 +37,7 @@ def classify_line(line: BillLine) -> tuple[Purpose, Item] | None:
 
 
 def get_purpose(line: BillLine) -> Purpose | None:
-    """Return the document on which a line is invoiced, as `classify_line`."""
+    """Return the kind of invoice on which a bill line appears; see `classify_line`."""
     target = classify_line(line)
     return target[0] if target else None
 

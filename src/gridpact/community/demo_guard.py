@@ -1,4 +1,4 @@
-"""The mark of a demo's folder, in which anonymous guests act as the office."""
+"""The marker file of a demo's folder, in which anonymous guests act as the office."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ Item = TypeVar("Item")
 
 
 def read_list(path: Path, kind: type[Item]) -> list[Item]:
-    """Read a list, empty where there is no file yet.
+    """Read a list from a JSON file; return an empty list if the file does not exist.
 
     Raises:
         InputError: the file is damaged, or cannot be read.

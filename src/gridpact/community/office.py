@@ -65,10 +65,10 @@ OFFICE, MARKET = "office", "community"
 MOVE = ".move"
 """Folder in which a move to another ledger is prepared; see `community.succession.move`."""
 MOVE_MARKS = ("retired", "committed")
-"""Names in `MOVE`, either of which shows that the old ledger has been given up."""
+"""Names in the folder `MOVE`. If either exists, the move is committed."""
 INTERVAL_S = 900
 AT_ONCE = 5_000
-"""Maximum number of transactions per write, so that they fit one block with their barrier."""
+"""Maximum number of transactions per write, so that they and their barrier fit in one block."""
 _SEND_ATTEMPTS = 3
 _ROLES = Role.OPERATOR | Role.METERING_OPERATOR | Role.VALIDATOR
 LIMITS = Limits(
@@ -113,7 +113,7 @@ def send_with_shared_keys(folder: Path, written: Sequence[Written]) -> None:
     for attempts_left in reversed(range(_SEND_ATTEMPTS)):
         results, written = zip(written, send(folder / LEDGER, written), strict=True), []
         for transaction, verdict in results:
-            if verdict == Verdict.NONCE_USED and attempts_left:  # the node was faster
+            if verdict == Verdict.NONCE_USED and attempts_left:  # the node used this nonce first
                 written = [*written, transaction]
             elif verdict != Verdict.ACCEPTED:
                 problems.append(_describe_rejection(transaction.author.party, verdict))
@@ -245,7 +245,7 @@ class Office:
     """Version of the rules with which the ledger started."""
     genesis: Genesis = field(init=False)
     header_time_s: int = 0
-    """Time of the last block, which a stepped rehearsal clock shows."""
+    """Time of the last block in Unix seconds, which is the current time of a stepped rehearsal."""
 
     @classmethod
     def open(
@@ -267,7 +267,7 @@ class Office:
             StoreError: the ledger cannot be read or is damaged.
         """
         if not (folder / SETTINGS).is_file():
-            text = f"has no {SETTINGS}; `{command_line('init', folder)}` makes a community"
+            text = f"has no {SETTINGS}; create a community with `{command_line('init', folder)}`"
             if has_duties(folder):
                 text = (
                     f"has no {SETTINGS}, because only the office's validator has the community's "

@@ -57,7 +57,7 @@ def new_code(path: Path, passphrase: bytes) -> str:
 
 
 def recovered(folder: Path, code: str) -> SigningKey:
-    """Open the copy of the office's key with the recovery code, as people write it down."""
+    """Decrypt the office's key with its recovery code, ignoring case, separators and 0/O or 1/I."""
     letters = re.sub(r"[\W_]", "", code.upper()).replace("0", "O").replace("1", "I")
     return unlock(folder / RECOVERY, letters.encode())
 

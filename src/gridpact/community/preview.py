@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Preview:
-    """Documents of all members, with remarks."""
+    """The invoices and credit notes that all members would get, with warnings about the input."""
 
     outcomes: list[Outcome]
     community: str
@@ -84,19 +84,19 @@ def preview(  # noqa: PLR0913 (the options of the command)
     form: Mapping[str, str] | None = None,
     profile: TaxProfile | None = None,
 ) -> Preview:
-    """Bill the energy that members shared.
+    """Compute every member's invoice and credit note from a member table and meter files.
 
     Args:
-        table: of members, with a row for each metering point.
-        files: of meters, or the grid operator's reports, whose split is billed as it is; folders
-            stand for all that they have.
-        key: by which the community shares.
-        community: its name.
-        language: of the documents, None: that of the table.
-        form: keys of [profiles], where the files do not tell.
+        table: the member table, with a row for each metering point.
+        files: meter files, or folders that contain them. The allocation in a grid operator's
+            report is billed unchanged.
+        key: the sharing key.
+        community: the community's name.
+        language: the language of the documents; by default that of the table.
+        form: keys of [profiles] for format details that cannot be detected.
         profile: gives the country and the currency, by default Austria's. Previews have no VAT.
     Raises:
-        InputError: all that is wrong with the table or with the files.
+        InputError: the table or the files are invalid; lists all problems.
     """
     zone, profile = parse_zone(time_zone), profile or get_shipped_profile("AT")
     member_table = read_members(table, profile.country, profile)
@@ -131,7 +131,9 @@ def preview(  # noqa: PLR0913 (the options of the command)
     deviations = list(differences(readings, rules, zone)) if readings.stated else []
     if deviations:
         counts = counted(len(deviations), "reading")
-        remarks.append(f"billed as the grid operator split it; by key {key} {counts} differ")
+        remarks.append(
+            f"the grid operator's allocation is billed; it differs from the key {key} in {counts}"
+        )
     holdings = [holding for member in members for holding in member.holdings]
     if not readings.wh[FED_IN].any() and all(holding.takes for holding in holdings):
         remarks.append(
@@ -194,7 +196,7 @@ def _mark_days(holding: Holding, row: int | None, energies: Energies) -> tuple[D
 
 
 def oddities(members: Sequence[Member], energies: Energies) -> Iterator[str]:
-    """Write sentences on metering points without readings, and on energy that no member has."""
+    """Yield warnings about metering points without readings, and energy that no member owns."""
     held = np.zeros(energies.unread.shape, dtype=np.bool_)
     rows = {point: row for row, point in enumerate(energies.points)}
     lacking: dict[str, list[str]] = defaultdict(list)
@@ -226,6 +228,6 @@ def oddities(members: Sequence[Member], energies: Energies) -> Iterator[str]:
         for value, verb in ((ALLOCATED, "was allocated"), (SHARED, "delivered")):
             if energy_wh := int(energies.wh[value, row, ~held[row]].sum()):
                 when = " on some days" * bool(held[row].any())
-                whose = states.get(key_of(point), "which no member has")
+                whose = states.get(key_of(point), "which belongs to no member")
                 description = f"{point}, {whose}{when}, {verb} {energy_text(energy_wh)}"
-                yield f"{description}: on no document"
+                yield f"{description}; this energy is not billed"

@@ -29,7 +29,7 @@ SUMMARY_FILE = Message("who-gained", context="file name")
 
 
 def is_page(name: str) -> bool:
-    """Tell whether `write_pages` may have written a file of this name."""
+    """Return whether a file name is one that `write_pages` uses."""
     stems = (id_of(SUMMARY_FILE.translate(language)) for language in list_languages())
     names = {f"{stem}{suffix}" for stem in stems for suffix in (".html", ".csv")}
     return name in {*names, DIFFERENCES} or name.endswith(".pdf")
@@ -50,7 +50,7 @@ def write_pages(preview: Preview, folder: Path) -> list[str]:
             name = free_name(f"{stem}.pdf", files)
             files[name] = write_pdf(document)
             links.setdefault(outcome.member.name, name)
-    name, rows = id_of(preview.translator.render(SUMMARY_FILE)), _rows(preview)
+    name, rows = id_of(preview.translator.render(SUMMARY_FILE)), _tabulate_gains(preview)
     separator = ";" if preview.translator.decimal_symbol == "," else ","
     files = {
         f"{name}.html": _write_summary_page(preview, rows, links).encode(),
@@ -65,14 +65,14 @@ def write_pages(preview: Preview, folder: Path) -> list[str]:
 
 
 def csv_bytes(rows: Iterable[Iterable[object]], separator: str = ",") -> bytes:
-    """Write a table that spreadsheets open with its umlauts."""
+    """Return rows as CSV in UTF-8 with a byte order mark, so that Excel reads umlauts correctly."""
     stream = io.StringIO()
     csv.writer(stream, delimiter=separator).writerows(rows)
-    return stream.getvalue().encode("utf-8-sig")  # without the mark Excel garbles umlauts
+    return stream.getvalue().encode("utf-8-sig")
 
 
-def _rows(preview: Preview) -> list[list[str]]:
-    """Write a heading, a row for each member, the largest gain first, and one for all."""
+def _tabulate_gains(preview: Preview) -> list[list[str]]:
+    """Return the summary table: header, members with the largest gain first, and a total."""
     translator = preview.translator
     ordered = sorted(
         preview.outcomes, key=lambda outcome: (-outcome.gain_cents, outcome.member.name)

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 MARK = "this-is-a-backup.json"
 RESTORED = "restored.json"
-"""The mark of a confirmed restore, which stays until the next SEPA file is written."""
+"""Marker file of a confirmed restore, which stays until the next SEPA file is written."""
 
 
 class _Mark(msgspec.Struct, frozen=True):
@@ -39,7 +39,10 @@ class _Mark(msgspec.Struct, frozen=True):
 
 
 def mark_as_backup(copy: Path, now: datetime) -> None:
-    """Mark a copy. That of an unconfirmed restore keeps its time, since it knows nothing later."""
+    """Write the marker file that identifies a copied folder as a backup.
+
+    A copy of an unconfirmed restore keeps the existing marker, since it has no newer data.
+    """
     if not (copy / MARK).exists():
         with read_database(copy) as db:
             last_entry = max(select_entries(db), default=0)
@@ -121,7 +124,7 @@ def require_matched_entries(office: Office) -> None:
 
 
 def finish_restore(office: Office) -> None:
-    """Let unmatched entries no longer stop SEPA files."""
+    """Remove the restore marker, so that unmatched bank entries no longer block SEPA files."""
     (office.folder / RESTORED).unlink(missing_ok=True)
 
 

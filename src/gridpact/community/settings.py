@@ -138,7 +138,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     vat: str = "small_business"
     """The community's VAT status in its tax profile; members have their own."""
     notes: list[str] = []
-    """Sentences on every document."""
+    """Sentences that are printed on every invoice and credit note."""
     grid_co2_g_per_kwh: Annotated[float, Meta(ge=0, le=CO2_MAX)] | None = None
     """CO2 of a kWh from the grid, for comparison in the web app; optional."""
     tariffs: dict[str, Cents | Steps] = {}
@@ -235,7 +235,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
 
     @property
     def grid_co2_mg_per_kwh(self) -> int | None:
-        """CO2 of electricity from the grid, as sums need it."""
+        """The grid's emission factor in mg of CO2 per kWh; None if it is not set."""
         grams = self.grid_co2_g_per_kwh
         return None if grams is None else round(grams * 1000)
 
@@ -279,7 +279,7 @@ def read_settings(path: Path, folder: Path | None = None) -> Settings:
         settings = msgspec.convert(table, Settings, strict=True)
     except msgspec.ValidationError as error:
         reason = str(error).replace("float | object", "float")  # a number was probably meant
-        text = f"{reason}; correct it, `gridpact community init` writes an example"
+        text = f"{reason}; correct it (`gridpact community init` writes an example file)"
         raise InputError([Problem(path.name, text)]) from error
     problems = [Problem(path.name, text) for text in settings.calendar.check_changes()]
     try:

@@ -30,7 +30,7 @@ server = ""              # such as "smtp.example.org"
 port = 587               # or 465; encrypted
 user = ""
 """
-SHARING_KEYS = "correction_days = 90     # after its end, a day can be corrected for so long"
+SHARING_KEYS = "correction_days = 90     # number of days for which readings can still be corrected"
 SHARING_PRICES = """\
 # Both sides gain if `shared` is above `feed_in` and, with VAT, below `retail` less `network_fee`.
 [prices]                 # cents per kWh; without VAT, except `retail` and `network_fee`

@@ -29,7 +29,7 @@ def test_key_in_custody_changes_at_once_and_an_own_key_after_seven_days(tmp_path
     advance(folder, at(8))
     admit(folder)
     assert read_key() == OWN
-    assert "the new key of Ada Moser (m1) waits" in run("community", "status", folder)
+    assert "the new key of Ada Moser (m1) takes effect" in run("community", "status", folder)
     assert "cannot approve its own" in call("community", "approve", folder, "m1", NEW.hex()).err
     advance(folder, at(8, 1))
     assert "the new key of Ada Moser needs another step" in run("community", "status", folder)

@@ -234,7 +234,7 @@ def test_a_mistyped_metering_point_is_told(office: Office) -> None:
     assert "settled without the readings of Ada Moser" in str(update.remarks[-1])
     assert update.remarks[:-1] == [
         "columns that are not used: Telefon",
-        f"no readings so far, while others have some: Ada Moser, {new}",
+        f"metering points without any readings so far: Ada Moser, {new}",
     ]
 
 

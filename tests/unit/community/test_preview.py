@@ -211,7 +211,7 @@ def test_energy_of_a_stranger_is_named(tmp_path: Path) -> None:
     found = look(tmp_path, report(tmp_path, point="AT0099"))
     assert [remark.replace(NO_BREAK, " ") for remark in found.remarks] == [
         f"no readings at all: sun, {SUN}",
-        "AT0099, which no member has, delivered 20.0 kWh: on no document",
+        "AT0099, which belongs to no member, delivered 20.0 kWh; this energy is not billed",
     ]
 
 

@@ -21,7 +21,7 @@ class Challenge(msgspec.Struct, frozen=True):
     """A random value for one signed request."""
 
     challenge: Annotated[str, Meta(pattern=r"^[0-9a-f]{64}$")]
-    """Hexadecimal. It is valid once, on this server, for five minutes."""
+    """The challenge in hexadecimal. It is valid once, on this server, for five minutes."""
 
 
 class SignedRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -54,7 +54,7 @@ class Order(msgspec.Struct, frozen=True):
     number: int
     """The nonce of the order's transaction, by which it is cancelled."""
     side: SideName
-    """A bid buys, and an offer sells."""
+    """`bid` for an order to buy, or `offer` for an order to sell."""
     energy_wh: int
     """Energy in Wh."""
     price_micro_per_kwh: int
@@ -67,7 +67,7 @@ class Trade(msgspec.Struct, frozen=True):
     start_s: int
     """Start of the slot, in Unix seconds."""
     side: SideName
-    """A bid buys, and an offer sells."""
+    """`bid` if the member buys, or `offer` if it sells."""
     energy_wh: int
     """Energy in Wh."""
     amount_nano: int

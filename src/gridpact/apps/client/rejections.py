@@ -13,8 +13,8 @@ from gridpact.markets.order_book.ledger.terms import terms_of
 
 _ADVICE = {
     Verdict.TOO_MANY_ORDERS: (
-        ". You already have as many orders in this slot as the market allows; your agent's count "
-        "too. Find one in fetch_account().orders and remove it with cancel_order()"
+        ". You already have as many orders in this slot as the market allows, including those "
+        "of your agent. Find one in fetch_account().orders and remove it with cancel_order()"
     ),
     Verdict.GATE_CLOSED: ". Orders close before their slot begins; choose a later slot",
     Verdict.MECHANISM_WRONG: ". This market has no order book; use replace_instructions()",

@@ -50,7 +50,7 @@ class Signer:
         Raises:
             InputError: as `last_nonce`.
         """
-        await self.last_nonce(server)  # explains a wrong key better than the server may
+        await self.last_nonce(server)  # reports a wrong key more clearly than the server
         return await self.send_signed(server, path, kind)
 
     async def send_signed(self, server: Server, path: str, kind: type[Response]) -> Response:

@@ -1,4 +1,4 @@
-"""The founding of the demo's community, up to the moment at which its clock takes over."""
+"""Creation of the demo's community, and fast trading of its first hours before it goes live."""
 
 from __future__ import annotations
 
@@ -67,16 +67,19 @@ if TYPE_CHECKING:
 
 NAME = "Sonnfeld Energie"
 GRID_G_PER_KWH = 363
-"""Assumed carbon of a kWh from the public grid."""
+"""Assumed emission factor of the public grid, in g of CO2 per kWh."""
 FOUNDING_S = 5
-"""Real time that founding usually takes. The clock shows the hour of `begin` after it."""
+"""Real seconds that founding usually takes; the market clock reaches its start time after them."""
 SUNRISE_HOUR = 5
 """The first day is traded from this hour. Earlier slots lapse, and have nothing to sell anyway."""
 FORECAST_DAYS = 2
 """Days of readings from which the agents forecast the first day."""
 _OPENING_HOURS = 2
 _TERMS = {"readings": "devices", "opening": f"{_OPENING_HOURS}h", "wait": "1h"}
-"""A day is forecast and made final at night, when the work delays no visitor's trade."""
+"""The demo's market terms.
+
+They put forecasts and final settlement at night, when the work delays no visitor's trade.
+"""
 
 
 def build_iban(account: int) -> str:
@@ -159,7 +162,7 @@ def found_village(folder: Path, speed: int, begin_hour: int) -> NodeService:
 
 
 def _set_clock(opening_s: int, begin_s: int, speed: int) -> Rehearsal:
-    """Return a clock that is dated back, so that the hours before `begin_s` are part of it."""
+    """Return a rehearsal clock that starts by `opening_s` and reaches `begin_s` after founding."""
     if not speed:
         return Rehearsal(opening_s, int(time.time()), 0)
     lead_s = (begin_s - opening_s) // speed + 1

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey
 
 INVOICED = ("2026-03", "2026-04")
-"""May is left for a guest in the office to bill."""
+"""The months that are already invoiced. May is left for a guest in the office to bill."""
 LATE_PAYERS = 3
 OUTAGE = {("m49", date(2026, 5, 20)), ("m49", date(2026, 5, 21))}
 """The days on which a member's meter was silent, and which the office estimates."""

@@ -96,7 +96,7 @@ class SimulatedMeters:
                     yield from self._send(meter, starts, Quality.SUBSTITUTED)
 
     def _send(self, meter: MeterDay, starts: list[int], quality: Quality) -> Iterator[Request]:
-        """Report the period from the first to the last slot; a new member uses no energy."""
+        """Report a meter's readings for a range of slots; zeros if it is not simulated."""
         if not starts:
             return
         length_s = meter.plan.market.slot_length_s

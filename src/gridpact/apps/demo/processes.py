@@ -47,7 +47,9 @@ def run_village(speed: int, begin_hour: int, meanwhile: Callable[[], object]) ->
         # Without a listening node, the history's first command would open the ledger itself.
         while not is_listening(door_path(folder)):
             if market.poll() is not None:
-                raise StoreError(f"{folder}: the demo could not be founded; see the error above")
+                raise StoreError(
+                    f"{folder}: the demo community could not be created; see the error above"
+                )
             time.sleep(POLL_S)
         history = stack.enter_context(_start("history", folder))
         yield Village(folder, lambda: history.poll() is None)

@@ -35,7 +35,7 @@ _INTERVALS_PER_DAY = SECONDS_PER_DAY // simbench.INTERVAL_S
 _PROFILE_SHIFT_S = 522 * 7 * SECONDS_PER_DAY
 """Shift from SimBench's year 2016 to 2026, which keeps weekdays and the clock changes."""
 _SUN_SHIFT_DAYS = 26
-"""The sun comes from a few weeks later, so that trading begins amid five clear days."""
+"""Days by which the solar profiles are shifted, so that trading begins amid five clear days."""
 _STREET_OF_FIRST_BUS = {
     "bus-55": "Mühlweg",
     "bus-68": "Lindenweg",
@@ -46,7 +46,7 @@ _STREET_OF_FIRST_BUS = {
     "bus-36": "Schulweg",
     "bus-96": "Am Bach",
 }
-"""A street begins at the transformer or at a fork, and follows its cable."""
+"""Street names by their first bus, which lies at the transformer or at a fork of the cable."""
 _GIVEN_NAMES = """Anna Ben Clara David Elif Felix Greta Hannes Ida Jonas Karin Lukas Mira Nils Olga
     Paul Rosa Stefan Thea Ulrich Vera Werner Yusuf Zoe"""
 _FAMILY_NAMES = """Albrecht Brandt Conrad Demir Engel Fuchs Graf Hartmann Jansen Krüger Lindner
@@ -135,8 +135,8 @@ def measure_wh(household: Household, start_s: int, end_s: int) -> tuple[list[int
     """Return a household's import and export in each quarter-hour of a period."""
     first = (start_s - _PROFILE_SHIFT_S - simbench.START_S) // simbench.INTERVAL_S
     intervals = np.arange(first, first + (end_s - start_s) // simbench.INTERVAL_S)
-    # SimBench has five household profiles. Each home lives its own week of one, up to three weeks
-    # away, so that neighbours do not cook in step. The sun is the same for all.
+    # SimBench has five household profiles. Each home shifts its profile by up to three weeks,
+    # so that neighbours' peaks do not coincide. Solar profiles are the same for all.
     weeks = household.number % 7 - 3
     net_wh = _read_wh(household.load, intervals + weeks * 7 * _INTERVALS_PER_DAY)
     if household.plant is not None:

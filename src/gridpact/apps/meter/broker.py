@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from aiomqtt import Client, Will
 
 KEEPALIVE_S = 20
-"""A broker publishes a silent client's will after one and a half times this interval."""
+"""MQTT keep-alive interval. After 1.5 silent intervals, the broker publishes the last will."""
 
 
 class Broker(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

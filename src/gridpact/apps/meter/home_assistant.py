@@ -15,7 +15,7 @@ ONLINE, OFFLINE = "online", "offline"
 HEARTBEAT_S = 15.0
 """The state is published at this interval even if no reading arrives."""
 _SURPLUS = {"icon": "mdi:solar-power", "expire_after": 90}
-"""Home Assistant marks the sensor unavailable if no heartbeat arrives for 90 seconds."""
+"""Options of the surplus sensor, which becomes unavailable after 90 s without a heartbeat."""
 _ENERGY = {
     "device_class": "energy",
     "state_class": "total_increasing",

@@ -41,14 +41,14 @@ class Earnings(NamedTuple):
     """The effect of an investment on the slots with readings."""
 
     days: float
-    """The length of those slots together."""
+    """Total duration of the slots with readings, in days."""
     import_saved_kwh: float
     export_added_kwh: float
-    """Negative if a battery stores energy that was exported."""
+    """Additional export; negative if a battery stores energy that was exported before."""
     amount: float
     """Lower costs plus higher revenue, in currency units."""
     annual_amount: float | None
-    """None unless every month has enough readings, because the seasons differ too much."""
+    """`amount` scaled to a year; None unless every calendar month has enough readings."""
     missing_months: list[int]
 
     def compute_payback_years(self, cost: float) -> float | None:
@@ -105,7 +105,7 @@ def estimate_earnings(
 
 
 def _scale_to_year(amounts: Mapping[int, float], covered_days: Mapping[int, float]) -> float:
-    """Scale each month by itself, so that a gap in winter is not filled with summer days."""
+    """Extrapolate to a year month by month, so that summer days do not fill a gap in winter."""
     return sum(
         amounts[month] * monthrange(2001, month)[1] / covered_days[month] for month in _MONTHS
     )

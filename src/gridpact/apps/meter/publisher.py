@@ -86,6 +86,6 @@ class Publisher:
         await client.publish(self._state_topic, state, qos=1, retain=True)
 
     async def _go_offline(self, client: Client) -> None:
-        """Withdraw the surplus and the availability; a clean disconnect discards the will."""
+        """Publish "no surplus" and "offline", since a clean disconnect sends no last will."""
         await self._publish_state(client, surplus="OFF")
         await client.publish(self._status_topic, OFFLINE, qos=1, retain=True)

@@ -1,1 +1,1 @@
-"""Pages and an interface for programs, served from a community's folder or a market that trades."""
+"""The web app and the HTTP API, served from the folder of a community, validator or simulation."""

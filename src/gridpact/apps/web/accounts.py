@@ -28,7 +28,7 @@ FILE = "accounts.sqlite"
 INVITED_S, SIGNED_IN_S, KNOWN_S = 14 * SECONDS_PER_DAY, 30 * SECONDS_PER_DAY, 365 * SECONDS_PER_DAY
 """Lifetimes of invitation, session and known-browser tokens, in seconds."""
 HOUSEHOLD_S = 100 * KNOWN_S
-"""A read-only token does not expire, because nobody would notice until a device stops."""
+"""Lifetime of a read-only token: 100 years, because an expiry would silently stop a device."""
 RESET_S = 3600
 """Lifetime of a link that resets a password, in seconds."""
 PASSWORD_LETTERS, PASSWORD_LETTERS_MAX = 10, 200
@@ -279,7 +279,7 @@ def check_password(password: str) -> None:
         InputError: the length is out of range.
     """
     if not PASSWORD_LETTERS <= len(password) <= PASSWORD_LETTERS_MAX:
-        text = f"has {len(password)} letters; choose {PASSWORD_LETTERS} to {PASSWORD_LETTERS_MAX}"
+        text = f"has {len(password)} characters; use {PASSWORD_LETTERS} to {PASSWORD_LETTERS_MAX}"
         raise InputError([Problem("password", text)])
 
 

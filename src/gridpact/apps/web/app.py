@@ -115,10 +115,12 @@ def reject_foreign(request: Request[Any, Any, Any]) -> None:
     if host.startswith("[") and host.endswith("]"):  # an IPv6 address
         host = host[1:-1]
     if host not in request.app.state.hosts:
-        raise PermissionDeniedException("this server has another name; --url sets it")
+        raise PermissionDeniedException(
+            "the request names another host; set the public address with --url"
+        )
     origin = request.headers.get("origin")
     if request.method not in SAFE and origin and origin != str(request.base_url).rstrip("/"):
-        raise PermissionDeniedException("sent by a page of another site")
+        raise PermissionDeniedException("cross-site requests are not allowed")
 
 
 async def add_headers(message: Message, _: Scope) -> None:

@@ -124,7 +124,7 @@ def _run_server(folder: Path) -> Iterator[tuple[int, int]]:
             deadline_s = time.monotonic() + START_S
             while not _is_responding(port):
                 invariant(server.poll() is None, "the server ended")
-                invariant(time.monotonic() < deadline_s, "the server does not answer")
+                invariant(time.monotonic() < deadline_s, "the server does not respond")
                 time.sleep(0.1)
             yield port, server.pid
         finally:

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from gridpact.operations.service import NodeService
 
 _ESSENTIAL = ("operator", "price authority")
-"""Roles without whose work the market stands still."""
+"""Roles whose overdue work stops the market."""
 
 
 def health_route(service: NodeService) -> Part:

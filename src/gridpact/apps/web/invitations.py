@@ -46,7 +46,8 @@ def invite(
             member,
         ):
             whose = f"member {existing.member}" if existing.member else "the office or an auditor"
-            raise InputError([Problem("NAME", f"{name!r} signs in as {whose}; choose another")])
+            text = f"{name!r} is already the sign-in name of {whose}; choose another"
+            raise InputError([Problem("NAME", text)])
     return name, f"/invitation/{accounts.invite(name, role, member, now_s)}"
 
 

@@ -29,7 +29,7 @@ from gridpact.core.errors import GridpactError
 
 PATH = "/password"
 _MAILING = ThreadPoolExecutor(1, "password-reset")
-"""A slow mail server must not occupy the threads that render pages."""
+"""Thread that sends the e-mails, so that a slow mail server does not block pages."""
 _log = structlog.get_logger(__name__)
 
 

@@ -62,7 +62,7 @@ class Place:
         Raises:
             InputError: passwords and bills would be sent in plain text, or the URL is invalid.
         """
-        text = f"{self.url!r} is no address such as https://energie.example.org"
+        text = f"{self.url!r} is not a valid URL; give one such as https://energie.example.org"
         try:
             parts = urlsplit(self.address)
             _encode_host(parts.hostname or "")
@@ -86,7 +86,7 @@ class Place:
         try:
             addresses = socket.getaddrinfo(self.host, self.port, type=socket.SOCK_STREAM)
         except OSError as error:
-            text = f"{self.host!r} is no address of this machine, such as 127.0.0.1"
+            text = f"{self.host!r} is not an address of this machine; give one such as 127.0.0.1"
             raise InputError([Problem("--host", text)]) from error
         for family, *_, address in addresses:
             try:
@@ -109,7 +109,7 @@ def _encode_host(name: str) -> str:
     """
     # Python implements IDNA 2003, which maps these letters to others and so names another domain.
     if {"ß", "ς"} & set(name):
-        raise ValueError("write this name in its form that starts with xn--")
+        raise ValueError(f"write the host name {name} in Punycode, which starts with xn--")
     return name.encode("idna").decode()
 
 

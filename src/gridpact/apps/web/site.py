@@ -35,7 +35,7 @@ class SetupProgress:
     next_path: str = ""
     """The page at which the office continues; empty if it has finished."""
     recovery_code: str = ""
-    """It is kept only in memory, and only until the office has written it down."""
+    """The office key's recovery code, kept in memory until the office has written it down."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +56,7 @@ class Site:
     """Returns the number of the office's open tasks by section path, given the wall clock."""
     password_limiter: RateLimiter = field(default_factory=RateLimiter)
     reset_limiter: RateLimiter = field(default_factory=RateLimiter)
-    """Requests for a password reset, which must not use up the attempts to sign in."""
+    """Rate limit for password resets, separate so that they do not use up sign-in attempts."""
     application_limiter: RateLimiter = field(default_factory=RateLimiter)
     challenges: Challenges = field(default_factory=Challenges)
     toasts: ToastStore = field(default_factory=ToastStore)

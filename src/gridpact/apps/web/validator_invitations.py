@@ -34,11 +34,14 @@ def invite(accounts: Accounts, home: Path, name: str, role: Role, now_s: int) ->
             has no key with which the role office could vote.
     """
     if role is Role.OPERATOR and not has_duties(home):
-        text = f"'office' votes with {DUTY_KEY}, which this validator lacks; give member or auditor"
+        text = (
+            f"the role office needs {DUTY_KEY} to vote, which this validator lacks; "
+            "choose member or auditor"
+        )
         raise InputError([Problem("--role", text)])
     if role is not Role.MEMBER:
         if "@" not in name:
-            text = f"{name!r} is no e-mail address; everybody but members signs in with one"
+            text = f"{name!r} is not an e-mail address, which this role needs to sign in"
             raise InputError([Problem("NAME", text)])
         return invite_person(accounts, [], name, role, now_s)
     with read_ledger(home / LEDGER) as view:

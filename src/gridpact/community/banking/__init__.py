@@ -1,4 +1,4 @@
-"""Money for documents: files that tell the bank to collect and pay, and its answers matched."""
+"""Bank formats: SEPA files for direct debits and payouts, and statements matched to invoices."""
 
 from gridpact.community.banking.attempts import underway
 from gridpact.community.banking.items import (

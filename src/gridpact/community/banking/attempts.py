@@ -15,14 +15,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Attempt:
-    """An item of a batch, with its booking and return on the statements."""
+    """One direct debit or payout that was sent to the bank, and its outcome on the statements."""
 
     item: BatchItem
     day: date
     """Requested date of execution."""
     is_booked: bool
     returned: BankRow | None = None
-    """The row that brought the money back."""
+    """The statement row that returned the payment; None if it was not returned."""
 
 
 def trace_attempts(
@@ -82,8 +82,9 @@ def underway(
     """Return a reference's transactions that are not booked yet, and its returns.
 
     Returns:
-        The dates and cents that are under way. And for each mandate or IBAN that was used, the
-        return that stops `sepa_files` from using it again for this reference, or an empty text.
+        The execution date and cents of each transaction that is not booked yet, and a text for
+        each mandate or IBAN that was used. The text describes the return that stops `sepa_files`
+        from using it again for this reference; it is empty if there was none.
     """
     attempts = trace_attempts(batches, payments).get(reference, [])
     stopped = {}

@@ -106,7 +106,7 @@ class _Search:
         )
 
     def pair_batches(self) -> None:
-        """Pair the totals of the community's SEPA batches with earlier totals and with parts."""
+        """Find SEPA batches that were read twice, as one total or as single transactions."""
         old_totals: dict[str, int] = {}
         for key, row in self.old.items():
             payment = self.payments[key]
@@ -135,7 +135,7 @@ class _Search:
                 self.old.pop(key, None)
 
     def pair_sums(self) -> None:
-        """Pair other totals, which a bank forms on its own, with the rows that add up to them."""
+        """Match totals that the bank formed itself with the single rows that add up to them."""
         sums = _sum_groups(self.old)
         for index, row in list(self.new.items()):
             if self.scanner.is_anonymous(row) and (keys := sums.pop((row.day, row.cents), None)):
@@ -229,7 +229,10 @@ class _Search:
     def _find_parts(
         self, batch: Batch, total: BankRow, parts: _Parts
     ) -> Iterator[tuple[int, bool]]:
-        """Take the rows that may be parts of a total, and tell for each whether that is certain."""
+        """Remove the rows that may be a batch's single transactions from `parts`.
+
+        Yield the key of each row, and whether it certainly belongs to the batch.
+        """
 
         def rank(row: BankRow, item: BatchItem) -> tuple[bool, timedelta] | None:
             named, gap = self.scan(row).batches, abs(row.day - total.day)
@@ -251,7 +254,7 @@ class _Search:
 
 
 _Parts = dict[tuple[str, int], dict[int, "BankRow"]]
-"""Rows that name one reference, by that reference and their amount, and then by key."""
+"""Index of the rows that name a single payment reference: (reference, cents) -> key -> row."""
 
 
 def _has_same_text(old: BankRow, new: BankRow) -> bool:

@@ -19,17 +19,17 @@ class BankRow:
     """One booked movement on the community's account."""
 
     day: date
-    """When the bank booked it."""
+    """Booking date."""
     cents: int
-    """Positive: the community received it."""
+    """The amount; positive if the community received it."""
     text: str
     """The bank's whole description: names, IBANs, references."""
     bank_id: str = ""
-    """The bank's own number of the movement, where the file has one."""
+    """The bank's own transaction id, if the file has one."""
     reason: str = ""
-    """Code of ISO 20022 why money came back, such as AM04; empty where the file names none."""
+    """ISO 20022 return reason code, such as AM04; empty if the file gives none."""
     place: str = field(default="", compare=False)
-    """File and line."""
+    """File name and line number of the row, for messages."""
     # The following fields are empty where the file does not give them for certain.
     iban: str = field(default="", compare=False)
     """IBAN of the counterparty, in capitals and without spaces."""
@@ -57,9 +57,9 @@ class SkippedRow:
     """A row of a statement that moves no money."""
 
     place: str
-    """File and line."""
+    """File name and line number of the row, for messages."""
     kind: Literal["not_executed", "no_transaction"]
-    """Pending, rejected or reverted; or a balance, a footer or an amount of zero."""
+    """Why the row is skipped: its status, or that it is a balance, a footer or a zero amount."""
     text: str
     """The reason and the row's content."""
 
@@ -77,11 +77,11 @@ class Statement:
 
 @dataclass(frozen=True, slots=True)
 class Payment:
-    """A row of the bank and the references that it pays; without parts it concerns no document."""
+    """A bank row with the payment references that it pays; `parts` is empty if it pays none."""
 
     row: BankRow
     parts: tuple[tuple[str, int], ...] = ()
-    """Reference and cents, with the row's sign. The rest of the row is a bank charge."""
+    """Pairs of a payment reference and cents, signed like the row. Any rest is a bank charge."""
     batch: str = ""
     """Id of the batch that the bank booked as this row."""
 
@@ -92,9 +92,9 @@ class BatchItem:
 
     reference: str
     cents: int
-    """Positive: collected from the member; negative: paid to the member."""
+    """The amount; positive if it is collected from the member, negative if it is paid out."""
     route: str
-    """Reference of the mandate, or IBAN of the payout."""
+    """The mandate reference of a direct debit, or the IBAN of a payout."""
     # Earlier versions did not store the following fields. They are left out of `repr`, from which
     # `batch_of` derives an id.
     iban: str = field(default="", compare=False, repr=False)
@@ -111,7 +111,7 @@ class Batch:
 
     id: str
     day: date
-    """When the bank carries it out."""
+    """Requested date of execution."""
     items: tuple[BatchItem, ...]
     file: str = ""
     """Name of the file that holds it."""
@@ -124,19 +124,19 @@ class Batch:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenItem:
-    """All documents with one reference, which are paid together."""
+    """The invoices and credit notes that share one payment reference and are paid together."""
 
     reference: str
     member: Party
     documents: tuple[str, ...]
-    """Their numbers."""
+    """The numbers of the documents."""
     due: date
-    """When the last of them is due."""
+    """Due date of the document that is due last."""
     mandate: Mandate | None = None
     owed_cents: int
-    """Total of the documents. Positive: from the member; negative: from the community."""
+    """Total of the documents; positive if the member owes it, negative if the community does."""
     paid_cents: int = 0
-    """Amount paid, with the same signs."""
+    """Amount paid so far; positive if the member paid it, negative if the community did."""
     is_sales_account: bool = False
     """Whether the item is the money that an organiser has collected for a seller. It then has no
     documents, so `documents` holds its reference, and `due` is the day of its latest change."""
@@ -154,9 +154,9 @@ class OpenItem:
 def open_items(
     documents: Iterable[Document], payments: Iterable[Payment] = ()
 ) -> dict[str, OpenItem]:
-    """Sum up documents and payments by reference; settled ones are among them, with 0 open.
+    """Total the documents and payments by payment reference, including fully paid references.
 
-    A cancellation belongs to the reference of the document that it takes back.
+    A cancellation belongs to the reference of the document that it cancels.
 
     Raises:
         InputError: two members share a reference.

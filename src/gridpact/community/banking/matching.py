@@ -16,9 +16,9 @@ from gridpact.community.invoicing.types import Document
 
 CANDIDATES_MAX = 3
 RETURN_FEE_MAX_CENTS = 1500
-"""Largest excess of a return over its payment that is taken for the banks' fees."""
+"""Maximum amount by which a returned payment may exceed the original because of bank fees."""
 _COMMON_WORD_ITEMS = 50
-"""A word in the names on more open items than this, such as GmbH, suggests none of them."""
+"""Words that occur in the names of more open items than this, such as GmbH, are ignored."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,21 +47,21 @@ class Evidence(NamedTuple):
     iban: bool
     amount: bool
     contradicted: bool
-    """Whether the IBAN is another member's, or more money left than the item explains."""
+    """Whether the IBAN is another member's, or an outgoing amount is too large for the item."""
 
 
 class Similarity(NamedTuple):
-    """The properties of a row for which an item is suggested."""
+    """The properties that a bank row and an open item have in common, for ranking suggestions."""
 
     reference: bool
     iban: bool
     amount: bool
     name: float
-    """Share of the words of the member's name that the row's text has."""
+    """Fraction of the words in the member's name that occur in the row's text."""
 
 
 Rule = Callable[[Evidence], bool]
-"""A decision whether a row is booked without asking a person."""
+"""A function that decides from the evidence whether a row is booked automatically."""
 
 
 def accept_any_reference(evidence: Evidence) -> bool:
@@ -127,7 +127,7 @@ def booking_order(row: BankRow) -> tuple[int, int]:
 
 
 class Matcher:
-    """The open items of a community while rows are booked on them."""
+    """Matches bank rows to a community's open items, and updates these with each booking."""
 
     def __init__(
         self,
@@ -238,10 +238,10 @@ class Matcher:
         return Payment(row, tuple(part for part in parts if part[1]))
 
     def limit_return(self, payment: Payment) -> Payment | None:
-        """Reduce a return to the booked payment that it takes back; the rest is a bank charge.
+        """Cap a returned payment at the amount that was booked for it; the rest is a bank charge.
 
         Returns:
-            None if no such payment is booked. Anything but a return is passed through.
+            None if no matching payment is booked. A payment that is no return is unchanged.
         """
         if payment.batch or len(payment.parts) != 1:
             return payment
@@ -366,9 +366,10 @@ class Matcher:
         return cents in expected or -cents in (*sent, *self._booked[reference])
 
     def _may_be_unsigned_payout(self, reference: str, cents: int) -> bool:
-        """Return whether money received equals a credit that is unpaid, so that it cannot return.
+        """Return whether an incoming amount equals a credit that has not been paid out yet.
 
-        A table that omits its signs shows a payout like this. Booking it would double the credit.
+        Such a row is probably the payout itself, from a table that omits minus signs. Booking it as
+        money received would double the credit.
         """
         item = self.items[reference]
         return item.open_cents == -cents and (item.is_sales_account or not item.paid_cents)

@@ -13,17 +13,17 @@ if TYPE_CHECKING:
     from gridpact.community.banking.items import BankRow, Batch, OpenItem
 
 REFERENCE_LENGTH_MIN = 4
-"""Letters and digits that a reference needs to be searched for; 17 occurs in many texts."""
+"""Minimum length of a reference that is searched for; a short one such as 17 is in many texts."""
 BATCH_DELAY_MAX = timedelta(days=5)
 """Longest delay between a batch's date and its booking, as over Easter and Christmas."""
 _GAP_MAX = 3
-"""Separators that may stand between two characters of a reference."""
+"""Maximum number of separators between two characters of a reference."""
 _YEAR, _MONTH, _DAY = r"(?:19|20)\d\d", r"(?:0[1-9]|1[0-2])", r"(?:0[1-9]|[12]\d|3[01])"
 _LOOKALIKE = re.compile(
     rf"(?<!\d)(?:{_YEAR}([-./]?){_MONTH}\1{_DAY}|\d\d?([-./])\d\d?\2{_YEAR})(?!\d)"
     r"|(?<=\bRF\d\d)\W{1,3}\d"
 )
-"""A date, or the body of a creditor reference, which counts only with its check digits."""
+"""Pattern of dates and creditor references, whose digits could be mistaken for a reference."""
 
 
 class Mentions(NamedTuple):
@@ -36,7 +36,7 @@ class Mentions(NamedTuple):
 
 
 class _Lexicon:
-    """Compact strings with their meanings, found in a time that is independent of their number."""
+    """A dictionary of compacted strings that searches a text in time independent of its size."""
 
     def __init__(self, pairs: Iterable[tuple[str, str]]) -> None:
         self.meanings: dict[str, set[str]] = defaultdict(set)

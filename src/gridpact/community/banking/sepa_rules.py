@@ -56,7 +56,7 @@ class Order:
 
 
 def deduct_underway(item: OpenItem, attempts: Iterable[Attempt]) -> OpenItem | None:
-    """Return an item less the amounts under way, or None if nothing can be sent for it."""
+    """Subtract the amounts already sent to the bank from an item; None if nothing can be sent."""
     sent_cents = sum_underway(attempts)
     rest = item.after(sent_cents)
     # Money is not sent back for a transaction that may still fail.
@@ -71,7 +71,7 @@ def make_end_to_end_id(reference: str, suffix: str = "") -> str:
 
 
 def locate(item: OpenItem) -> str:
-    """Name an item as the place of a problem."""
+    """Return the label that identifies an open item in an error message."""
     return f"{item.member.name}, {item.reference}"
 
 
@@ -223,7 +223,7 @@ def _explain_return(sent: BatchItem, row: BankRow) -> Message:
 
 
 def _find_amendment(sent: BatchItem, history: Sequence[Attempt]) -> Amendment:
-    """Compare a debit with all that the bank saw of its mandate since it last accepted one."""
+    """Return the changes of mandate reference and IBAN since the last successful debit."""
     history = sorted(history, key=lambda attempt: attempt.day)
     accepted = (
         i for i, attempt in enumerate(history) if attempt.is_booked and not attempt.returned

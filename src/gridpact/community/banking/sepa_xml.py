@@ -19,8 +19,10 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Party
 
 _NO_BIC = "FinInstnId/Othr/Id"
-"""Path of the mark that no BIC is given, since banks route by IBAN. Transfers omit the creditor's
-bank, as some banks accept only a BIC there."""
+"""XML path of the element that says that no BIC is given; banks route by IBAN.
+
+Transfers omit the creditor's bank altogether, because some banks accept only a BIC there.
+"""
 _LETTERS = str.maketrans(
     {"ä": "ae", "ö": "oe", "ü": "ue", "Ä": "Ae", "Ö": "Oe", "Ü": "Ue", "ß": "ss", "&": "+"}
     | dict(zip("łŁøØđĐ", "lLoOdD", strict=True))

@@ -112,7 +112,7 @@ def categorize_entry(office: Office, voucher: str, category: Category) -> None:
                 "It takes no category."
             )
             raise InputError([Problem(voucher, text)])
-        if balances[Account.SUSPENSE]:  # a category also says that it pays no invoice
+        if balances[Account.SUSPENSE]:  # a category implies that the entry pays no invoice
             old = bank.select_entries(db)[int(voucher[1:])]
             bank.save_entry(db, old, replace(old, state=bank.State.IGNORED))
         _save(db, entry, category)

@@ -51,11 +51,11 @@ class InvoiceRow:
     vat_cents: int
     total_cents: int
     open_cents: int
-    """Documents that replace each other share a reference; the last one carries its balance."""
+    """The unpaid amount. If a document was replaced, only its last replacement shows it."""
     state: State
     bills_penalties: bool = False
     seller: str = ""
-    """The member in whose name it is issued. The net amount and VAT are then left at 0."""
+    """The member in whose name the document is issued, if any; net amount and VAT are then 0."""
 
 
 def kind_of(document: Document) -> DocumentKind:

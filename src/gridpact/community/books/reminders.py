@@ -79,7 +79,7 @@ def plan_reminders(office: Office, records: Records, today: date, days: int) -> 
 def _list_overdue(
     office: Office, records: Records, today: date
 ) -> Iterator[tuple[InvoiceRow, Reason | None]]:
-    """Yield members' overdue debts, each with the reason, if any, why it may be on its way."""
+    """Yield each overdue invoice with the reason to withhold its reminder, or with None."""
     overdue = [
         row
         for row in list_invoices(office, records, today)

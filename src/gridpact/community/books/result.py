@@ -66,9 +66,9 @@ class YearResult:
     rows: list[ResultRow]
     result_cents: int
     from_earlier_years_cents: int
-    """Net amount of the year's documents for billing periods of earlier years; in the result."""
+    """Net amount of this year's documents for earlier years' periods, which the result includes."""
     billed_later_cents: int
-    """Net amount of later years' documents for this year's periods; not in the result."""
+    """Net amount of later years' documents for this year's periods, which the result excludes."""
     suspense_cents: int
     """Unassigned money at the end of the year; positive if it was received."""
     suspense_entries: int

@@ -52,16 +52,16 @@ class Sale:
     route: Route
     state: State
     energy_wh: int
-    """The energy that has a price."""
+    """The energy sold at a price, excluding gifts."""
     gift_wh: int
     net_cents: int
     vat_cents: int
     total_cents: int
     received_cents: int
-    """Collected by the organiser, or marked as paid by the seller of a direct invoice."""
+    """Amount that the organiser collected, or that a direct invoice's seller marked as paid."""
     paid_out_cents: int
     open_cents: int
-    """Positive: the buyer still owes it; negative: the seller has to pay it back."""
+    """Unpaid amount; positive if the buyer owes it, negative if the seller must repay it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,11 +70,11 @@ class SalesStatement:
 
     seller: str
     period: str
-    """Such as `2026-11` or `2026`."""
+    """The month or year, such as `2026-11` or `2026`."""
     sales: list[Sale]
     """The sales, sorted by buyer and then by their order of issue."""
     held_cents: int
-    """Collected and not paid out, over all periods; negative if the seller was paid too much."""
+    """Money that the organiser holds for the seller over all periods; negative if overpaid."""
     reference: str
     """The reference of the seller's payouts."""
 
@@ -103,7 +103,7 @@ def compute_sales_statements(office: Office, period: str, seller: str = "") -> l
         raise InputError([Problem(period, text)])
     sellers, direct = group_by_seller(office), read_direct_items(office)
     balances = {item.reference: item.open_cents for item in account_items(office)}
-    # What the organiser owes a buyer is not open for the seller, but deducted already.
+    # A refund that the organiser owes a buyer is already deducted from the seller's account.
     open_cents = {reference: max(cents, 0) for reference, cents in balances.items()}
     open_cents |= {reference: item.open_cents for reference, item in direct.items()}
     marked_cents = {reference: item.paid_cents for reference, item in direct.items()}
@@ -123,7 +123,7 @@ def compute_sales_statements(office: Office, period: str, seller: str = "") -> l
 
 
 def allocate_payouts(collected: Mapping[str, Amount], paid_out_cents: int) -> dict[str, int]:
-    """Divide a seller's payouts among the references; what was collected last is paid last.
+    """Divide a seller's payouts among the payment references, the earliest collection first.
 
     >>> early, late = Amount(700, date(2026, 5, 2)), Amount(500, date(2026, 5, 9))
     >>> allocate_payouts({"A": late, "B": early}, 900)

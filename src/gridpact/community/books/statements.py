@@ -29,9 +29,9 @@ class StatementLine:
     day: date
     kind: LineKind
     number: str
-    """The document, or for a payment the latest document with its reference."""
+    """The document's number; for a payment, that of the latest document with its reference."""
     cents: int
-    """Positive: it increases what the member owes."""
+    """The amount; positive if it increases what the member owes."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,1 +1,1 @@
-"""An organiser's market, in which members sell shares of their feed-in by contract."""
+"""Supply contracts, by which members sell shares of their feed-in through an organiser."""

@@ -1,8 +1,9 @@
-"""Members' steps on offers and contracts, signed with the keys in the office's custody.
+"""Actions on supply contracts: offer, withdraw, accept, change the price and end.
 
-Each function returns the offer or contract as it then is. It raises InputError, with the name of
-the wrong field as the place, and changes nothing if the step is not allowed. Callers hold the
-folder's lock. An `author` signs in place of the office's copy of the key; see `signed_steps`.
+Each action is a step, which is signed with the office's copy of the member's key. If an `author` is
+given, it signs instead; see `signed_steps`. Each function returns the updated offer or contract. If
+the step is not allowed, it changes nothing and raises InputError with the name of the invalid
+field. Callers hold the folder's lock.
 """
 
 from __future__ import annotations

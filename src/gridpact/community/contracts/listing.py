@@ -29,7 +29,7 @@ class ContractRow(NamedTuple):
     contract: SupplyContract
     seller: Person
     buyer: Person | None
-    """None for an offer to anybody."""
+    """The buyer, or the member to whom the offer is made; None for an offer to anybody."""
     state: State
     price_micro_per_kwh: int
 
@@ -71,7 +71,7 @@ class SellerWarning(NamedTuple):
     seller: Person
     text: Message
     topic: Literal["details", "vat", "duties"]
-    """Missing details prevent invoices; the other topics do not."""
+    """The subject of the warning. Only missing seller details prevent invoices."""
 
 
 def list_contract_rows(

@@ -30,7 +30,7 @@ _log = structlog.get_logger(__name__)
 
 
 class Step(NamedTuple):
-    """A step that a party has signed."""
+    """A signed action on a contract, such as its acceptance, a price change or a notice."""
 
     kind: Literal["offer", "acceptance", "price", "notice", "request", "agreement"]
     signature: Signature

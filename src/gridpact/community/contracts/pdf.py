@@ -42,7 +42,7 @@ _NO_PROOF = Message("The ledger no longer stores these transactions, so this cop
 
 
 class _Entry(NamedTuple):
-    """A signature with the step that it takes."""
+    """A row of the PDF's signature table: a signature and the action that it confirms."""
 
     signature: Signature
     step: Message

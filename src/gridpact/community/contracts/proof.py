@@ -115,7 +115,7 @@ def verify_contract(data: bytes, digits: str) -> VerifiedContract:
         hashes = {record.height: record_hash(record) for record in records}
         root = hashes[records[-1].height]
         if not root.hex().startswith(digits):
-            raise ProofError(f"its record is {root.hex()}, which does not begin with {digits}")
+            raise ProofError(f"the proof's block hash {root.hex()} does not begin with {digits}")
         for record, following in pairwise(records):
             if following.parent != record_hash(record):
                 raise ProofError(f"block {following.height} does not follow block {record.height}")
@@ -123,17 +123,17 @@ def verify_contract(data: bytes, digits: str) -> VerifiedContract:
     except (msgspec.MsgspecError, CodecError, UnicodeDecodeError, RecursionError) as error:
         raise ProofError(f"not the proof of a contract: {error}") from error
     if not (currency := currency_of(proof.steps[0].proof, records[0])):
-        raise ProofError("the proof lacks the genesis, which names the currency")
+        raise ProofError("the proof lacks the genesis file, so its currency is unknown")
     return VerifiedContract(root, records[-1].height, currency, _match_steps(steps), steps)
 
 
 def _verify_step(step: StepProof, hashes: Mapping[int, bytes]) -> Step:
     height = read_record(step.proof.record).height
     if height not in hashes:
-        raise ProofError(f"block {height} is not among the linked blocks")
+        raise ProofError(f"a transaction is in block {height}, which the proof does not include")
     proved = check_proof(step.proof, hashes[height])
     if proved.transaction is None or proved.receipt is None:
-        raise ProofError("a step is not the proof of a transaction")
+        raise ProofError("a step of the contract has no proof of its transaction")
     envelope, transaction = (
         decode(Envelope, proved.transaction.envelope),
         proved.receipt.transaction,
@@ -142,7 +142,7 @@ def _verify_step(step: StepProof, hashes: Mapping[int, bytes]) -> Step:
     if proved.receipt.verdict != Verdict.ACCEPTED or envelope.kind not in _PAYLOADS:
         raise ProofError(f"transaction {transaction.hex()} is not an accepted step of a contract")
     if sha256(step.sealed) != envelope.payload_hash:
-        raise ProofError(f"the terms are not those that transaction {transaction.hex()} signs")
+        raise ProofError(f"the terms differ from those signed in transaction {transaction.hex()}")
     return Step(envelope.sender, transaction, open_payload(_PAYLOADS[envelope.kind], step.sealed))
 
 
@@ -160,5 +160,5 @@ def _match_steps(steps: Sequence[Step]) -> ShareAcceptance:
             isinstance(change, PriceNotice | EndNotice)
             and (change.seller, change.number) == (acceptance.seller, acceptance.number)
         ):
-            raise ProofError("a later step belongs to another contract")
+            raise ProofError("the proof includes a change that belongs to another contract")
     return acceptance

@@ -24,13 +24,16 @@ if TYPE_CHECKING:
     from gridpact.markets.sharing.days.contracts import Delivery
 
 DAYS_MIN, DAYS_MAX = 7, 56
-"""Numbers of days that an estimate needs and uses."""
+"""Minimum and maximum number of days with readings on which an estimate is based."""
 AGE_DAYS_MAX = 366
 _Readings = dict[str, PointEnergy]
 
 
 class Estimate(NamedTuple):
-    """Sums over past days. There are no finer figures, which would show when the seller is home."""
+    """The energy and money that an offer would have meant for a buyer, summed over past days.
+
+    Only totals are given, because finer figures would show when the seller is at home.
+    """
 
     days: list[date]
     """The days whose readings were used, in order."""
@@ -38,7 +41,7 @@ class Estimate(NamedTuple):
     supplied_wh: int
     """Energy that the offer would have supplied."""
     displaced_wh: int
-    """The part of it that the buyer's other contracts would have supplied anyway."""
+    """The part of `supplied_wh` that the buyer's other contracts would have supplied anyway."""
     saved_nano: int
     """The buyer's costs without the offer less those with it, with VAT; negative for a loss."""
 

@@ -46,7 +46,7 @@ _PAYLOADS: dict[int, type[ShareOffer | ContractStep]] = {
 
 
 class SignedStep(NamedTuple):
-    """A member's authentic step."""
+    """A member's contract transaction whose signature has been verified."""
 
     payload: ShareOffer | ContractStep
     author: Author
@@ -73,10 +73,15 @@ def open_signed_step(office: Office, envelope: bytes, sealed: bytes, today: date
     ):
         _reject("signature", f"the step is not signed with the key of {header.sender}")
     if header.nonce != party.nonce + 1:
-        _reject("signature", f"the nonce is {header.nonce}; sign again with {party.nonce + 1}")
+        _reject(
+            "signature", f"the nonce is {header.nonce}, but must be {party.nonce + 1}; sign again"
+        )
     # The ledger has no calendar, so only this check keeps a party from shortening a notice period.
     if payload.signed_day != today.isoformat():
-        _reject("signature", f"the step is dated {payload.signed_day}; sign again with {today}")
+        _reject(
+            "signature",
+            f"the step is dated {payload.signed_day}; sign again with today's date, {today}",
+        )
 
     def sign(expected: bytes) -> bytes:
         if expected != digest:
@@ -90,7 +95,7 @@ def open_signed_step(office: Office, envelope: bytes, sealed: bytes, today: date
 def take_signed_step(
     office: Office, people: Mapping[str, Person], key: SigningKey, step: SignedStep
 ) -> SupplyContract:
-    """Run the action of a step; results and errors are those of `actions`."""
+    """Carry out a signed step with the matching function of `actions`, and return the contract."""
     payload, author = step
     signer = office, people[author.party], key, date.fromisoformat(payload.signed_day)
     if isinstance(payload, ShareOffer):

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 WRITTEN_OFF = "written off"
 """Text of a write-off, in its entry and on the ledger."""
 CASH = "cash"
-"""Place of a member's cash payment. That of a bank row has a line number, so it cannot be this."""
+"""The `place` of a cash payment. Bank rows have a file and a line number there."""
 
 
 class State(StrEnum):
@@ -27,14 +27,14 @@ class State(StrEnum):
 
     BOOKED = "booked"
     IGNORED = "ignored"
-    """The entry is for no invoice; it is the community's own income or cost."""
+    """The entry pays no invoice; it is the community's own income or cost."""
     UNMATCHED = "unmatched"
     UNDONE = "undone"
     """Unmatched after a person reversed its booking, so it is not matched automatically again."""
     POSSIBLE_DUPLICATE = "possible_duplicate"
     """The entry stays out of the journal until a person decides."""
     DUPLICATE = "duplicate"
-    """A person confirmed that the money is in another entry."""
+    """A person confirmed that another entry records the same payment."""
     WRITE_OFF = "write_off"
     VOID = "void"
     """A write-off, a cash payment or the import of a bank row that was undone."""
@@ -167,7 +167,7 @@ def _reverse_postings(db: Connection, entry_id: int, day: date) -> None:
     query = (
         "SELECT min(debit, credit), max(debit, credit), reference,"
         " sum(iif(debit < credit, cents, -cents)) FROM journal WHERE entry_id = ?"
-        # What it passed on to a seller depends on later vouchers, so `credit_sellers` corrects it.
+        # The seller's credit also depends on later vouchers, so `credit_sellers` corrects it.
         " AND (reference IS NULL OR 'sellers' NOT IN (debit, credit)) GROUP BY 1, 2, 3"
     )
     for debit, credit, reference, cents in db.execute(query, (entry_id,)).fetchall():

@@ -103,7 +103,7 @@ def _summarise_bills(db: Connection) -> dict[str, tuple[int, list[int]]]:
     """Return each bill's first number and document totals, as the ledger stores them."""
     totals = defaultdict(list)
     for bill_id, cents in db.execute("SELECT bill_id, owed_cents FROM invoices ORDER BY sequence"):
-        totals[bill_id].append(-cents * NANO_PER_CENT)  # the ledger counts in the member's favour
+        totals[bill_id].append(-cents * NANO_PER_CENT)  # on the ledger, + is a credit
     return {
         issued_key(row["member_id"], row["name"]): (row["first_number"], totals[row["id"]])
         for row in db.execute("SELECT id, member_id, name, first_number FROM bills")

@@ -71,9 +71,9 @@ class ClosedBill(msgspec.Struct, frozen=True):
     proof: bytes
     """Proof of the bill, in the format that `gridpact verify` reads."""
     bill: str = ""
-    """The bill's name on the ledger, unless it is the period: `2026-11.cancelled-2026-0001`."""
+    """The bill's name on the ledger, such as `2026-11.cancelled-2026-0001`; empty if the period."""
     moved: list[BillLine] = []
-    """Lines of other bills that appear on these documents instead."""
+    """Lines that were moved from other bills onto these documents."""
     deferred: list[BillLine] = []
     """Lines of this bill that belong to another period since the period length was changed."""
     source_proofs: list[bytes] = []
@@ -166,7 +166,7 @@ def select_last_serial(db: Connection, issuer: str = "") -> int:
 
 
 def reserve_serial(db: Connection, issuer: str, serial: int) -> None:
-    """Exclude all numbers up to this one from being issued, in place of an earlier statement."""
+    """Reserve an issuer's document numbers up to `serial`, replacing any earlier reservation."""
     db.execute("INSERT OR REPLACE INTO reserved_serials VALUES (?, ?)", (issuer, serial))
 
 

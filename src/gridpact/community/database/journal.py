@@ -64,7 +64,7 @@ class JournalRow(NamedTuple):
     """A document's number, `E12` for a bank entry or `C3` for a cash entry."""
     reference: str
     member: str
-    """Empty, like the reference, unless one of the accounts is `MEMBERS`."""
+    """The member's id; empty, like the reference, unless one of the accounts is `MEMBERS`."""
     text: str
 
     def change_of(self, account: Account) -> int:

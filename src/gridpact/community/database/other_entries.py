@@ -38,14 +38,14 @@ class Entry(NamedTuple):
     """`E` for the bank or `C` for cash, followed by the entry's id."""
     day: date
     cents: int
-    """Positive: the community received it."""
+    """The amount; positive if the community received it."""
     text: str
     category: str
     vat_permille: int
     is_return: bool
     is_reversed: bool
     is_possible_duplicate: bool
-    """Such a bank entry is not in the journal until a person decides."""
+    """Whether this may duplicate another bank entry, which keeps it out of the journal."""
 
     @property
     def keys(self) -> tuple[int | None, int | None]:

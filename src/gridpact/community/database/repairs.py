@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from gridpact.community.membership.types import Person
 
 Bills = list[tuple[str, ClosedBill]]
-"""Bills with their periods, in the order of their numbers."""
+"""Pairs of a billing period and a bill, in the order of their document numbers."""
 
 
 def separate_members(people: Sequence[Person]) -> list[Person]:

@@ -1,8 +1,9 @@
-"""Money for invoices in sellers' names: what the organiser holds, and what sellers report as paid.
+"""Payments of invoices that an organiser issues in sellers' names.
 
 An invoice that is paid through the organiser debits the buyer and credits `Account.SELLERS`. Only
 the part that is collected moves on to the seller's sales account, which is one payment reference
-for all of its invoices. A returned debit or a refund thus reduces the seller's next payout.
+for all of its invoices. A returned debit or a refund thus reduces the seller's next payout. Sellers
+report the payments of direct invoices themselves.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ CREATE TABLE direct_payments (      -- payments between buyer and seller, as the
 ) STRICT;
 """
 _RECEIVED = "cents * ((debit IN ('bank', 'cash')) - (credit IN ('bank', 'cash')))"
-"""The money that a journal row brings in; a write-off brings none."""
+"""SQL expression for the cents that a journal row adds to bank or cash; 0 for a write-off."""
 
 
 class Amount(NamedTuple):

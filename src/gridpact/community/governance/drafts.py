@@ -40,9 +40,9 @@ ROLES = {
 """The roles that a proposal can grant, by the names that people type."""
 REASON_MAX = 200
 _ENVELOPE_BYTES = 256
-"""Room in a transaction for its sender, nonce and signature."""
+"""Bytes of a transaction that are reserved for its sender, nonce and signature."""
 _PRICE_MAX_CENTS = 100_000
-"""Highest price in a proposal, per kWh. Only the office has a tax profile with a lower limit."""
+"""Highest price in a proposal, in cents per kWh. The office's tax profile may set a lower one."""
 
 
 def find_zone(view: StoreView) -> tzinfo:
@@ -58,7 +58,7 @@ class ProposalDraft:
     terms: Mapping[str, str] = field(default_factory=dict)
     grant: Sequence[tuple[str, str]] = ()
     revoke: Sequence[tuple[str, str]] = ()
-    """Pairs of a party and a name in `ROLES`, like `grant`."""
+    """Roles to revoke, as pairs of a party and a name in `ROLES`; `grant` has the same form."""
     keys: Sequence[tuple[str, str]] = ()
     """Pairs of a party and its new public key in hexadecimal."""
     admit: Sequence[Candidate] = ()
@@ -103,24 +103,24 @@ class ProposalDraft:
             able = " and ".join(name for name, entry in ENGINES.items() if entry.changes_seats)
             text = f"the engine {engine} cannot change its validators; only {able} can"
             if not ENGINES[engine].network:
-                text += ". To move onto them, see `gridpact manual moving`"
+                text += ". To move to one of those, see `gridpact manual moving`"
             raise InputError([Problem("--admit" if self.admit else "--remove", text)])
         for candidate in self.admit:
             if candidate.engine != engine:
                 text = (
-                    f"{candidate.name} has keys for {candidate.engine}; it must create a new "
-                    f"candidate file with --engine {engine}"
+                    f"{candidate.name} is a candidate for the engine {candidate.engine}; it must "
+                    f"create a new candidate file with --engine {engine}"
                 )
                 problems.append(Problem("--admit", text))
         if self.rules > RULES_VERSION:
             text = (
-                f"this gridpact has rules up to {RULES_VERSION}, not {self.rules}; install the "
-                "release that has them on every validator first"
+                f"this release supports rules up to version {RULES_VERSION}, not {self.rules}; "
+                "upgrade gridpact on every validator first"
             )
             problems.append(Problem("--rules", text))
         others = (self.grant, self.revoke, self.keys, self.admit, self.remove, self.rules)
         if self.terms and any(others):
-            text = "new terms have their own first day; propose the other changes separately"
+            text = "cannot be combined with other changes; make a separate proposal for those"
             problems.append(Problem("--term", text))
         if problems:
             raise InputError(problems)
@@ -128,7 +128,8 @@ class ProposalDraft:
     def _revise_terms(self, view: StoreView) -> list[MarketTerms]:
         market = view.genesis.markets[0]
         if get_terms(view, market.market, 0) is None:
-            raise InputError([Problem("--term", "this ledger has no market terms")])
+            text = "this ledger has no market terms to change; leave out this option"
+            raise InputError([Problem("--term", text)])
         first_day: date | None = self.start and self.start.date()
         if self.start is not None and self.start.time() != datetime.min.time():
             text = f"terms start at midnight; give a day such as {first_day}"

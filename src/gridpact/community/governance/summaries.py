@@ -167,7 +167,7 @@ def _describe_terms(
 
 
 def _list_values(terms: MarketTerms, zone: tzinfo) -> dict[str, str | Message]:
-    """Return all values, even those that no command changes, so that voters see every change."""
+    """Return all values of the market terms, so that voters see every change."""
     texts = format_terms(terms)
     values: dict[str, str | Message] = dict(texts)
     values |= {name: Message("{price} ct/kWh", price=Decimal(texts[name])) for name in _PRICES}

@@ -30,12 +30,12 @@ if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey
 
 COMMIT_S = 60
-"""Time after which a command stops waiting for a network that commits nothing."""
+"""Seconds that a command waits for its transaction to be committed."""
 _ATTEMPTS = 8
 _RACES = (Verdict.NONCE_USED, Verdict.NONCE_AHEAD)
 _EXPLANATIONS = {
     Verdict.TOO_MANY_PROPOSALS: f"this validator has {OPEN_MAX} open proposals; reject one first",
-    Verdict.PROPOSAL_CLOSED: "it has just ended; see `gridpact proposal list`",
+    Verdict.PROPOSAL_CLOSED: "voting on it has just ended; see `gridpact proposal list`",
 }
 
 
@@ -109,7 +109,9 @@ def cast_vote(folder: Path, key: SigningKey, number: int, *, approves: bool) -> 
 
 def _open_author(folder: Path, view: StoreView, key: SigningKey) -> Author:
     if (version := rules_version(rules_of(view.genesis), view)) < GOVERNANCE_SINCE:
-        text = f"its ledger has rules {version}, and proposals need rules {GOVERNANCE_SINCE}"
+        text = (
+            f"its ledger has rules version {version}, but proposals need version {GOVERNANCE_SINCE}"
+        )
         raise InputError([Problem(str(folder), f"{text}; see `gridpact manual governance`")])
     if (name := find_seat(view, key.public)) is None:
         names = ", ".join(get_seats(view.genesis, view).list_active())
@@ -140,6 +142,6 @@ def _conclude(folder: Path, author: Author, number: int) -> ProposalSummary:
         context = Context(view, view.genesis.markets[0], author.party, read_market_time_s(view))
         due = [step for step in enact_proposals(context) if isinstance(step, Request)]
     for request in due:
-        _submit(folder, author, request.kind, request.body)  # a duty may have been faster
+        _submit(folder, author, request.kind, request.body)  # a duty may have enacted it already
     with read_ledger(folder / LEDGER) as view:
         return next(item for item in summarize_proposals(view) if item.number == number)

@@ -45,9 +45,12 @@ class Application(NamedTuple):
     consent: str
     """The text of the mandate to which the applicant agreed; empty for payment by transfer."""
     member_id: str
-    """The id that the latest attempt to approve it has chosen."""
+    """The member id that the latest attempt to approve the application chose."""
     member_key: str
-    """That attempt's public key, since another member gets the id if the attempt failed."""
+    """The public key that this attempt created.
+
+    It identifies the member even if the id is reused.
+    """
     is_approved: bool
 
 

@@ -48,7 +48,7 @@ def parse_point(text: str) -> str | None:
 
 def parse_directions(text: str) -> Directions | None:
     """Read a direction: consumption, generation or both."""
-    # A member table speaks for the member, so a "Lieferung" is the member's export.
+    # A member table takes the member's point of view, so "Lieferung" is the member's export.
     roles = {
         role_in(word) or (Role.EXPORT if word in TWO_SIDED else None)
         for word in re.split(r"[\W_]+", text)

@@ -63,11 +63,11 @@ COLUMNS = {
 KNOWN_COLUMNS = [
     name for key in ("point", "name", "first", "last") for name in sum(COLUMNS[key], ())
 ]
-"""Columns by which the header is found."""
+"""Column names that identify the header row."""
 _KIND = re.compile(r"(art|typ|type|kind)\b")
-"""Names of columns that can have directions, as "Art" or "Zählpunkttyp"; their cells decide."""
+"""Pattern of column names such as "Art", whose cells may say consumption or generation."""
 _UNITS = re.compile(r"\(.*?\)|\[.*?\]|[\W_]|\b(in|per|prozent|percent|ct|cent|eur|kwh)\b")
-"""Units and marks, which are removed before names of columns are compared."""
+"""Pattern of units and punctuation, which are ignored when column names are compared."""
 _POINT = re.compile(
     r"z(?:ä|ae)hlpunkt(?:s?(?:nummer|bezeichnung|nr)|e|s)?|metering ?point(?:s|id)?"
     r"|\bpoint\b|\bzp\b"

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def add_seller_details(entry: TableEntry) -> TableEntry:
-    """Return an entry whose member has the plant and household status of its rows."""
+    """Copy the plant's power and the household status from an entry's site to its member."""
     site = entry.site
     member = replace(entry.member, plant_w=site.plant_w, is_household=site.is_household)
     return entry._replace(member=member)
@@ -85,7 +85,7 @@ def list_contract_obstacles(office: Office, person: Person) -> Iterator[Message]
 def _check_metering_points(
     office: Office, known: Sequence[Person], people: Sequence[Person]
 ) -> Iterator[Problem]:
-    """Yield each offer or contract whose metering point would leave earlier than before."""
+    """Yield a problem for each offer or contract whose metering point now ends too early."""
     before, after = ({person.id: person.member for person in side} for side in (known, people))
     first_correctable = find_first_correctable_day(office)
     for contract in list_contracts(office):

@@ -80,7 +80,10 @@ def plan_refresh(office: Office) -> Update:
 
 
 def end_membership(person: Person, last_day: date) -> Person:
-    """Return a member whose metering points end by a day. Those that never started are refused."""
+    """Return the member with all metering points ending on `last_day` at the latest.
+
+    Points that would not have started by then get the state `refused`.
+    """
     member = person.member
     started = tuple(
         replace(holding, last_day=min(holding.last_day, last_day))
@@ -98,7 +101,10 @@ def end_membership(person: Person, last_day: date) -> Person:
 
 
 def _keep_point_name(person: Person, name: str) -> Person:
-    """Keep a point without an id under the member's former name, which its readings carry."""
+    """Undo the renaming of metering points that have no id and are named after their member.
+
+    Their readings are stored under `name`, the member's former name.
+    """
     member = person.member
     holdings, outside = (
         tuple(replace(h, point=name) if h.point == member.name else h for h in group)
@@ -131,7 +137,10 @@ def _list_entries(office: Office, members: list[Person]) -> list[TableEntry]:
 
 
 def _require_new(member: Member, others: list[Member]) -> None:
-    """Reject a form that is sent twice, even if its metering points do not take part yet."""
+    """Reject a new member who has the name and a metering point of an existing one.
+
+    This catches a form that is submitted twice.
+    """
     points = {key_of(holding.point) for holding in member.points}
     for other in others:
         if other.name == member.name and points & {key_of(old.point) for old in other.points}:

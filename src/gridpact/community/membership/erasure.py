@@ -50,7 +50,10 @@ class Erasure(NamedTuple):
     member: str
     """The member's id on the ledger."""
     removed: Forgotten | None
-    """None on validators, each of which erases its own files; see `describe_erasures`."""
+    """The data removed from the ledger.
+
+    None if it runs on validators, each of which erases its own files; see `describe_erasures`.
+    """
     documents: list[Path]
     until: date | None
     """The day from which the last of the documents may be deleted."""

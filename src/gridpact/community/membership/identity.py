@@ -60,7 +60,9 @@ def identify_members(
     people = []
     for index, (member, *_) in enumerate(entries):
         if person := matches.get(index):
-            people.append(msgspec.structs.replace(person, member=_continue(person.member, member)))
+            people.append(
+                msgspec.structs.replace(person, member=_fill_omitted(person.member, member))
+            )
         else:
             numbered = member.with_number(member.party.id or next(numbers))
             people.append(with_new_key(Person(f"m{next(ids)}", "", "", numbered), office_key))
@@ -70,7 +72,7 @@ def identify_members(
     ]
 
 
-def _continue(old: Member, new: Member) -> Member:
+def _fill_omitted(old: Member, new: Member) -> Member:
     """Fill in the member number and mandate reference that the table leaves out."""
     number = old.party.id if _get_number(new) in {"", _get_number(old)} else new.party.id
     has_own_reference = old.mandate and old.mandate.reference != old.party.id
@@ -115,7 +117,7 @@ def _get_number(member: Member) -> str:
 
 
 def _list_terms(member: Member) -> list[Hashable]:
-    """Return metering points with their first days, which tell a rename from a handover."""
+    """Return each metering point with its first day, to distinguish renames from handovers."""
     points = (holding for holding in member.points if holding.point != member.name)
     return [(key_of(holding.point), holding.first_day) for holding in points]
 
@@ -208,7 +210,7 @@ def _check_numbers(
 
 
 def _check_absent(absent: Sequence[Person], entries: Sequence[TableEntry]) -> Iterator[Problem]:
-    """Report missing members, unless other rows took over all their days, as after an undo."""
+    """Report known members that the table omits, unless other rows cover all their days."""
     holdings = defaultdict(list)
     for entry in entries:
         for holding in entry.member.holdings:

@@ -70,16 +70,16 @@ def replace_member_key(
     """Replace a member's key, on the ledger too, and return the member.
 
     Args:
-        name: of the member; also its number or e-mail address.
+        name: the member's name, number or e-mail address.
         public_key: the member's own key, or None for a new key that the office holds.
-        key: of the office.
+        key: the office's key.
     Raises:
         InputError: no such member, or it has not joined the ledger yet.
     """
     people = read_people(office.folder)
     person = person_named(people, name, "--member")
     if party_key(person.id) not in office.entries:
-        text = f"not on the ledger yet; run `{command_line('members', office.folder, 'FILE')}`"
+        text = f"is not on the ledger yet; run `{command_line('members', office.folder, 'FILE')}`"
         raise InputError([Problem(person.member.name, text)])
     if public_key is None:
         new = with_new_key(person, office.public_key)
@@ -96,7 +96,7 @@ def replace_member_key(
 def key_changes(office: Office, people: Sequence[Person]) -> list[Task]:
     """Return the transactions that give registered members the keys stored in the database.
 
-    A key that a member has rotated by itself since the last one stays.
+    If a member has rotated its key since the office last set it, the member's key is kept.
     """
     return [
         task
@@ -120,7 +120,10 @@ def describe_pending_keys(office: Office, people: Sequence[Person]) -> Iterator[
         elif any(request.sender == OFFICE and request.old_key != current for request in requests):
             yield f"! {name} has objected to the new key, so it needs a validator's approval"
         else:
-            yield f"the new key of {name} ({person.id}) waits for its delay or an approval"
+            yield (
+                f"the new key of {name} ({person.id}) takes effect after the waiting period, or "
+                "when a validator approves it"
+            )
 
 
 def approve_key(home: Path, member_id: str, public_key: bytes) -> None:

@@ -69,7 +69,7 @@ def recover_members(
 
 
 def _list_starts(membership: Membership) -> set[tuple[str, int]]:
-    """Return the metering points with their first days, which tell successive holders apart."""
+    """Return each metering point with its start time, which identifies one of its holders."""
     return {(term.meter, term.since_s) for term in membership.participations}
 
 

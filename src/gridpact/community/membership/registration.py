@@ -58,7 +58,7 @@ class Update(NamedTuple):
 
     people: list[Person]
     joined: list[str]
-    """Names of new members, with the state of those who do not take part yet."""
+    """Names of new members, each with its state if it does not take part yet."""
     changed: list[str]
     """Names of changed members, each with its differences."""
     remarks: list[str | Message | Problem]
@@ -117,7 +117,9 @@ def plan_update(
     entries: Sequence[TableEntry],
     affected_from: Mapping[str, date] | None = None,
 ) -> Update:
-    """Plan the change from the `known` members to `people`, who start with those of `entries`.
+    """Plan the database and ledger changes that turn the `known` members into `people`.
+
+    `people` begins with the members of `entries`, in the same order.
 
     Args:
         affected_from: the first day on which each changed member's terms differ. With it, earlier
@@ -177,7 +179,8 @@ def plan_update(
         people=people,
         joined=[_describe_new(person.member) for person in people if person.id not in before],
         changed=[
-            person.member.name + (differences or "; the price of its tariff, or its days")
+            person.member.name
+            + (differences or "; its tariff's price or its days of participation changed")
             for person in people
             if person.id in before
             and (
@@ -246,7 +249,7 @@ def _warn_about_table(
     if reported := latest_points(office.folder):
         warnings += contradictions(reported, members)
     elif unread := unread_points(office, people):
-        warnings.append(f"no readings so far, while others have some: {'; '.join(unread)}")
+        warnings.append(f"metering points without any readings so far: {'; '.join(unread)}")
     return [*warnings, *warn_about_billing(office.settings, members)]
 
 

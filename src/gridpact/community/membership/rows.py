@@ -74,7 +74,7 @@ class Row:
         self.problem_log.note(self.line, message)
 
     def is_filler(self, point_columns: Mapping[str, Directions]) -> bool:
-        """Check for a total or a template's instruction. A member may be called "Total"."""
+        """Return whether the row is a total or a template's instruction, and not a member."""
         if any(cell.startswith(_TEMPLATE_MARK) for cell in self.cells.values()):
             return True
         labels = (self.text(key).casefold().rstrip(":") for key in (*_IDENTIFYING, *point_columns))

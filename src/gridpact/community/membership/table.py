@@ -75,7 +75,7 @@ def read_members(
     """Read a member table.
 
     Args:
-        country: the community's, for rows that name none.
+        country: the default for rows that name no country.
         profile: gives the currency and the words for VAT statuses; Austria's by default.
         has_vat_id: whether the community has the VAT id that reverse charge requires.
         with_sites: whether to read plants and buses, which only a market uses.
@@ -148,7 +148,9 @@ def _check_overlaps(terms: Sequence[tuple[Holding, str, Row]]) -> None:
         if earlier.point == owner == name:
             row.reject(f"{name} has no metering point, here and in {place}; add them")
             continue
-        whose = f"{owner} and {name} both have it" if owner != name else f"{name} has it twice"
+        whose = (
+            f"assigned to both {owner} and {name}" if owner != name else f"assigned twice to {name}"
+        )
         since = "" if later.first_day == FIRST_DATE else f" from {later.first_day} on"
         message = f"{later.point}: {whose}{since}, see {place}"
         row.reject(f"{message}; enter a last day for one and a first day for the other")

@@ -113,7 +113,7 @@ def tabulate_members(office: Office, people: Sequence[Person], translator: Trans
                 choices = ("direction", "state", "household")
                 cells |= {key: _GERMAN_VALUES[cells[key]] for key in choices}
             rows.append([cells[key] for key in keys])
-            details |= {"plant": "", "technology": ""}  # the powers of a member's rows are added
+            details |= {"plant": "", "technology": ""}  # the reader sums the power of all rows
     return rows
 
 

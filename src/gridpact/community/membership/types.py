@@ -32,7 +32,7 @@ class Holding:
     first_day: date = FIRST_DATE
     last_day: date = LAST_DATE
     percent: int = WHOLE_PERCENT
-    """Participation factor: part of its energy that counts for the community."""
+    """Participation factor: the percentage of the point's energy that counts for the community."""
     share_ppm: int = 0
     """Share of the community's generation, for keys with fixed shares."""
     tariff: str = ""
@@ -41,7 +41,7 @@ class Holding:
 
     @property
     def takes_part(self) -> bool:
-        """Whether its days are billed, which they are if it is active or has left."""
+        """Whether the metering point is billed, which requires the state `active` or `left`."""
         return self.state in {"active", "left"}
 
 
@@ -65,16 +65,16 @@ class Member:
     plant_w: int = 0
     """Total power of a seller's plants in an organiser's market; 0 if it is not stated."""
     is_household: bool = True
-    """Whether a seller is a household, which has a supplier's duties from a smaller plant on."""
+    """Whether a seller is a household, for which a supplier's duties start at a smaller plant."""
 
     @property
     def name(self) -> str:
-        """Return the name on documents."""
+        """The member's name, as printed on invoices."""
         return self.party.name
 
     @property
     def points(self) -> tuple[Holding, ...]:
-        """Return all its metering points, whether they take part or not."""
+        """All metering points of the member, whether they take part or not."""
         return (*self.holdings, *self.outside)
 
     def with_number(self, number: str) -> Member:

@@ -137,7 +137,7 @@ def unconfirmed_refunds(office: Office) -> dict[str, int]:
     sales_accounts = {item.reference: item.owed_cents for item in read_sales_accounts(office)}
     owed_cents |= sales_accounts
     amounts: dict[str, list[int]] = defaultdict(list)
-    written_off = set()  # never received, so never refunded unasked
+    written_off = set()  # never received, so not refunded automatically
     for entry in entries_of(office).values():
         for reference, cents in entry.payment.parts:
             if entry.state is State.WRITE_OFF:
@@ -161,9 +161,9 @@ def unconfirmed_refunds(office: Office) -> dict[str, int]:
 
 
 def paid_and_sent(office: Office, reference: str) -> tuple[int, int]:
-    """Return the cents paid on a reference, and those that the bank has yet to collect for it.
+    """Return the cents booked on a reference, and the cents sent to the bank but not booked yet.
 
-    Both are negative where the member gets money.
+    Both are negative if the member receives the money.
     """
     if direct := read_direct_items(office).get(reference):
         return direct.paid_cents, 0
@@ -175,9 +175,10 @@ def paid_and_sent(office: Office, reference: str) -> tuple[int, int]:
 
 @cache_by_version
 def to_replace(office: Office) -> dict[str, str]:
-    """Return the periods of cancelled documents without a replacement, by reference.
+    """Return the billing period of each cancelled, unreplaced document, by payment reference.
 
-    No money moves for them, since the replacement may ask for most of it again.
+    Such references are neither collected nor paid out, since the replacement may bill most of the
+    amount again.
     """
     periods = {period for period, _, document in issued_documents(office) if document.cancels}
     known = {period: read_bills(office, period) for period in sorted(periods)}
@@ -185,11 +186,11 @@ def to_replace(office: Office) -> dict[str, str]:
 
 
 class Due(NamedTuple):
-    """An open amount of an item: either its part of one SEPA file, or the rest."""
+    """Part of an item's open amount: either the part in one SEPA file, or the part in none."""
 
     item: OpenItem
     cents: int
-    """Positive: the member owes it."""
+    """The amount; positive if the member owes it."""
     sent: date | None
     """Date on which the bank executes it; None if it is in no SEPA file."""
     file: str = ""

@@ -183,7 +183,7 @@ def _find_interrupted(office: Office) -> tuple[list[Batch], list[Batch]]:
 
 
 def _find_outdated(office: Office, removed: Sequence[Batch]) -> Iterator[tuple[str, str]]:
-    """Yield number and period of the documents that count on money of the removed batches."""
+    """Yield the number and period of each document that deducts a payment of a removed batch."""
     references = {item.reference for batch in removed for item in batch.items}
     if not references:
         return

@@ -36,7 +36,7 @@ WRITE_OFF_MAX_CENTS = 100
 
 
 class Outcome(StrEnum):
-    """The fate of a statement's row."""
+    """The result of booking one row of a bank statement."""
 
     BOOKED = "booked"
     KNOWN = "known"
@@ -70,7 +70,7 @@ class Report:
     """The entries that this command decided, each with its earlier version if it had one."""
     unmatched: tuple[Question, ...]
     kept: tuple[str, ...]
-    """References that were named, but have a payment among these entries already."""
+    """References that the user named but that were skipped, because an entry already pays them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,9 +81,9 @@ class Draft:
     today: date
     statements: tuple[Statement, ...]
     row_ids: Sequence[int | None]
-    """The entry of each row of the statements."""
+    """The id of the bank entry for each row of the statements."""
     scope: Sequence[int]
-    """The entries that the command is about."""
+    """The ids of the bank entries to which the command applies."""
     kept: tuple[str, ...]
 
     def preview(self) -> Report:
@@ -155,10 +155,10 @@ def draft_booking(
 
     Args:
         files: the statements; without any, the decisions apply to the stored entries.
-        meant: references to be paid by the entries for which they are suggested.
-        ignored: entries that are for no invoice.
+        meant: payment references, each to be booked on the entry for which it is suggested.
+        ignored: entries that pay no invoice.
         paid: by entry, the references or the batch that it pays, separated by commas.
-        duplicates: entries whose money is in another entry.
+        duplicates: entries that duplicate another entry.
         answers: the options of `read_statements` for ambiguous files.
     Raises:
         InputError: a file is unreadable or has future dates, or a decision is invalid.
@@ -313,7 +313,7 @@ def _count_outcomes(
         if entry_id is None or entry_id in decided:
             counts[Outcome.KNOWN] += 1
             continue
-        decided.add(entry_id)  # a second file of this command finds it known
+        decided.add(entry_id)  # so a later file of this command counts it as known
         outcomes = {
             State.BOOKED: Outcome.BOOKED,
             State.IGNORED: Outcome.IGNORED,

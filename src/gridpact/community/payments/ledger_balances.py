@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 BY_BANK = "by the community's bank account"
 IN_CASH = "in cash"
 DIRECTLY = "between buyer and seller"
-"""The ledger's notes on money that was not written off."""
+"""Notes on the ledger's deposits and payouts that say how the money was paid."""
 
 
 def update_ledger_balances(office: Office, key: SigningKey) -> None:
@@ -62,7 +62,7 @@ def _list_payments(office: Office) -> Iterator[tuple[str, int, str]]:
     for _, buyer, document in issued_documents(office):
         if document.organiser:
             seller = sellers[document.reference] = parse_issuer(document.number)
-            if document.is_direct:  # The debt is none of the organiser's, whenever it is paid.
+            if document.is_direct:  # Paid or not, it is never owed to the organiser.
                 yield buyer, document.owed_cents, DIRECTLY
                 yield seller, -document.owed_cents, DIRECTLY
     for entry in entries_of(office).values():

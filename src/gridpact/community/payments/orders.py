@@ -52,7 +52,7 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
 
 MAX_LEAD_TIME = timedelta(days=14)
-"""The scheme does not allow a direct debit to be submitted earlier before its date."""
+"""Longest time before its collection date at which SEPA allows a direct debit to be submitted."""
 RETRIES = {"AM04": 2, "MS03": 1, "ED05": 1}
 """How often a returned amount is sent again, by reason: insufficient funds; no reason given, which
 is how German and Austrian banks often report insufficient funds; and a failed settlement between
@@ -143,9 +143,9 @@ def _make_orders(office: Office, attempts: Attempts) -> tuple[list[Order], list[
 
 
 def _is_outdated_return(attempt: Attempt, item: OpenItem) -> bool:
-    """Return whether a sales account has changed since money came back from its seller.
+    """Return whether a returned payout can be ignored because the sales account changed later.
 
-    The seller's repayment looks like a return, and must not stop all payouts under this reference.
+    A seller's repayment looks like a returned payout, and must not block all further payouts.
     """
     row = attempt.returned
     is_return = row is not None and row.reason not in ACCOUNT_GONE and row.day <= item.due
@@ -215,7 +215,7 @@ def _list_manual_payments(orders: Sequence[Order], currency: str) -> Iterator[Pr
 def _hold_payouts(
     transactions: Sequence[Transaction], items: Sequence[OpenItem], attempts: Attempts
 ) -> tuple[list[Transaction], list[Problem]]:
-    """Hold each payout back while a direct debit that is due no later has not been booked."""
+    """Hold back payouts until the direct debits that are due before or with them are booked."""
     # Retries are not awaited, or one member without funds would delay everybody's payout.
     awaited = [
         debit.item

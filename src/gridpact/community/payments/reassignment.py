@@ -86,7 +86,7 @@ def ignore(books: Reconciliation, entry_id: int) -> None:
 
 
 def mark_duplicate(books: Reconciliation, entry_id: int) -> None:
-    """Confirm that an entry's money is in another entry, which takes it out of the books."""
+    """Confirm that an entry duplicates another one, which takes it out of the books."""
     entry = _require_single_payment(books.entries[entry_id])
     if entry.state is not State.DUPLICATE:
         books.change(entry_id, State.DUPLICATE)
@@ -95,15 +95,15 @@ def mark_duplicate(books: Reconciliation, entry_id: int) -> None:
 def assign_references(
     books: Reconciliation, names: Sequence[str], scope: Collection[int], *, may_move: bool
 ) -> list[str]:
-    """Book entries on references that a person has named without saying which entry is meant.
+    """Book the named invoices, choosing for each the bank entry that pays it.
 
     Args:
-        scope: the entries that can be meant.
-        may_move: whether an entry can be meant for which the reference is not suggested.
+        scope: the ids of the entries to choose from.
+        may_move: whether an entry may be chosen even if the invoice is not suggested for it.
     Returns:
-        the references that have a payment among these entries already, and got no other.
+        the references that were skipped because one of these entries already pays them.
     Raises:
-        InputError: no entry can be meant, or it is not certain which.
+        InputError: no entry fits an invoice, or several do.
     """
     references = list(dict.fromkeys(map(books.find_reference, names)))
     choices = _choose_entries(books, references, [books.entries[key] for key in scope])

@@ -114,7 +114,7 @@ class Reconciliation:
         return entry
 
     def change(self, entry_id: int, state: State, payment: Payment | None = None) -> None:
-        """Give an entry another state and booking; without a payment it is on no reference."""
+        """Set an entry's state and booking; without `payment`, the entry pays no invoice."""
         entry = self.entries[entry_id]
         payment = payment or Payment(entry.row)
         self.matcher.reverse(entry.payment)
@@ -144,7 +144,7 @@ class Reconciliation:
                 State.UNMATCHED,
                 State.POSSIBLE_DUPLICATE,
             }:
-                # The parts say who paid, so they are booked and the total is questioned instead.
+                # Only the parts name the payers, so book them and flag the total as a duplicate.
                 part = self.add(State.UNMATCHED, Payment(row))
                 total = replace(original, state=State.POSSIBLE_DUPLICATE, similar_id=part.id)
                 self.entries[total.id] = total

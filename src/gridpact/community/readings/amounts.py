@@ -28,16 +28,25 @@ if TYPE_CHECKING:
 
 CONSUMPTION, FEED_IN = DIRECTIONS = (0, 1)
 REFERENCE_DAYS, REFERENCE_DAYS_MIN = 28, 7
-"""The usual amount comes from the stored days nearest to the import, which share its season."""
+"""Maximum and minimum number of reference days, from which the usual amount is computed.
+
+They are the stored days nearest to the import, so that the season is the same.
+"""
 HIGH_FACTOR, HIGH_EXCESS_WH = 3, 15_000
-"""A mean day is an outlier at this multiple of a high reference day, and this far above it."""
+"""Factor and margin by which mean daily energy must exceed a high reference day to be flagged."""
 LOW_FACTOR, LOW_USUAL_WH = 20, 1_000
-"""Consumption is an outlier at this fraction of a low reference day, if that has at least this much
-energy. A holiday stays above the limit. Feed-in has no lower limit, because of snow."""
+"""Consumption is flagged if a low reference day has `LOW_FACTOR` times as much.
+
+That day must have at least `LOW_USUAL_WH`. A holiday stays above the limit. Feed-in has no lower
+limit, because snow can stop it.
+"""
 PEAK_FACTOR, PEAK_HARMLESS_W = 5, 5_000
-"""Power is an outlier at this multiple of a high daily peak, and above this many watts."""
+"""Power is flagged above both `PEAK_FACTOR` times a high daily peak and `PEAK_HARMLESS_W`."""
 SHIFT_FACTOR, SHIFT_POINTS_MIN = 1.8, 5
-"""One household may double its consumption, but if most of several do, the file is suspect."""
+"""Factor and minimum number of metering points for the warning that most of them deviate.
+
+One household may double its consumption, but if most do, the file is probably wrong.
+"""
 
 
 class DayTotal(NamedTuple):

@@ -56,7 +56,7 @@ def with_estimates(
         if (energy := energies.get((item.id, day)) or energy_of(office, item.id, day))
     }
     zone = parse_zone(office.settings.time_zone)
-    slots = list(_slots(available, days, zone))
+    slots = list(_list_day_slots(available, days, zone))
     span = _Span(days, wall_clock(slots, zone), [0, *accumulate(map(len, slots))])
     filled = dict(energies)
     for person in people:
@@ -83,7 +83,7 @@ def with_estimates(
     return filled
 
 
-def _slots(
+def _list_day_slots(
     energies: Mapping[tuple[str, date], MarkedEnergy], days: Sequence[date], zone: tzinfo
 ) -> Iterator[tuple[Slot, ...]]:
     """Yield each day's slots, with the interval length of its readings or the previous day's."""

@@ -52,7 +52,7 @@ def remember_formats(folder: Path, formats: Sequence[FileFormat]) -> list[Path]:
         if profile == previous:
             continue  # Files of one sender mostly have the same profile.
         previous = profile
-        # A profile without a signature would claim the files of other senders.
+        # A profile without a signature would match the files of other senders.
         if file_format.basis in {"bundled", "confirmed"} or not profile.recognise.columns:
             continue
         paths, known = list_format_files(folder), load_formats(folder)
@@ -103,7 +103,7 @@ def erase_points(folder: Path, points: Collection[str]) -> None:
         columns = tuple(rule for rule in old.columns if not is_erased(f"{rule.name}/{rule.meter}"))
         recognise = replace(old.recognise, columns=signature)
         text = dump_profile(replace(old, sender=name, columns=columns, recognise=recognise))
-        # The other columns keep their confirmed meaning. Without any, it would claim all files.
+        # The other columns keep their confirmed meaning. Without any, it would match all files.
         if columns and not is_erased(text):
             write_atomically(path, text.encode())
         else:

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 BASE_LOAD_W = 50
 """Mean power that a household's gross load hardly ever falls below."""
 OVERLAP_SHARE = 0.75
-"""Registers at the grid both count only in the few intervals in which the flow reverses."""
+"""Share of a member's export intervals that must also have import before a warning is given.
+
+A meter at the grid connection records both only when the flow reverses within an interval.
+"""
 INTERVALS_MIN = 6
 
 

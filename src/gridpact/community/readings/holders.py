@@ -25,7 +25,7 @@ DayReadings = dict[str, dict[str, MarkedPoint]]
 
 
 def assign_readings(stored: Mapping[str, MarkedEnergy], holders: Holders) -> DayReadings:
-    """Return a day's readings as they should be stored, given those that are, by member id."""
+    """Regroup a day's stored readings under the members who held the metering points that day."""
     assigned: DayReadings = {member_id: {} for member_id in stored}
     for member_id, energy in stored.items():
         for readings in energy.points:

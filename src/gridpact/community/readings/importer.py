@@ -249,7 +249,9 @@ def require_past(plan: Import, today: date, files: Sequence[Path]) -> None:
         InputError: the import contains a future day.
     """
     if plan.days and plan.days[-1] > today:
-        text = f"readings of {plan.days[-1]}, which is in the future; check the year in the files"
+        text = (
+            f"has readings of {plan.days[-1]}, which is in the future; check the year in the files"
+        )
         raise InputError([Problem(files[0].name, text)])
 
 

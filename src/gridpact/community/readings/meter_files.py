@@ -169,9 +169,9 @@ def _select_grid_series(
 def _choose_holding(
     series: MeterSeries, candidates: Sequence[Holding]
 ) -> tuple[int, Holding] | None:
-    """Return the series' direction and the first candidate that has it."""
+    """Return the direction of a series, and the first candidate metering point that allows it."""
     directions = [FED_IN, TAKEN] if series.role in _EXPORTS else [TAKEN, FED_IN]
-    # Some portals label every meter's energy as consumption, so the member table has the last word.
+    # Some portals label every meter's energy as consumption, so the member table decides.
     if series.role_is_stated and series.role is not Role.LOAD:
         directions.pop()
     for direction in directions:

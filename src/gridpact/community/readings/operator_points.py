@@ -96,6 +96,6 @@ def contradictions(reported: OperatorPoints, members: Sequence[Member]) -> Itera
     if silent:
         span = " to ".join(map(str, dict.fromkeys((reported.first_day, reported.last_day))))
         yield (
-            f"active, but without energy in the grid operator's report of {span}: "
+            f"active metering points without energy in the grid operator's report of {span}: "
             f"{'; '.join(silent)}; if one joined later, write its first day into the table"
         )

@@ -43,7 +43,7 @@ class Energies:
     points: Sequence[str]
     days: Sequence[date]
     wh: IntArray
-    """Shape (4, P, D), in the order of `TAKEN` to `SHARED`."""
+    """Energy by quantity (`TAKEN` to `SHARED`), metering point and day; shape (4, P, D)."""
     unread: NDArray[np.bool_]
     """Shape (P, D): whether any interval of the day lacks a measured value."""
 
@@ -59,7 +59,10 @@ class Readings:
     starts_s: IntArray
     """Shape (T,): start of each interval, seconds UTC."""
     wh: IntArray
-    """Shape (4, P, T), in the order of `TAKEN` to `SHARED`; allocations only if `stated`."""
+    """Energy by quantity (`TAKEN` to `SHARED`), metering point and interval; shape (4, P, T).
+
+    The two allocated quantities are filled only if `stated`.
+    """
     flags: NDArray[np.uint8]
     """Shape (P, T): the `Flag` of each reading, the worse one if a point has two directions."""
     stated: bool = False

@@ -122,7 +122,7 @@ def settling(
 
 
 def awaits_files(office: Office, day: date) -> bool:
-    """Return whether a day is billed, and by the readings in the grid operator's files."""
+    """Return whether a day is billed from the grid operator's files rather than from devices."""
     if office.is_shared(day):
         return True
     terms = office.terms.on(day.isoformat())

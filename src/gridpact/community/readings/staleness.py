@@ -1,4 +1,4 @@
-"""Stale days: settled under another membership, other terms or other readings than today's.
+"""Detection of stale days, whose members, terms or readings changed after their settlement.
 
 A day is checked by settling it again on a copy of the state, with the ledger's own rules.
 """
@@ -96,7 +96,10 @@ def describe_waiting_days(waiting: Mapping[date, list[str]]) -> Iterator[Message
 
 
 def simulate(office: Office, tasks: Iterable[Task]) -> tuple[PlainState, set[date]]:
-    """Apply transactions to a copy of the state; also return the days that change or fail."""
+    """Apply transactions to a copy of the state.
+
+    Return that copy, and the days whose settlement changes or is rejected.
+    """
     rules = rules_of(office.genesis)
     state = PlainState(LEAVES.values())
     for key, entry in office.entries.items():

@@ -89,7 +89,7 @@ _FILES, _FELLOWS, _PARTS, _OPTIONS = "files", "validators", "parts", "options"
 _REPLACEMENT = "replacement"
 """Folder with the node's files for other validators, which supersede the installed ones."""
 _NODE_FILES = (LEDGER, NODE, KNOWN_SEATS, COMETBFT, SIGNER, "*.wal")
-"""Files of the office's validator that belong to one genesis, and may not all be overwritten."""
+"""Files of the office's validator that depend on the genesis, and are deleted if it changes."""
 _IMPORT_S = 120
 _PARTS_AT_ONCE = 8
 """Import transactions per block, which keeps a block below 2 MB."""
@@ -169,7 +169,7 @@ def replace_validators(folder: Path, consortium: Consortium, options: Sequence[s
     with read_ledger(folder / LEDGER) as view:
         pending, genesis = view.get(IMPORT, PendingImport), view.genesis
     if not genesis.seats or pending is None or pending.imported:
-        text = "is too late; finish the move, and then use `gridpact proposal new`"
+        text = "the import has already begun; finish the move, then use `gridpact proposal new`"
         if not genesis.seats:
             text = "does not apply, because this move has no validators; finish it, and move again"
         raise InputError([Problem("--replace-validators", text)])
@@ -195,7 +195,9 @@ def _freeze_copy(office: Office, destination: Destination, plan: Plan, author: A
     with read_ledger(frozen) as view:
         handover, tip = view.get(HANDOVER, Handover), view.store.tip()
     if handover is None or tip is None:
-        raise InputError([Problem(str(office.folder), f"the ledger rejected it: {verdict.name}")])
+        raise InputError(
+            [Problem(str(office.folder), f"the ledger rejected the move: {verdict.name}")]
+        )
     invariant(
         handover.root == plan.parts.root,
         "the entries that the ledger hands over differ from the plan",
@@ -228,7 +230,7 @@ def install_files(folder: Path) -> None:
     order = {"node.json": 1, LEDGER: 2}
     for path in sorted((staging / _FILES).iterdir(), key=lambda path: order.get(path.name, 0)):
         target = folder / path.name
-        if path.name == LEDGER and target.exists():  # a validator has started, and made its own
+        if path.name == LEDGER and target.exists():  # a validator has started and created its own
             continue
         if target.is_dir():
             shutil.rmtree(target)
@@ -263,7 +265,9 @@ def finish_move(folder: Path, key: SigningKey) -> list[str]:
     remarks = []
     if office.genesis.network and not read_buses(folder):
         command = command_line("members", folder, "FILE")
-        remarks.append(f"members trade once the table has a column 'bus'; then run `{command}`")
+        remarks.append(
+            f"members cannot trade yet; add a column 'bus' to the table and run `{command}`"
+        )
     else:
         # Readings that came after the old market's last day are now shared.
         shared = list(filter(office.is_shared, unsettled_days(office)))
@@ -272,7 +276,10 @@ def finish_move(folder: Path, key: SigningKey) -> list[str]:
         apply_update(office, plan_refresh(office), key)
     if names := [p.member.name for p in read_people(folder) if lacks_limits(office, p)]:
         command = command_line("members", folder, "FILE")
-        remarks.append(f"{', '.join(names)} can sell once `{command}` gives their 'plant kW'")
+        remarks.append(
+            f"{', '.join(names)} cannot sell yet; enter their power in a column 'plant kW' "
+            f"and run `{command}`"
+        )
     (folder / MOVE / _COMMITTED).unlink()  # first, since the remaining files need not be complete
     shutil.rmtree(folder / MOVE)
     sync_folder(folder)

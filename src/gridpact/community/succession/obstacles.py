@@ -29,8 +29,8 @@ def explain_obstacles(office: Office, keys: Sequence[str]) -> Iterator[Problem]:
     where = str(office.folder)
     if _CERTIFICATES & by_name.keys():
         text = (
-            "has green certificates, whose corrections depend on the market that sold them; "
-            "it can move onto validators only with that market unchanged"
+            "has green certificates, which only the market that sold them can correct, so its "
+            "market cannot change; keep the market and move only onto validators"
         )
         yield Problem(where, text)
         return
@@ -62,6 +62,4 @@ def _explain_open_slots(office: Office, days: Sequence[str]) -> str:
     remedy = f"run `{node}` until they are final, then move"
     if not (office.folder / STOPPED).exists():
         remedy = f"run `{command_line('move', office.folder, '--stop-trading')}`, {remedy}"
-    return (
-        f"has open slots up to {max(days)}, whose orders and contracts cannot be carried; {remedy}"
-    )
+    return f"has open slots up to {max(days)}, whose orders and contracts cannot move; {remedy}"

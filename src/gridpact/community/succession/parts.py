@@ -41,7 +41,7 @@ class Parts(Wire, frozen=True):
 
     root: bytes
     archived: bytes
-    """Root of the archived entries alone, which come last."""
+    """Root hash over the archived entries only, which are imported after the live ones."""
     parts: list[Part]
 
 

@@ -123,7 +123,7 @@ def require_movable(office: Office) -> None:
     require_issued(office)
     for proposal in list_proposals(EntriesView(office.genesis, office.entries)):
         if proposal.is_open(office.now_s()):
-            text = "is open, and a new ledger starts without proposals; withdraw it, or wait for it"
+            text = "is still open and would be lost in the move; withdraw it, or wait until it ends"
             raise InputError([Problem(f"proposal {proposal.number}", text)])
 
 
@@ -172,13 +172,13 @@ def _check_nodes(
     consortium = founding.consortium
     is_rehearsed = destination.founding.rehearsal_speed is not None
     if destination.keeps_market and consortium.engine == EMBEDDED and not is_rehearsed:
-        text = "nothing would change; name another --market, or validators"
+        text = "nothing would change; choose another --market, or add validators"
         yield Problem("move", text)
     yield from check_validator_names(consortium, keys)
 
 
 def check_validator_names(consortium: Consortium, keys: list[str]) -> Iterator[Problem]:
-    """Yield the validators whose name one of the carried entries gives to another party."""
+    """Yield a problem for each validator whose name belongs to a party on the old ledger."""
     for node in consortium.list_parties():
         if party_key(node.party) in keys:
             yield Problem(node.party, "is the name of another party; choose another validator name")

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Fee(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
-    """A table `[fees.KEY]`."""
+    """A fee, as configured in a table `[fees.KEY]`."""
 
     text: Annotated[str, Meta(pattern=r"\S", max_length=100)]
     """Description on the invoice."""

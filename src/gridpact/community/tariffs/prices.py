@@ -14,7 +14,7 @@ from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
 MICRO_PER_CENT = 10_000
 Cents = Annotated[float, Meta(ge=0, le=1e9)]
-"""Hundredths of the currency per kWh. The tax profile sets the plausible maximum."""
+"""A price in hundredths of the currency per kWh. The tax profile sets the plausible maximum."""
 Steps = dict[date, Cents]
 """Prices by their first day."""
 Price = Cents | Annotated[Steps, Meta(min_length=1)]
@@ -22,8 +22,7 @@ Amount = Annotated[float, Meta(ge=0, le=1e9)]
 """A fee in the currency, without VAT."""
 DatedAmount = Annotated[dict[date, Amount], Meta(min_length=1)]
 SHARED_CENTS = 12
-"""Price of shared energy until a community sets its own, per kWh: more than the grid pays for it,
-and less than it costs elsewhere."""
+"""Default price of shared energy, in cents per kWh; it lies between feed-in and retail price."""
 
 
 class Comparison(NamedTuple):

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 STEP_S = 900
 """Windows begin and end on quarter hours."""
 TIME_PRICES_MAX = 8
-"""Together they cause at most 32 windows on a day, even when an hour is repeated."""
+"""Maximum number of time-of-day prices, which limits a day to 32 price windows."""
 _CLOCK = r"([01][0-9]|2[0-3]):(00|15|30|45)"
 Weekday = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 TimePriceKey = Annotated[str, Meta(pattern=r"^[a-z][a-z0-9-]{0,31}\Z")]

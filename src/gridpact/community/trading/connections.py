@@ -81,7 +81,7 @@ def plan_connections(
         opening = OpenZone(MARKET, MARKET, issuer, zone.scheme, 0)
         results.append(Task(Kind.OPEN_ZONE, opening, None, "certificates"))
     elif zone is not None and zone.scheme.scheme != wanted:
-        results.append(f"certificates stay under the scheme {zone.scheme.scheme}")
+        results.append(f"the certificate scheme cannot be changed, and stays {zone.scheme.scheme}")
     if any(
         holding.tariff or holding.share_ppm or holding.price_micro_per_kwh is not None
         for person, _ in active
@@ -129,9 +129,9 @@ def _require_capacity(office: Office, people: Sequence[Person]) -> None:
         count = sum(any(h.first_day <= day <= h.last_day for h in own) for own in holdings)
         if count > limit:
             text = (
-                f"{count} members would trade on {day}, but {market.mechanism} can clear {limit} "
-                f"with slots of {market.slot_length_s // 60} minutes; admit fewer, or found a "
-                "community with longer slots"
+                f"{count} members would trade on {day}, but {market.mechanism} can clear at most "
+                f"{limit} with slots of {market.slot_length_s // 60} minutes; admit fewer, or "
+                "create a community with longer slots"
             )
             raise InputError([Problem("members", text)])
 

@@ -101,7 +101,9 @@ class Founding:
                 "a validator network cannot use a stepped clock; give a speed such as 60",
             )
         if not 0 <= (self.rehearsal_speed or 0) <= SPEED_MAX:
-            yield Problem("--rehearsal", f"{self.rehearsal_speed} is too fast; use {SPEED_MAX}")
+            yield Problem(
+                "--rehearsal", f"{self.rehearsal_speed} is too fast; use at most {SPEED_MAX}"
+            )
         if not 0 <= (self.grid_g_per_kwh or 0) <= CO2_MAX:
             text = f"{self.grid_g_per_kwh} is not allowed; give 0 to {CO2_MAX} g of CO2 per kWh"
             yield Problem("--carbon", text)

@@ -32,7 +32,9 @@ def issue_device_key(
         InputError: the file exists, or the member has no meter.
     """
     if path.exists():
-        raise InputError([Problem(str(path), "exists, and may hold a key; name a new file")])
+        raise InputError(
+            [Problem(str(path), "already exists and may contain a key; choose a new file name")]
+        )
     seed = random(SEED_BYTES)
     task = plan_meter_key(office, person, seed)
     values = {"server": server, "owner": person.id, "device": name_meter(person.id)}

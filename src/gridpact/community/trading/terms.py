@@ -103,7 +103,9 @@ def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> 
     if key in _PRICES:
         number = text.replace(",", ".")
         if not re.fullmatch(r"[0-9]+(\.[0-9]{1,4})?", number) or float(number) > max_price_cents:
-            raise ValueError(f"give cents per kWh from 0 to {max_price_cents:g}, such as 12.5")
+            raise ValueError(
+                f"invalid price; give 0 to {max_price_cents:g} cents per kWh, such as 12.5"
+            )
         return replace(terms, **{_PRICES[key]: int(Decimal(number) * MICRO_PER_CENT)})
     if key in _DURATIONS and terms.timetable is not None:
         times = replace(terms.timetable, **{_DURATIONS[key]: _parse_duration_s(text)})
@@ -111,11 +113,11 @@ def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> 
         return replace(terms, timetable=replace(times, grace_s=grace_s))
     if key == "readings":
         if text not in SOURCES:
-            raise ValueError(f"give one of: {', '.join(SOURCES)}")
+            raise ValueError(f"unknown source of readings; give one of: {', '.join(SOURCES)}")
         return replace(terms, readings=SOURCES[text])
     if key == "correction_days":
         if not (re.fullmatch("[0-9]{1,4}", text) and 1 <= int(text) <= _CORRECTION_DAYS_MAX):
-            raise ValueError(f"give a number of days from 1 to {_CORRECTION_DAYS_MAX}")
+            raise ValueError(f"invalid number of days; give 1 to {_CORRECTION_DAYS_MAX}")
         return replace(terms, correction_days=int(text))
     raise ValueError(f"{key!r} is not one of: {', '.join(KEYS)}{closest(key, KEYS)}")
 
@@ -123,7 +125,7 @@ def _change(terms: MarketTerms, key: str, text: str, max_price_cents: float) -> 
 def _parse_duration_s(text: str) -> int:
     match = re.fullmatch(r"([0-9]{1,7}) ?(d|h|min|s)", text)
     if match is None or (seconds := int(match[1]) * _UNITS_S[match[2]]) > _DURATION_MAX_S:
-        raise ValueError("give a duration of up to 31 days, such as 3d, 12h, 15min or 30s")
+        raise ValueError("invalid duration; give up to 31 days, such as 3d, 12h, 15min or 30s")
     return seconds
 
 

@@ -87,8 +87,8 @@ def _update_candidate(home: Path, keys: ValidatorKeys) -> Candidate:
     new = msgspec.structs.replace(old, engine=wanted.engine, host=wanted.host, port=wanted.port)
     if old.name != wanted.name or ((home / NODE).exists() and new != old):
         text = (
-            f"has the keys of {old.name} at {old.host}:{old.port} on {old.engine}; give these "
-            "options, or choose a new folder"
+            f"already has the keys of {old.name} at {old.host}:{old.port} on {old.engine}; use "
+            "that name, address and engine, or choose a new folder"
         )
         raise InputError([Problem(str(home), text)])
     if not (home / NODE).exists():
@@ -109,7 +109,9 @@ def _retire_validator(home: Path, name: str) -> None:
         raise InputError([Problem(str(home), text)])
     old = read_candidate(home / CANDIDATE)
     if name == old.name or (home / RETIRED.format(name=name)).exists():
-        raise InputError([Problem("--name", f"{name!r} was used before; choose a new name")])
+        raise InputError(
+            [Problem("--name", f"an earlier validator was called {name!r}; choose a new name")]
+        )
     if is_listening(door_path(home)):
         raise InputError([Problem(str(home), "a node is running in this folder; stop it first")])
     retired = home / RETIRED.format(name=old.name)
@@ -145,7 +147,7 @@ class Consortium:
     """Number of fellow validators whose folders are created on this machine, for a trial."""
     host: str = "127.0.0.1"
     port: int = 7101
-    """Address at which the candidates reach the office's node."""
+    """Port at which the candidates reach the office's node on `host`."""
     _keys: list[ValidatorKeys] = field(init=False, repr=False, default_factory=list)
     """Keys of the validators on this machine, the office's first."""
     _seeds: dict[str, bytes] = field(init=False, repr=False, default_factory=dict)
@@ -216,7 +218,9 @@ def _check_founders(founders: Sequence[Candidate], engine: str) -> Iterator[Prob
         for text in list_seat_problems(founder.to_seat(), [c.to_seat() for c in earlier], []):
             yield Problem("--validator", text)
         if any(founder.duty_key == other.duty_key for other in earlier):
-            yield Problem(founder.name, "has the duty key of another candidate; each needs its own")
+            yield Problem(
+                founder.name, "has the same duty key as another candidate; each needs its own"
+            )
     local = [founder.name for founder in founders if _is_loopback(founder.host)]
     if 0 < len(local) < len(founders):
         text = "has an address that other machines cannot reach; give it one with --host"
@@ -228,7 +232,7 @@ def _is_loopback(host: str) -> bool:
 
 
 def check_names(names: Sequence[str]) -> Iterator[Problem]:
-    """Yield the names of new validators that another party has or could get."""
+    """Yield a problem for each new validator's name that is repeated or reserved."""
     for index, name in enumerate(names):
         is_member_id = name.partition("-")[0].removeprefix("m").isdigit() and name[0] == "m"
         if name in names[:index]:

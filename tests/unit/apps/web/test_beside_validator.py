@@ -122,7 +122,7 @@ def test_signed_orders_reach_the_ledger(client, validator, members):
 
 
 def test_an_unreachable_validator_is_reported_at_once(client, members):
-    assert "does not run" in reason(hand_in(client, members.orders(1)))
+    assert "is not running" in reason(hand_in(client, members.orders(1)))
     assert client.post("/api/ledger/values", json={"keys": ["clock"]}).json()["values"] != [None]
     assert "Block height 2" in words_of(client.get("/network"))
 
@@ -175,7 +175,7 @@ def test_auditors_are_invited_and_replay_the_ledger(client, tmp_path):
     [
         (["member-000"], "did you mean 'member-0001'?"),
         (["operator"], "no member on this ledger"),
-        (["member-0000", "--role", "auditor"], "is no e-mail address"),
+        (["member-0000", "--role", "auditor"], "is not an e-mail address"),
         (["anna", "--role", "office"], "which this validator lacks"),
     ],
 )

@@ -88,7 +88,7 @@ def test_the_checks_of_the_web_app_apply(market):
 @pytest.mark.parametrize(
     ("key_of", "day", "nonce_step", "kind", "error"),
     [
-        ("m1", "2026-10-19", 1, Kind.END_SUPPLY, "sign again with 2026-10-20"),
+        ("m1", "2026-10-19", 1, Kind.END_SUPPLY, "today's date, 2026-10-20"),
         ("m1", "2026-10-20", 0, Kind.END_SUPPLY, "the nonce is"),
         ("m2", "2026-10-20", 1, Kind.END_SUPPLY, "not signed with the key of m1"),
         ("m1", "2026-10-20", 1, Kind.ORDER, "not a step on a supply contract"),

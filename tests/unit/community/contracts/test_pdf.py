@@ -164,12 +164,12 @@ def test_an_altered_proof_is_rejected(office):
     notice = replace(open_payload(PriceNotice, change.sealed), price_micro_per_kwh=1)
     cheaper = replace(change, sealed=change.sealed[:SALT_BYTES] + encode(notice))
     for fields, reason in (
-        ({"steps": [offer, acceptance, cheaper, ending]}, "terms are not those"),
+        ({"steps": [offer, acceptance, cheaper, ending]}, "terms differ from those"),
         ({"steps": [offer, acceptance, other.steps[2]]}, "another contract"),
         ({"steps": [offer, other.steps[1]]}, "offer and its acceptance"),
         ({"steps": [offer]}, "lacks the offer or its acceptance"),
         ({"records": [proof.records[0], *proof.records[2:]]}, "does not follow"),
-        ({"records": proof.records[1:]}, "not among the linked blocks"),
+        ({"records": proof.records[1:]}, "which the proof does not include"),
     ):
         with pytest.raises(ProofError, match=reason):
             verify_contract(

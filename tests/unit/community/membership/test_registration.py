@@ -31,4 +31,4 @@ def test_a_new_tariff_price_is_not_reported_for_a_namesake(tmp_path):
     path = office.folder / "community.toml"
     path.write_text(path.read_text("utf-8").replace("# Haushalt = 14", "A = 14"), "utf-8")
     update = update_of(Office.open(office.folder), tmp_path / "members.csv")
-    assert update.changed == ["Ada; the price of its tariff, or its days"]
+    assert update.changed == ["Ada; its tariff's price or its days of participation changed"]

@@ -108,10 +108,10 @@ def test_a_metering_point_changes_hands(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("rows", "words"),
     [
-        (f"ada;{HUBER};;;;\nben;{HUBER};;;;", "ada and ben both have it, see line 2"),
+        (f"ada;{HUBER};;;;\nben;{HUBER};;;;", "assigned to both ada and ben, see line 2"),
         (
             f"ada;{HUBER};;2026-11-30;;\nada;{HUBER};2026-11-30;;;",
-            "ada has it twice from 2026-11-30 on",
+            "assigned twice to ada from 2026-11-30 on",
         ),
         (f"ada;{HUBER};2026-11-02;2026-11-01;;", "leaves on 2026-11-01, before joining"),
         (

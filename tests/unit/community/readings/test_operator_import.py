@@ -124,7 +124,10 @@ def test_the_operators_metering_points_are_compared_with_the_table(folder: Path)
             f"! Sun GmbH, {SUN}: the grid operator reports energy on {DAY}, "
             "but the member table says refused"
         ),
-        f"! active, but without energy in the grid operator's report of {DAY}: Cyd Maier, {cyd}; ",
+        (
+            f"! active metering points without energy in the grid operator's report of {DAY}: "
+            f"Cyd Maier, {cyd}; "
+        ),
     ]
     said = run("import", folder, report(folder, 1.5)).output
     assert all(text in said for text in told)

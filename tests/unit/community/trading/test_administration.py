@@ -115,7 +115,7 @@ def test_a_device_key_is_issued_and_revoked(folder, tmp_path):
     device = read_device(path)
     key = SigningKey(bytes.fromhex(device.key)).public
     assert Office.open(folder).value(f"party/{device.device}", Party).public_key == key
-    assert "name a new file" in reject(*arguments)
+    assert "choose a new file name" in reject(*arguments)
     run("community", "meter", folder, "Ada Moser", "--revoke")
     assert Office.open(folder).value(f"party/{device.device}", Party).public_key != key
 

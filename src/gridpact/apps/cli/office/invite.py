@@ -50,7 +50,7 @@ def invite(
     beside_validator = not (folder / SETTINGS).is_file()
     if beside_validator and not (folder / NODE).is_file():
         require_joined(folder)
-        text = f"has no {SETTINGS}; `{command_line('init', folder)}` makes a community"
+        text = f"has no {SETTINGS}; create a community with `{command_line('init', folder)}`"
         raise InputError([Problem(str(folder), text)])
     with closing(Accounts(folder / FILE)) as accounts:
         rights, now_s = Role.OPERATOR if role == "office" else Role(role), int(time.time())

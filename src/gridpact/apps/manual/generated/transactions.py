@@ -80,7 +80,7 @@ def _describe_senders(roles: Role) -> str:
 
 
 def _read_rejections(function: Callable[..., Any]) -> str:
-    """Return the list that ends a docstring, with the lists that it refers to written out."""
+    """Return the rejections that a function's docstring lists, expanding references to others."""
     text = " ".join((function.__doc__ or "").partition(_REJECTIONS)[2].split()).removesuffix(".")
     namespace = vars(inspect.getmodule(function))
     return _REFERENCE.sub(lambda match: _read_rejections(namespace[match[1]]), text)

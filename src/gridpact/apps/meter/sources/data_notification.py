@@ -47,7 +47,7 @@ def decode_message(message: bytes, keys: Keys, *, strict: bool = False) -> Readi
                 return DecodeError(WRONG_KEY)
         elif not message.startswith(NOTIFICATION):
             return DecodeError(
-                f"it starts with {message[:1].hex().upper()} and is no DLMS data notification. "
+                f"it starts with {message[:1].hex().upper()} and is not a DLMS data notification. "
                 "Either its beginning was lost, or this type of meter is not supported"
             )
         values, is_complete = _flatten(message)

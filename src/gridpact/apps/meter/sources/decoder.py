@@ -22,7 +22,10 @@ _MAX_SCALER = 6
 
 
 class DecodeError(GridpactError):
-    """A message cannot be decoded. The text continues "A message is unreadable because"."""
+    """A meter's message cannot be decoded.
+
+    The error text is a clause that completes "The latest message is unreadable because ...".
+    """
 
 
 class Decoder(Protocol):

@@ -19,13 +19,13 @@ Parity = Literal["N", "E"]
 SEVEN_BITS = bytes(byte & 0x7F for byte in range(256))
 """Translation table that removes the parity bit of 7-bit characters."""
 SILENCE_S = 60.0
-"""Meters send at least every ten seconds; a port that is silent for this long is reopened."""
+"""Seconds of silence after which a port is reopened. Meters send at least every ten seconds."""
 DIAGNOSIS_S = 30.0
-"""Bytes that yield no valid message for this long are reported."""
+"""Seconds of data without a valid message after which a problem is reported."""
 _MAX_FAILURES = 3
-"""This many unreadable messages in a row are reported at once. A single one is normal."""
+"""Number of consecutive unreadable messages that is reported at once. A single one is normal."""
 _MAX_TRAILER_BYTES = 256
-"""Some meters append this many bytes to a valid message."""
+"""Maximum number of extra bytes that some meters append to a valid message."""
 _SAMPLE_BYTES = 4096
 _READ_TIMEOUT_S = 0.25
 _SIGNATURES = {

@@ -64,7 +64,7 @@ def contracts_api() -> Part:
 
 def _submit(request: WebRequest, sent: Sent) -> Contract:
     context = get_context(request)
-    # This comes before the write lock, which only members may occupy.
+    # This comes before the write lock, which only members may hold.
     step = open_signed_step(
         context.community.read().office, sent.envelope, sent.payload, context.today
     )

@@ -1,4 +1,4 @@
-"""HTTP API from which a member's home automation reads, with a token that opens nothing else."""
+"""Read-only HTTP API for a member's home automation, with a token that is valid only here."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class DayEnergy(msgspec.Struct):
     share_percent: float | None
     """Part of the import that came from neighbours; null without import."""
     saved: float
-    """Gain against the retail price and the feed-in tariff."""
+    """Money saved compared with the retail price and the feed-in tariff, in currency units."""
 
 
 class Rate(msgspec.Struct):
@@ -50,14 +50,14 @@ class Household(msgspec.Struct):
     time: datetime
     currency: str
     price: float | None
-    """`value` of the current hour; null without a forecast."""
+    """Expected price per kWh in the current hour; null without a forecast."""
     share_percent: float | None
-    """`share_percent` of the current hour; null without a forecast."""
+    """Expected share from neighbours in the current hour; null without a forecast."""
     best_start: datetime | None
     """Start of the cheapest hours; null if prices hardly differ."""
     best_end: datetime | None
     today: DayEnergy | None
-    """Null until a slot of today is settled, which needs a market and a device."""
+    """Today's energy so far; null until a slot is settled, which needs a market and a device."""
     latest: DayEnergy | None
     """The last settled day before today, with the same keys."""
     forecast: list[Rate]

@@ -34,7 +34,7 @@ PUBLIC = {name for name, leaf in LEAVES.items() if leaf.privacy is Privacy.PUBLI
 
 
 class Keys(msgspec.Struct, forbid_unknown_fields=True):
-    """Entries of the state to read, such as `party/h0-a-008`."""
+    """The keys of the state entries to read, such as `party/h0-a-008`."""
 
     keys: Annotated[
         list[Annotated[str, msgspec.Meta(max_length=200)]], msgspec.Meta(max_length=AT_ONCE)
@@ -56,7 +56,7 @@ class Sent(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class Transactions(msgspec.Struct, forbid_unknown_fields=True):
-    """Transactions, those of one sender in the order of their nonces."""
+    """Transactions to submit. Those of one sender must be in the order of their nonces."""
 
     transactions: Annotated[list[Sent], msgspec.Meta(max_length=AT_ONCE)]
 

@@ -111,7 +111,7 @@ def _build_account(ledger: StoreView, member: str) -> messages.Account:
     view, market = MemberView(ledger, member), ledger.genesis.markets[0].market
     account = view.get(account_key(member), Account) or Account(0, 0, 0, 0)
     instructions = {}
-    with suppress(InputError):  # The member must be able to see its account to replace them.
+    with suppress(InputError):  # Invalid instructions must not hide the account.
         instructions = decode_instructions(view.get(instructions_key(member), StoredInstructions))
     sides: dict[Side, messages.SideName] = {Side.BID: "bid", Side.OFFER: "offer"}
     orders = [

@@ -59,7 +59,7 @@ def _describe_route(
 
 
 def _outline(schema: dict[str, Any], shape: dict[str, Any]) -> Any:
-    """Show a shape by an example that has its types as values."""
+    """Return an example value for a JSON schema, with type names in place of the values."""
     if "$ref" in shape:
         return _outline(schema, schema["components"]["schemas"][shape["$ref"].rpartition("/")[2]])
     if "properties" in shape:

@@ -1,4 +1,4 @@
-"""The five-member rule for ledger entries that anybody can request from a real market."""
+"""Redaction of public ledger entries, so that no figure describes fewer than five members."""
 
 from __future__ import annotations
 

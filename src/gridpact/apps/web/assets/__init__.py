@@ -15,7 +15,7 @@ __all__ = ["asset_address", "send_asset"]
 
 KINDS = {"css": "text/css", "js": "text/javascript", "svg": "image/svg+xml"}
 STYLESHEET = ("app.css", "style.css")
-"""The name of the joined files of `styles/`, and its name in earlier releases."""
+"""Current and former file name of the stylesheet, which joins all files of `styles/`."""
 
 
 @cache

@@ -27,7 +27,7 @@ class AuditResult(msgspec.Struct, frozen=True):
     """Hash of the last block, hexadecimal."""
     violations: list[str]
     base: int = 0
-    """Blocks up to this one could not be replayed; 0 when all were."""
+    """Height up to which blocks could not be replayed; 0 if the audit began at the genesis."""
 
 
 class AuditRunner:

@@ -18,7 +18,7 @@ class Market(msgspec.Struct, frozen=True):
     now_s: int
     """The market's time, seconds UTC."""
     speed: int
-    """Seconds that pass in the market in a real second."""
+    """Market seconds per real second."""
     mechanism: str = ""
     """Market design, such as `auction`; empty if the server is not a ledger's node."""
     start_s: int | None = None

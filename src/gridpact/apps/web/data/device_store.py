@@ -171,7 +171,9 @@ class Devices:
 
     async def query(self, key: str) -> QueryResult:
         """Reject the query, because device readings are not on a ledger."""
-        raise InputError([Problem(key, "readings of members' own devices are on no ledger")])
+        raise InputError(
+            [Problem(key, "cannot be queried, because device readings are not on a ledger")]
+        )
 
     def _all(self, query: str, *values: object) -> list[tuple[Any, ...]]:
         with self._lock:

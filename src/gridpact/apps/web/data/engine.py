@@ -109,7 +109,7 @@ class TimelyEngine:
             try:
                 trial.connect(address)
             except OSError as error:
-                text = f"{self._home.name} does not run; its operator starts it: gridpact node"
+                text = f"{self._home.name} is not running; its operator must start `gridpact node`"
                 raise ServiceUnavailableException(text) from error
         self._was_there = True
         asyncio.get_running_loop().call_soon(setattr, self, "_was_there", False)

@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 
 HOURS = 24
 DAYS_MIN, DAYS_MAX = 3, 14
-"""Numbers of days with data that a forecast needs and uses."""
+"""Minimum and maximum number of days with data on which a forecast is based."""
 AGE_DAYS_MAX = 45
-"""Grid operators may deliver readings monthly. Older days belong to another season."""
+"""Maximum age of the days used. Readings may arrive monthly, but older ones are out of season."""
 WINDOW_TOLERANCE = 0.15
-"""The best window extends over hours within this part of the price range above the lowest."""
+"""Fraction of the price range by which an hour in the best window may exceed the lowest price."""
 SAVING_MICRO_PER_KWH_MIN = 10_000
-"""No window is recommended for less than one cent per kWh."""
+"""Minimum saving for which a time window is recommended: one cent per kWh."""
 
 
 class ForecastHour(NamedTuple):

@@ -71,7 +71,8 @@ class Jobs:
         self._folder, self._key = folder, key
         self.latest: Job | None = None
         self._starting = Lock()
-        self._turn = Lock()  # a job waits for background work, such as billing, instead of failing
+        # A job waits for background work, such as billing, instead of failing.
+        self._write_lock = Lock()
 
     @property
     def can_write(self) -> bool:
@@ -131,11 +132,11 @@ class Jobs:
             InputError: the server is read-only, or a command holds the lock.
         """
         key = self.require_key()
-        with self._turn, alone(self._folder):
+        with self._write_lock, alone(self._folder):
             office = Office.open(self._folder)
             check_key(office.folder)
             if key.public != office.public_key:
-                text = "was replaced since this server was started; start it again"
+                text = "was replaced since this server was started; restart the server"
                 raise InputError([Problem("the office's key", text)])
             return work(office, key)
 

@@ -1,4 +1,4 @@
-"""The state of a ledger on which a market adds blocks much more often than the office writes."""
+"""Incremental updates of a community's cached state when only market trading has added blocks."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def has_office_transactions(store: LedgerStore, after_height: int) -> bool:
 
 
 def has_office_claims(entries: Mapping[str, Entry]) -> bool:
-    """Return whether such a transaction waits for a barrier, which any later block may bring."""
+    """Return whether an office transaction is deferred, and may take effect in any new block."""
     values = (entry.value for entry in entries.values())
     return any(isinstance(value, Claim) and value.kind in _OFFICE_KINDS for value in values)
 
@@ -85,5 +85,5 @@ class MarketEntries(Mapping[str, Entry]):
         return len(self._load())
 
     def items(self) -> ItemsView[str, Entry]:
-        """Return the entries without looking each one up again."""
+        """Return the current entries directly, which is faster than a lookup for each key."""
         return self._load().items()

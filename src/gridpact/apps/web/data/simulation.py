@@ -112,6 +112,6 @@ class SimulationSource:
             )
             await market.until_trading()
         except GridpactError as error:
-            _log.error("the market cannot begin", reason=str(error))
+            _log.error("cannot start the market", reason=str(error))
             return
         self._market = market

@@ -48,12 +48,12 @@ class Snapshot:
     people: dict[str, Person]
     """People by member id."""
     office_marks: Marks
-    """Changes whenever the office's files do, but not with the blocks of a market."""
+    """File metadata that changes with the office's files, but not with a market's blocks."""
     block: Block
 
     @property
     def marks(self) -> tuple[Marks, Block]:
-        """A value that changes with every file and every block."""
+        """A version that changes whenever a file changes or a block is added."""
         return self.office_marks, self.block
 
     @cached_property

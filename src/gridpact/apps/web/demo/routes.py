@@ -64,7 +64,7 @@ def take_over(request: WebRequest, name: FromPath[str]) -> Response[Any]:
     responses={404: describe_rejection("There is no such home.")},
 )
 async def read_meter(request: WebRequest, name: FromPath[str]) -> MeterRegisters:
-    """Show what a simulated home's meter shows, for a program that plays its device."""
+    """Return the registers of a simulated home's meter, for a program that acts as its device."""
     context = get_context(request)
     if (simulation := context.folder.simulation) is not None:
         # A live market belongs to the event loop.

@@ -34,9 +34,9 @@ class Auction:
     """The private results of a slot; empty once its day is final."""
 
     quotes: dict[Side, list[Quote]]
-    """Best price first."""
+    """The orders of each side, the best price first."""
     trades: list[Trade]
-    """Largest first."""
+    """The trades, the largest first."""
     traded_wh: dict[Side, Counter[str]]
     """Contracted energy by member."""
 

@@ -27,10 +27,10 @@ class Gate(NamedTuple):
 
 
 class Band(NamedTuple):
-    """The content of the band."""
+    """The content of the banner at the top of the market page."""
 
     headline: str
-    """The name of a sentence in the template, which stresses `value`."""
+    """Name of the template's headline sentence, in which `value` is emphasized."""
     value: str
     lead: list[Message]
     has_clock: bool

@@ -40,11 +40,11 @@ class MarketDay:
     is_complete: bool
     """Whether nothing is hidden, because the members are invented."""
     measured: Sequence[Slot] = ()
-    """Empty while the day has no readings."""
+    """The community's metered slots; empty while the day has no readings."""
     contracted: Sequence[Exchange] = ()
-    """One for each cleared slot."""
+    """The contracted energy and price of each cleared slot."""
     exchanges: Sequence[Exchange] = ()
-    """Measured if the day has readings, and otherwise contracted."""
+    """The energy to show for each slot: metered if the day has readings, else contracted."""
     tariffs: Mapping[int, SlotTariff] = field(default_factory=dict)
     """Tariffs by the start of their slot; empty on a day that is shared by a key."""
 
@@ -111,7 +111,10 @@ def locate_day(
 
 
 def hide_deviations(slot: Slot, auction: Auction, members: Mapping[str, Slot]) -> Slot:
-    """Hide a slot's shared energy if it differs from its contracts by one to four members."""
+    """Hide a slot's shared energy if only one to four members deviated from their contracts.
+
+    The difference from the public contracted total would otherwise describe those members.
+    """
     bought_wh, sold_wh = auction.traded_wh[Side.BID], auction.traded_wh[Side.OFFER]
     buyers = [name for name, own in members.items() if own.bought_wh != bought_wh[name]]
     sellers = [name for name, own in members.items() if own.sold_wh != sold_wh[name]]

@@ -23,17 +23,17 @@ from gridpact.operations.carbon import POWER_FACTOR_PERMILLE
 FRAMES = {"wide": 814 + 492j, "upright": 356 + 560j}
 """Sizes of the map on large screens and on phones."""
 ELSEWHERE_MAX = 0.2
-"""Part of the power that may lack a street before estimated cable flows would mislead."""
+"""Largest share of the power that may belong to no street for cable flows to be shown."""
 
 
 class Home(NamedTuple):
-    """A member as the map knows it."""
+    """A member's address and grid connection, for the map."""
 
     name: str
     """Address, or the member's id if it has none."""
     street: str
     bus: str
-    """Empty if the member has no place in the grid model."""
+    """The member's bus; empty if the member is not in the grid model."""
 
 
 class Powers(NamedTuple):

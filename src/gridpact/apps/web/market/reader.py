@@ -70,9 +70,9 @@ class MarketState:
     is_complete: bool
     """Whether nothing is hidden, because the members are invented."""
     day: MarketDay | None
-    """None while there is nothing to show."""
+    """The day that the page shows; None while there is none."""
     recent: Mapping[date, list[Slot]]
-    """The latest days with public sums, where no market trades."""
+    """Public sums of the latest days, for a community that does not trade."""
     carbon: CarbonRules | None
     grid: GridSlot | None = None
     curves: Curves | None = None

@@ -31,10 +31,10 @@ class Split(NamedTuple):
     """The member's latest use or feed-in, by source or destination."""
 
     amount: int
-    """Mean power of the latest slot in W, or without a current reading the last day's Wh."""
+    """Mean power of the latest slot in W or, without a recent reading, a day's energy in Wh."""
     is_export: bool
     shares: list[Share]
-    """Empty for a device's reading, which the office has not divided yet."""
+    """The parts by source; empty for a device's reading, which is not allocated yet."""
     day: date
     time: datetime | None
     """End of the slot; None for a whole day."""
@@ -48,11 +48,11 @@ class PeriodView(NamedTuple):
     period: Period
     totals: Totals
     plot: Plot | None
-    """None if there are no readings."""
+    """The chart; None if there are no readings."""
     earlier: Period | None
     later: Period | None
     is_divided: bool
-    """False for a device's readings, which the office has not divided yet."""
+    """Whether the energy is split by source, which a device's own readings are not."""
     estimated: int
     """Number of a day's slots, or of a longer period's days, whose readings may still change."""
     is_seller: bool
@@ -137,7 +137,7 @@ class EnergyReader:
 
 
 def _split(totals: Totals, day: date, length_s: int) -> Split:
-    """Split the larger direction, scaled from energy over `length_s` to an hour."""
+    """Split the import or export, whichever is larger, by source, as mean power over `length_s`."""
     parts = {
         "solar": totals.own_solar_wh,
         "community": totals.bought_wh,

@@ -21,7 +21,7 @@ from gridpact.core.text.translation import Message, Translator
 from gridpact.operations.agents.instructions import Instructions, encode_instructions
 
 DIGITS = 2
-"""Decimals of a number. With three, the German 3.500 would pass as three and a half."""
+"""Maximum number of decimals. With three, a German 3.500 would be misread as 3.5."""
 _CERTIFICATE_KEYS = {"prefer_green", "retire_certificates", "certificate_premium"}
 _MONDAY = date(2024, 1, 1)
 Kind = Literal["flag", "number", "text", "choice", "weekdays", "numbers", "members"]

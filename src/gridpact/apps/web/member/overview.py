@@ -35,7 +35,7 @@ def show_overview(
 
 @get("/me/limits", guards=MEMBERS_ONLY, sync_to_thread=True)
 def show_limits(request: WebRequest) -> Response[str]:
-    """Show the same page at the address of a rejected form, from which it refreshes itself."""
+    """Show the overview at the URL of the limits form, where a rejected form leaves the browser."""
     return _render_page(request, "day", None, None)
 
 

@@ -36,7 +36,7 @@ ACCOUNT = "/account"
 GUARDS = [only(*Role)]
 ANYBODY = 0
 """Account id for challenges of users who are not signed in yet."""
-ITSELF = AuthenticatorSelectionCriteria(
+_PASSKEY_CRITERIA = AuthenticatorSelectionCriteria(
     resident_key=ResidentKeyRequirement.REQUIRED,
     user_verification=UserVerificationRequirement.REQUIRED,
 )
@@ -53,7 +53,7 @@ async def new_passkey_options(request: WebRequest) -> dict[str, Any]:
         rp_name=site.name,
         user_name=account.name,
         challenge=site.challenges.new(account.id, site.now_s()),
-        authenticator_selection=ITSELF,
+        authenticator_selection=_PASSKEY_CRITERIA,
         exclude_credentials=[PublicKeyCredentialDescriptor(id=passkey.id) for passkey in passkeys],
     )
     return options_to_json_dict(options)

@@ -20,7 +20,7 @@ RECOVERY, MEMBERS = "/setup/recovery-code", "/setup/members"
 # Litestar would wrap a threaded handler once for each of its paths.
 @get(["/", "/community", "/review"])
 async def resume(request: WebRequest) -> Response[Any]:
-    """Lead from the wizard's link to the step that is open, if any."""
+    """Redirect from the wizard's link to the next unfinished step, or to the office's overview."""
     return redirect(request, get_context(request).site.setup.next_path or "/office")
 
 
@@ -45,14 +45,14 @@ def forget_recovery_code(request: WebRequest) -> Response[Any]:
 
 @get("/members", sync_to_thread=True)
 def show_members(request: WebRequest) -> Response[Any]:
-    """Lead to the pages that add members."""
+    """Show the wizard's step that links to the pages for adding members."""
     count = len(get_context(request).community.read().members)
     return _render_step(request, "members", count=count)
 
 
 @get("/readings", sync_to_thread=True)
 def show_readings(request: WebRequest) -> Response[Any]:
-    """Lead to the upload of readings."""
+    """Show the wizard's step that links to the upload of readings."""
     snapshot = get_context(request).community.read()
     count = len(days_with_readings(snapshot.office))
     return _render_step(request, "readings", count=count, has_members=bool(snapshot.members))

@@ -30,7 +30,7 @@ from gridpact.node.signer.keyfile import SigningKey, unlock
 
 OWN_PROFILE = "own_profile"
 _SETTINGS = ("vat", "netting", "payout_after_collection", "sharing_from")
-"""Top-level settings that the wizard asks for and that the example text does not take."""
+"""Top-level settings that the wizard asks for and that `settings.example` has no argument for."""
 
 
 class SetupResult(NamedTuple):

@@ -46,7 +46,7 @@ class Amount:
 
     @property
     def decimal_mark(self) -> str:
-        """The decimal mark that this amount proves, or an empty string."""
+        """The decimal mark that this amount uses, or an empty string if that is unclear."""
         marks = re.findall("[.,]", self.number)
         if not marks or self.is_ambiguous:
             return ""
@@ -87,7 +87,7 @@ def cents_of(text: str) -> int | None:
 
 
 def find_decimal_mark(amounts: Iterable[Amount]) -> str:
-    """Return the decimal mark that the amounts prove, or an empty string if none or both."""
+    """Return the decimal mark of the unambiguous amounts; empty if none exist or they differ."""
     marks = {amount.decimal_mark for amount in amounts} - {""}
     return marks.pop() if len(marks) == 1 else ""
 

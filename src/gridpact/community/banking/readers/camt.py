@@ -228,7 +228,7 @@ def _charges(element: Element, currency: str) -> int:
 
 
 def _amounts(element: Element, sign: int, currency: str) -> list[int]:
-    """List the signed amounts in the account's currency, from the booked to the instructed one."""
+    """List an element's signed amounts in the account's currency, the booked amount first."""
     sign = _SIGNS.get(_text(element, "CdtDbtInd"), sign)
     amounts = (amount for path in _AMOUNTS for amount in _all(element, path))
     values = (_cents(amount) for amount in amounts if amount.get("Ccy") == currency)

@@ -19,7 +19,7 @@ from gridpact.energy.tables.header import HEAD_ROWS
 from gridpact.energy.tables.workbook_limits import check_workbook
 
 _CELLS_MAX = 5_000_000
-"""Lower than for other workbooks, because each cell becomes a Python object."""
+"""Cell limit; it is lower than for other workbooks because each cell becomes a Python object."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,7 +21,10 @@ from gridpact.core.text.translation import Message
 _CATEGORIES_MAX = 8
 """A column with more different words than this is free text and cannot state a direction."""
 _BARE_ROWS_MAX = 3
-"""Banks write no sign before money in, so a few unsigned rows are no reason for doubt."""
+"""Number of rows up to which a table of only dates, texts and unsigned amounts is money in.
+
+A longer one may be a credit card statement, so the user is asked.
+"""
 
 
 def sign_of_mark(cell: str) -> int:
@@ -39,7 +42,7 @@ def sign_amounts(
         InputError: the direction is not certain, and the options do not state it.
     """
     column = layout.amount_columns[0]
-    # Rows that were not executed show just as well that the bank writes minus signs.
+    # Even a row that was not executed proves that the bank writes minus signs.
     written = [parse_amount(row.cell(column)) for row in layout.body if row.has_date_and_amount]
     stated_signs = {amount.sign for amount in written if amount}
     is_signed = -1 in stated_signs or stated_signs == {1}
@@ -85,7 +88,7 @@ def _read_marks(layout: Layout, rows: Sequence[Row], column: int) -> list[int]:
 
 
 def _apply_debit_mark(layout: Layout, rows: Sequence[Row], debit_mark: str) -> list[int]:
-    """Return the signs from the only column that contains the words a person has named."""
+    """Return -1 for each row marked with a word of `debit_mark`, and 1 for all other rows."""
     words = {word.strip().casefold() for word in debit_mark.split(",")} - {""}
     # Payers choose their names and texts, so those must never decide a direction.
     excluded = layout.columns("remittance", "name", "payer", "payee")
@@ -112,7 +115,7 @@ def _apply_debit_mark(layout: Layout, rows: Sequence[Row], debit_mark: str) -> l
 def _question_unsigned(
     layout: Layout, rows: Sequence[Row], options: ReadOptions
 ) -> InputError | None:
-    """Return a question if anything in a table without signs could state a direction."""
+    """Return an error that asks for the direction of unsigned amounts; None if it is clear."""
     for column in (*layout.columns("direction"), *layout.other_columns):
         values = sorted({row.cell(column) for row in rows} - {""})
         is_category = 0 < len(values) <= _CATEGORIES_MAX and all(

@@ -116,7 +116,7 @@ def _find_label(row: Row, layout: Layout, constants: set[str]) -> str:
 
 
 def _fits_columns(row: Row, layout: Layout) -> bool:
-    """Return whether no delimiter can be missing or surplus in a way that shifts a value."""
+    """Return whether a row's cells line up with the table's columns."""
     if len(row.cells) > layout.width:
         return False
     if layout.header and any(row.cells[len(layout.header.cells) :]):

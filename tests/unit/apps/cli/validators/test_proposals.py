@@ -117,7 +117,7 @@ def folder(tmp_path_factory):
         ("--term network_fee=5 --from 2026-11-09", "already in force on 2026-11-09"),
         ("--term network_fee=4 --from 2026-11-09T06:00", "terms start at midnight"),
         ("--term network_fee=40 --from 2026-11-09", "so nobody could trade"),
-        ("--term retail=30 --grant office=auditor", "propose the other changes separately"),
+        ("--term retail=30 --grant office=auditor", "make a separate proposal for those"),
         ("--grant office", "has no '='"),
         ("--grant office=validator", "'validator' is not one of: operator"),
         ("--grant office=operator", "office already has the role operator"),
@@ -128,7 +128,7 @@ def folder(tmp_path_factory):
         ("--grant office=auditor --expires 2030-01-01", "must expire after"),
         ("--replace-key office=12", "64 hexadecimal digits"),
         ("--remove validator-4", "only pbft and cometbft can"),
-        ("--rules 7", "has rules up to 6, not 7"),
+        ("--rules 7", "rules up to version 6, not 7"),
         ("--rules 6", "only rules 7 can follow"),
     ],
 )

@@ -150,7 +150,7 @@ DAY = f"Zeit;{ADA};{SUN}\n" + "".join(f"05.12.2026 {n:02}:00;1,000;0,000\n" for 
         (
             READINGS,
             DAY,
-            "x.csv: Messwerte für den 5. Dezember 2026, der noch kommt; bitte das Jahr",
+            "x.csv: enthält Messwerte für den 5. Dezember 2026, der noch kommt; bitte das Jahr",
         ),
         (MEMBERS, "a;b\n1;2\n", "x.csv: hat keine Spalte mit den Namen der Mitglieder"),
         (

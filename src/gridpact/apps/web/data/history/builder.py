@@ -89,7 +89,7 @@ class Builder:
         return DaySource(view, day, self._zone, self._memberships, starts, reports, lines)
 
     def _index_bills(self, day: str) -> None:
-        """Index the bills unless that was done after the day had ended."""
+        """Index the bills' lines by day, unless the index already covers this day's final lines."""
         if not self.db.execute("SELECT is_indexed FROM days WHERE day = ?", (day,)).fetchone()[0]:
             index_period_bills(self.db, self.view)
             days = self.view.scan(day_key(self._market, ""), CommunityDay)

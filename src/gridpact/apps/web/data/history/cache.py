@@ -16,10 +16,10 @@ from gridpact.apps.web.data.history.types import Slot, Totals
 from gridpact.core.files import OWNER_ONLY
 
 VERSION = 2
-"""Raise this when the schema or the meaning of a value changes; the cache is then rebuilt."""
+"""Cache format version. Increase it when the schema or a value's meaning changes."""
 FILE = "history.sqlite"
 COMMUNITY, PUBLIC = "/community", "/public"
-"""Names of the sums in `slots`. No member's id contains a slash."""
+"""Reserved member ids under which the table `slots` stores the exact and the public sums."""
 _FIELDS = Totals.__struct_fields__
 _COLUMNS = ", ".join(f"{name} INTEGER NOT NULL" for name in _FIELDS)
 _VALUES = ", ".join(_FIELDS)

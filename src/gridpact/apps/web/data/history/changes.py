@@ -36,12 +36,15 @@ from gridpact.operations.view import StoreView, read_ledger
 _DAY_BODIES = (ReportDay, SettleDay, SettleTimedDay, BillDay, EndDay)
 _DAY_KINDS = {kind for kind, rule in KINDS.items() if rule.body in _DAY_BODIES}
 _UNBILLED_DAYS = "unbilled"
-"""Stands for the trading days that a new membership changes at once. Others are settled again."""
+"""Placeholder for all unbilled trading days, which a membership change affects immediately.
+
+Other days change only when they are settled again.
+"""
 _read_envelope = msgspec.msgpack.Decoder(Envelope).decode
 
 
 class ForeignCacheError(Exception):
-    """The cache describes another ledger, a later state of it, or a member that has left."""
+    """The cache is of another ledger, is ahead of this one, or has an erased member's data."""
 
 
 def follow_ledger(db: Connection, view: StoreView) -> None:
@@ -121,7 +124,10 @@ def _follow_transactions(db: Connection, view: StoreView, after_height: int) -> 
 
 
 def _follow_slots(db: Connection, view: StoreView, open_slot: str) -> str:
-    """Record the settled slots from a key on, and return the key of the first that may change."""
+    """Mark the days of changed market slots as stale, scanning from the key `open_slot` on.
+
+    Return the key of the first slot that is not final, at which the next scan starts.
+    """
     market = view.genesis.markets[0].market
     prefix, first_open = f"slot/{market}/", None
     for key, data in view.store.public_rows(open_slot or prefix, f"{prefix}\x7f"):

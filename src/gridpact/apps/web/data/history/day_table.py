@@ -14,7 +14,7 @@ from gridpact.core.model import BillLine
 from gridpact.core.units import SECONDS_PER_HOUR, split_by_largest_remainder
 
 Rows = NDArray[np.int64]
-"""One row for each of the quantities below, and one column for each slot."""
+"""An array with a row for each quantity (`IMPORT` to `QUALITY`) and a column for each slot."""
 IMPORT, EXPORT, BOUGHT, SOLD, OWN_SOLAR, PAID, EARNED, QUALITY = range(ROWS := 8)
 _QUALITIES = tuple(SlotQuality)
 

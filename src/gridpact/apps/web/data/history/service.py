@@ -155,7 +155,7 @@ class History:
             return not (is_real_market(view, market) or view.keys("membership/"))
 
     def update(self) -> bool:
-        """Do one step of the work that pages would otherwise wait for; return whether any was."""
+        """Precompute one missing part of the cache; return False if the cache is up to date."""
 
         def step(builder: Builder) -> bool:
             if stale := builder.list_stale_days(date.min, date.max):

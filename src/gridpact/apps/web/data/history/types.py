@@ -33,7 +33,7 @@ class Totals(Struct, frozen=True, gc=False):
     saved_nano: int = 0
     """Gain against the retail price and the feed-in tariff; with VAT if there is an office."""
     grid_co2_ug: int = 0
-    """CO2 of `bought_wh` at the grid's factor, or 0 without one. It is only a comparison."""
+    """CO2 that `bought_wh` would have caused if drawn from the grid; 0 if the factor is unknown."""
     traced_wh: int = 0
     """Consumption for which the ledger has a carbon statement."""
     traced_co2_ug: int = 0

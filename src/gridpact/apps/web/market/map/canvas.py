@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 CELL = 3
 """Edge of a raster cell, in pixels."""
 TEXT = 1e6
-"""Cost of covering a cell that has text, which no other gain outweighs."""
+"""Cost of covering a cell that has text; it is high enough to rule such a position out."""
 LINE_HEIGHT = 15
 NAME_LENGTH_MAX = 22
 
@@ -55,7 +55,10 @@ class Canvas:
             np.maximum(cells, cost, out=cells)
 
     def measure(self, centre: complex, size: complex, *, may_leave: bool = False) -> float:
-        """Return the cost of a box. Unless it `may_leave` the frame, doing so is as bad as text."""
+        """Return the cost of covering a box.
+
+        Crossing the frame costs `TEXT`, unless `may_leave`.
+        """
         near, far = centre - size / 2, self.size - centre - size / 2
         if not may_leave and min(near.real, near.imag, far.real, far.imag) < 2:
             return TEXT

@@ -40,7 +40,7 @@ class Flow(NamedTuple):
     """Results of a power flow; the lists have one entry per branch, or none if unknown."""
 
     loading_percent: list[float]
-    """0 if the branch has no rating."""
+    """Loading of each branch; 0 if the branch has no rating."""
     p_from_mw: list[float]
     export_w: int
     """Power into the public grid; negative for an import."""

@@ -13,7 +13,7 @@ from gridpact.energy.grid.topology import topology_of
 DEAD_ENDS_MAX = 14
 """Number of dead ends that fit on a map. Shorter ones are folded into the street they leave."""
 DEAD_END_BUSES_MIN = 3
-"""Shorter dead ends are service cables, whose homes stand on the street."""
+"""Minimum number of buses of a dead-end street. Shorter branches count as service cables."""
 EMPTY_STOP = 0.3
 """Street length of a bus without homes, relative to that of one home."""
 

@@ -150,7 +150,10 @@ def _submit(
 
 
 def _has_pdf(reader: ContractReader, contract: SupplyContract) -> bool:
-    """Return False for a seller's offer to one member, whose address it learns on acceptance."""
+    """Return whether the member may download the PDF.
+
+    The seller of an open offer to one member may not, since the PDF has that member's address.
+    """
     return bool(contract.accepted) or contract.buyer in ("", reader.person.id)
 
 

@@ -73,7 +73,10 @@ def _read_price(form: Form) -> int:
 
 
 def _read_buyer(form: Form, reader: ContractReader) -> Person | None:
-    """Return the addressee. A number alone finds nobody, or counting would list all members."""
+    """Return the member to whom the offer is made, found by name or e-mail address.
+
+    A member number alone is not accepted, since trying all numbers would reveal all members.
+    """
     text = " ".join(form.read_text("buyer").casefold().split())
     if not text:
         return None

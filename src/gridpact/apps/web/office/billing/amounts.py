@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class Amounts(NamedTuple):
-    """Parts of a total; + means that the member pays, or has bought."""
+    """A document's total and its parts; positive values mean that the member pays or has bought."""
 
     energy_wh: int = 0
     energy_cents: int = 0

@@ -51,7 +51,7 @@ if TYPE_CHECKING:
 _CHANGED = Message("The documents have changed since your preview. Look at the preview again.")
 _BACK_UP = Message("Make a backup now: older ones lack invoices that the validators now have.")
 _latest_drafts: dict[object, list[Document]] = {}
-"""The last preview, because its searches, pages and PDFs would each take seconds to draft."""
+"""Cache of the last preview's documents, which would take seconds to draft for each request."""
 
 
 @get("/closing/{name:str}/preview", sync_to_thread=True)

@@ -40,9 +40,9 @@ class Standing(NamedTuple):
     person: Person
     site: Site
     statuses: tuple[Status, ...]
-    """All that apply, the most urgent first."""
+    """The member's statuses, the most urgent first."""
     owed_cents: int
-    """Negative: the community owes it to the member."""
+    """The open amount; positive if the member owes it, negative if the community does."""
     pays_by_debit: bool
     action: tuple[Message, str]
     """The label and the page of the most useful next step."""

@@ -36,7 +36,7 @@ class BankFile(NamedTuple):
 
     name: str
     batches: list[Batch]
-    """Empty if the file was withdrawn."""
+    """The file's batches; empty if the file was withdrawn."""
     exists: bool
     unbooked_count: int
 

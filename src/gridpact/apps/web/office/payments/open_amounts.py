@@ -35,7 +35,7 @@ _CHIPS: dict[State, tuple[Message, str]] = {
 
 
 class OpenAmount(NamedTuple):
-    """An amount that a member owes, if positive, or gets."""
+    """An unpaid amount: positive if the member owes it, negative if the community does."""
 
     due: Due
     member: str

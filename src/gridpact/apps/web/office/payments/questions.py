@@ -47,7 +47,7 @@ def read_answers(values: Mapping[str, str]) -> dict[str, str]:
 
 
 def list_options(problem: Problem) -> list[str]:
-    """Return the options that can solve a problem, whose message names them as flags."""
+    """Return the reader options whose flags a problem's message mentions as a remedy."""
     text = f"{problem.where} {problem.message}" if problem.where[:2] == "--" else problem.message
     return [name for name in _LABELS if f"--{name.replace('_', '-')}" in text]
 

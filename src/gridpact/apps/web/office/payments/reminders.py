@@ -147,7 +147,7 @@ def download_unsent(request: WebRequest) -> Response[bytes]:
 
 
 def _identify(reminder: Reminder) -> str:
-    """Return a checkbox's value, which holds only for these invoices, levels and amounts."""
+    """Return a digest of a reminder's invoices, levels and amounts, as its checkbox's value."""
     return digest((reminder.member, reminder.items))
 
 
@@ -193,7 +193,7 @@ def _send(
             else:
                 sent_count += 1
             progress(sent_count, len(ids))
-    except InputError as rejection:  # The reminders are recorded, so this is no failure as a whole.
+    except InputError as rejection:  # The reminders are recorded, so this is only a warning.
         warnings += rejection.problems
     if rest := len(ids) - sent_count:
         message = Message(

@@ -30,7 +30,7 @@ SAMPLE_ROWS = 6
 OPTIONS_MAX = 20_000
 """Maximum number of options in all meter lists together; above it, the page has text fields."""
 _MAPPINGS = ".mappings.json"
-"""Stored beside an upload, whose own files never have a name that starts with a dot."""
+"""File with an upload's column mappings. The dot keeps it apart from the uploaded files."""
 
 
 class _Mapping(msgspec.Struct, frozen=True):

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.table import Table
 
 BY_ROW = "*"
-"""The meter of a column whose rows each name their own."""
+"""Form value that says that the meter of a column is named in each row."""
 ROW_METERS_MAX = 2000
 DIRECTIONS = {
     "": Message("As in the member's data"),

@@ -146,7 +146,7 @@ def begin_saving(request: WebRequest, new: SettingsText, back: str) -> Response[
 def begin_job(request: WebRequest, back: str, work: Work) -> None:
     """Start a job that saves settings."""
     jobs = get_context(request).community.jobs
-    # `begin` takes a second job of the same title for a double click, and would drop its changes.
+    # `begin` treats a second job with the same title as a double click, and would drop it.
     if (running := jobs.running) is not None and running.title == SAVING:
         running.ended.wait()
     jobs.begin(SAVING, back, work)

@@ -206,7 +206,10 @@ def _read_entry(entry: _Entry, form: Form, office: Office) -> Changes:
 
 
 def _check_undated_times(entry: _Entry, form: Form, changes: Changes, first_day: date) -> None:
-    """Reject other times from a later day: they have no dates, and would reprice earlier days."""
+    """Reject a change of hours, weekdays or months that is to start on a later day.
+
+    These settings have no start date, so the change would also reprice the days before it.
+    """
     if {key[-1] for key in changes}.isdisjoint({"hours", "weekdays", "months"}):
         return
     earliest = max(first_day, entry.timeline.unbilled)

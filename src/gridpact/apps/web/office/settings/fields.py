@@ -25,16 +25,16 @@ _PLANNED = Message(
 
 
 class Dating(Enum):
-    """How a setting changes from a date."""
+    """The ways in which a setting's values depend on dates."""
 
     EXTENDS_BACK = auto()
-    """Its first value also applies before its first day."""
+    """The setting's first value also applies before its first day."""
     STARTS = auto()
-    """It has no value before its first day."""
+    """The setting has no value before its first day."""
     REQUIRED = auto()
     """The value applies from its first day, as with STARTS, and that day is required."""
     SINGLE = auto()
-    """It has exactly one day."""
+    """The setting has a single value for a single day, as a one-off fee does."""
 
 
 @dataclass(frozen=True, slots=True)

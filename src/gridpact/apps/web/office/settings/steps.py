@@ -57,7 +57,7 @@ def format_value(field: Field, value: Any, translator: Translator) -> Message | 
 
 
 def remove_step(field: Field, day: date, office: Office, entry: str = "") -> Any:
-    """Return a dated setting in which the previous value continues on a day."""
+    """Return a dated setting without its change on `day`, so that the previous value continues."""
     steps = list_steps(field.get_value(office.settings, entry))
     rest = {start: value for start, value in steps.items() if start != day}
     # Settled days are priced again only from the first date in the settings, so that date stays.
