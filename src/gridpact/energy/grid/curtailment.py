@@ -282,15 +282,13 @@ def curtail(
         tuple(
             DeliverableTrade(
                 trade.trade_id,
-                int(kept_wh),
-                trade.energy_wh - int(kept_wh),
-                tuple(
-                    dict.fromkeys(
-                        element for element in bound_by if element and kept_wh < trade.energy_wh
-                    )
-                ),
+                kept_wh,
+                trade.energy_wh - kept_wh,
+                tuple(dict.fromkeys(filter(None, bound_by))) if kept_wh < trade.energy_wh else (),
             )
-            for trade, kept_wh, bound_by in zip(trades, slot.kept_wh, slot.bound_by, strict=True)
+            for trade, kept_wh, bound_by in zip(
+                trades, slot.kept_wh.tolist(), slot.bound_by, strict=True
+            )
         ),
         tuple(binding),
         pre_existing,

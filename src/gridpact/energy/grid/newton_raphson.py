@@ -246,7 +246,8 @@ class GridModel:
         if "generic_branch" in output:
             for name, values in ends.items():
                 values[:, ~self._bypassed] = output["generic_branch"][name]
-        self._add_bypassed(ends, voltage)
+        if self._bypassed.any():
+            self._add_bypassed(ends, voltage)
         from_max, to_max = self._branches.from_max_a, self._branches.to_max_a
         from_share = ends["i_from"] / np.where(np.isfinite(from_max), from_max, 1.0)
         to_share = ends["i_to"] / np.where(np.isfinite(to_max), to_max, 1.0)

@@ -68,7 +68,7 @@ def _sort_queue(levels: IntArray, orders: Columns, tie: TieRule) -> IntArray:
 def _fill(levels: IntArray, energy_wh: IntArray, volume_wh: int, tie: TieRule) -> IntArray:
     """Return each order's share when a queue of ascending levels is filled to `volume_wh`."""
     ends = energy_wh.cumsum()
-    fills_wh = np.maximum(0, np.minimum(ends, volume_wh) - (ends - energy_wh))
+    fills_wh: IntArray = np.maximum(0, np.minimum(ends, volume_wh) - (ends - energy_wh))
     if tie == TieRule.PRO_RATA:
         # Only the level in which the volume ends can be partly filled.
         marginal = levels[ends.searchsorted(volume_wh)]

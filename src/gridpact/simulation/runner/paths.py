@@ -134,7 +134,7 @@ def curtail_and_route(
             if result.curtailed_wh:
                 limited_by.setdefault(trade.made, result.bound_by[0] if result.bound_by else "")
         remaining = [
-            replace(trade, energy_wh=result.delivered_wh)
+            replace(trade, energy_wh=result.delivered_wh) if result.curtailed_wh else trade
             for trade, result in zip(remaining, deliverable, strict=True)
         ]
         if router is None:

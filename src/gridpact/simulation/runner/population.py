@@ -5,6 +5,7 @@ Rows are members in scenario order and columns are traded slots. Net energy is p
 
 from __future__ import annotations
 
+from operator import add, attrgetter
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
@@ -236,13 +237,12 @@ class _PlannedHome:
         self.planned_wh: Sequence[int] = ()
         """Planned net energy for each slot of the current day."""
         self.spilled_wh = 0
-        self.sums = dict.fromkeys(_SUMMED, 0)
+        self.sums = [0] * len(_SUMMED)
         self.shortfalls: list[Shortfall] = []
 
     def add(self, slot: HomeSlot) -> None:
         """Add one slot to the totals."""
-        for name in _SUMMED:
-            self.sums[name] += getattr(slot, name)
+        self.sums = list(map(add, self.sums, _get_summed(slot)))
         self.spilled_wh += slot.spilled_wh
         self.shortfalls.extend(slot.shortfalls)
 
@@ -254,7 +254,7 @@ class _PlannedHome:
             spilled_wh=self.spilled_wh,
             fallback_plans=self.fallback_plans,
             shortfalls=tuple(self.shortfalls),
-            **self.sums,
+            **dict(zip(_SUMMED, self.sums, strict=True)),
         )
 
 
@@ -269,3 +269,4 @@ _SUMMED = (
     "vehicle_discharged_wh",
 )
 """Fields of `HomeSlot` that are summed into `HomeResult`."""
+_get_summed = attrgetter(*_SUMMED)
