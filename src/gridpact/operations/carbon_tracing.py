@@ -180,12 +180,17 @@ class SlotTracer:
         homes = traced.homes
         tracer = self._tracer = self._tracer or Tracer(homes.flow.network)
         at_homes = homes.flow.network.load_bus[homes.load]
+        t_per_mwh = traced.trace.bus_t_per_mwh[0, at_homes]
         shares = []
         for sources in (homes.grids, homes.discharging):
+            if not homes.flow.p_source_mw[0, sources].any():
+                # Idle sources supply nobody, so the sweep would only find the buses without power.
+                shares.append(np.where(np.isnan(t_per_mwh), np.nan, 0.0))
+                continue
             ones = np.zeros((1, len(homes.flow.network.source_ids)))
             ones[0, sources] = 1.0
             shares.append(tracer.bus_intensity(homes.flow, ones)[0, at_homes])
-        return Mix(shares[0], shares[1], traced.trace.bus_t_per_mwh[0, at_homes])
+        return Mix(shares[0], shares[1], t_per_mwh)
 
     def _t_per_mwh(
         self, homes: HomeFlow, mg_per_kwh: int, members: Sequence[MemberCarbon]

@@ -7,9 +7,11 @@ the result is kept by member and day, so that the day can be billed and correcte
 from __future__ import annotations
 
 import dataclasses
+from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from operator import attrgetter
 from typing import NamedTuple, TypeVar
 
 import msgspec
@@ -148,7 +150,8 @@ class RealSettlement:
         for owner in used:
             stored = draft.get(traded_key(owner, market.market, day.prices.day), TradedDay)
             records = stored.slots if stored is not None else []
-            energies[owner] = next((r.energy for r in records if r.start_s == start_s), NO_ENERGY)
+            record = _find(records, start_s)
+            energies[owner] = NO_ENERGY if record is None else record.energy
         before = self._divide(draft, market, start_s, slot, day.prices, used, energies)
         postings = SlotPostings(draft, slot.tariff)
         for owner, lines in after.lines.items():
@@ -281,20 +284,27 @@ def _store(draft: Draft, market: str, start_s: int, day: DayReadings, result: _S
     totals, prices = result.totals, day.prices
     draft.put(shared_key(market, start_s), totals)
     price = SlotPrice(start_s, totals.price_micro_per_kwh, totals.shared_wh)
-    if price not in prices.slots:
+    if price != _find(prices.slots, start_s):
         updated = msgspec.structs.replace(prices, slots=_insert(prices.slots, price))
         draft.put(day_prices_key(market, prices.day), updated)
     for owner, record in result.records.items():
         key = traded_key(owner, market, prices.day)
         stored = draft.get(key, TradedDay)
         slots = stored.slots if stored is not None else []
-        if record not in slots:
+        if record != _find(slots, start_s):
             draft.put(key, TradedDay(int(owner in day.percents), _insert(slots, record)))
 
 
 _Record = TypeVar("_Record", SlotPrice, TradedSlot)
+_START = attrgetter("start_s")
+
+
+def _find(records: list[_Record], start_s: int) -> _Record | None:
+    """Return the record of a slot; a day's records are sorted by their start."""
+    index = bisect_left(records, start_s, key=_START)
+    return records[index] if index < len(records) and records[index].start_s == start_s else None
 
 
 def _insert(records: list[_Record], new: _Record) -> list[_Record]:
-    by_start = {record.start_s: record for record in records} | {new.start_s: new}
-    return [by_start[start_s] for start_s in sorted(by_start)]
+    first = bisect_left(records, new.start_s, key=_START)
+    return [*records[:first], new, *records[bisect_right(records, new.start_s, key=_START) :]]

@@ -95,8 +95,10 @@ def run(
     from rich.console import Console
 
     from gridpact.simulation.reports.terminal import RunTable
+    from gridpact.simulation.runner.stored_results import keep_ledgers_open
 
-    Console().print(RunTable(result, target / "report.html", program()), crop=False)
+    with keep_ledgers_open():
+        Console().print(RunTable(result, target / "report.html", program()), crop=False)
 
 
 def _check_engine(engine: str, validators: int | None) -> list[Problem]:

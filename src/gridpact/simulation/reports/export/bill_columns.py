@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from operator import attrgetter
 from typing import NamedTuple
 
-from gridpact.core.model import BillLine, BillResult, CreditResult, Estimated, RunResult
+from gridpact.core.model import BillLine, BillResult, CreditResult, Estimated, LineKind, RunResult
 from gridpact.core.text.formatting import round_money
 from gridpact.simulation.reports.changes import penalties_nano
 from gridpact.simulation.reports.estimates import estimates_by_member
@@ -14,6 +15,7 @@ from gridpact.simulation.reports.totals import Account, accounts_of, bill_digits
 
 MEASURED = Estimated()
 """Default for bills without estimated readings."""
+_KIND_NAMES = {kind: kind.name.lower() for kind in LineKind}
 
 
 class IssuedBill(NamedTuple):
@@ -98,14 +100,14 @@ BILL_LINES: Table[BilledLine] = Table(
     "bill_lines",
     _iter_bill_lines,
     (
-        text("document", lambda row: row.document),
-        text("billing_day", lambda row: row.paper.day),
-        text("participant", lambda row: row.paper.participant_id),
-        whole("line", lambda row: row.number),
-        time("start_utc", lambda row: row.line.slot_start_s),
-        text("kind", lambda row: row.line.kind.name.lower()),
+        text("document", attrgetter("document")),
+        text("billing_day", attrgetter("paper.day")),
+        text("participant", attrgetter("paper.participant_id")),
+        whole("line", attrgetter("number")),
+        time("start_utc", attrgetter("line.slot_start_s")),
+        text("kind", lambda row: _KIND_NAMES[row.line.kind]),
         *fields("correction", of="line"),
-        text("reference", lambda row: row.line.reference),
+        text("reference", attrgetter("line.reference")),
         *fields("energy_wh price_sum_micro_per_kwh amount_nano", of="line"),
         text("estimated", lambda row: row.rests_on),
     ),

@@ -119,7 +119,7 @@ def build_frame(rows: Sequence[Any], table: Table[Any]) -> pl.DataFrame:
     """Convert rows of a table to a data frame."""
     series = []
     for column in table.columns:
-        values = [column.read(row) for row in rows]
+        values = list(map(column.read, rows))
         converted = pl.Series(column.name, values, TYPES[column.kind], strict=True)
         if column.kind is Kind.REAL:
             converted = converted.fill_nan(None)
