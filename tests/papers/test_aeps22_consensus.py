@@ -128,7 +128,9 @@ def test_delegates_reject_duplicate_and_forged_bids(market: Market, right: Resul
         chosen = [right.bids[index] for index in bids]
         return market.validate(encode(Result(names, chosen, right.certificate)), [])
 
-    assert validate(["mg1", "mg1"], 0, 0) == validate(["mg1"], 0, 1) == "not one bid of each"
+    assert (
+        validate(["mg1", "mg1"], 0, 0) == validate(["mg1"], 0, 1) == "bids and bidders do not match"
+    )
     assert validate(["mg1", "mg2"], 1, 1) == validate(["mg1", "mg9"], 0, 1) == "a bid is forged"
     assert market.validate(b"", []) == "unreadable"
 
@@ -262,7 +264,7 @@ def test_fewer_messages_save_hardly_any_time(market: Market, right: Result) -> N
 def test_the_command_writes_a_page_its_plots_and_the_numbers(tmp_path: Path) -> None:
     result = CliRunner().invoke(app, ["study", "byzantine", "--out", str(tmp_path)])
     assert result.exit_code == 0, result.output
-    assert "theirs  two signatures of three are enough" in result.output
+    assert "theirs  two of three signatures are enough" in result.output
     study = json.loads((tmp_path / "study.json").read_text(encoding="utf-8"))
     assert {block["delegates"] for block in study["blocks"]} >= {3, 100}
     assert all(block["messages"] == block["formula"] for block in study["blocks"])

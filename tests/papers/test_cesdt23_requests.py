@@ -88,5 +88,5 @@ def test_the_study_reports_published_and_own_results(
     done = call("study", "community", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
     claims = {claim["name"]: claim for claim in done.json["claims"]}
-    assert claims["consumers pay where 30 % of homes generate"]["theirs"] == "68.3\u00a0%"
+    assert claims["consumers' cost if 30 % of homes generate"]["theirs"] == "68.3\u00a0%"
     assert "Cost of consumers" in (tmp_path / "out" / "index.html").read_text("utf-8")

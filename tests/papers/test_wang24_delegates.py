@@ -77,7 +77,7 @@ def test_figure_3_is_not_called_reproduced_because_a_lottery_passes_too(
 ) -> None:
     highest = {variant: shares.max() for variant, shares in study.shares.items()}
     results = {"delegates": Study("delegates", "", "", [], {"highest": highest}, [])}
-    (claim,) = [claim for claim in CLAIMS if "elected by score stay below half" in claim.claim]
+    (claim,) = [claim for claim in CLAIMS if "delegates stay below half for" in claim.claim]
     finding = claim.answer(results)
     assert (finding.verdict, finding.gap) == (Verdict.SHAPE, "the control passes the same test")
 
@@ -96,7 +96,7 @@ def test_the_command_writes_a_page(tmp_path: Path) -> None:
     arguments = ["study", "delegates", "--seeds", "2", "--out", str(tmp_path)]
     result = CliRunner().invoke(app, arguments)
     assert result.exit_code == 0, result.output
-    assert "malicious delegates, plain DPoS" in result.output
+    assert "share of malicious delegates with plain DPoS" in result.output
     content = json.loads((tmp_path / "study.json").read_text(encoding="utf-8"))
     assert len(content["claims"]) == 6
     assert content["halves_fork"] == {"paper": True, "hardened": False}

@@ -85,8 +85,8 @@ def test_the_study_reports_published_and_own_results(
     done = call("study", "contracts", "--out", tmp_path / "out", "--json")
     assert done.code == 0, done.err
     claims = {claim["name"]: claim for claim in done.json["claims"]}
-    assert claims["who pays penalties"]["ours"] == "17 and 29"
-    assert claims["greater credit gets a greater part of fines"]["ours"] == "yes"
+    assert claims["participants that pay penalties"]["ours"] == "17 and 29"
+    assert claims["members with more credit get a larger share of the fines"]["ours"] == "yes"
     assert len(json.loads((tmp_path / "out" / "study.json").read_text())["participants"]) == 30
     errors = json.loads((tmp_path / "out" / "study.json").read_text())["limit_errors"]
     assert errors == {"ours": 0, "control": 5}

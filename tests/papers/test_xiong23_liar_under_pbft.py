@@ -117,8 +117,8 @@ def test_every_attack_on_weighted_raft_also_runs_against_pbft() -> None:
     assert list(raft) == list(pbft)
     assert sum(answer.harm for answer in raft.values()) == 8
     assert [lie for lie, answer in pbft.items() if answer.harm] == [
-        "leader tells two stories in one term, 5 members",
-        "the same with twice the weight of others",
-        "leader reports its friends' acknowledgements as the first",
+        "leader equivocates within one term, 5 members",
+        "voter with double weight votes twice, 4 members",
+        "leader reports its accomplices' acknowledgements as the first",
     ]
     assert not any(answer.outcome == FORKED for answer in pbft.values())

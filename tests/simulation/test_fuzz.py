@@ -137,7 +137,7 @@ def test_unexpected_exception_is_detected(monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr(Application, "readable", stumbling)
     violations = fuzz_violations()
     assert any("submit raised IndexError" in text for text in violations)
-    assert any("a block with it raised IndexError" in text for text in violations)
+    assert any("executing it in a block raised IndexError" in text for text in violations)
 
 
 def test_engine_crash_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:

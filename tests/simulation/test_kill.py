@@ -106,7 +106,7 @@ def test_rejection_of_valid_transactions_is_detected(tmp_path: Path) -> None:
     assert report.lost == 1
     violations = "\n".join(report.violations)
     assert "got BAD_SIGNATURE" in violations
-    assert "1 acknowledged, but no ledger" in violations
+    assert "1 transactions were acknowledged, but the ledger" in violations
 
 
 class _SimulatedCrash(BaseException):

@@ -85,7 +85,7 @@ def test_reads_without_leadership_check_are_stale() -> None:
     outcomes = list(failing_outcomes(mutant))
     assert len(outcomes) > 1
     for outcome in outcomes:
-        assert re.fullmatch(r"(write|read) of .* before read of .*", outcome.words)
+        assert re.fullmatch(r"(write|read) at .* ended before the read at .*", outcome.words)
         assert run_plan(mutant.plan(outcome.seed)).rule == "", "who asks is cut off just the same"
 
 

@@ -249,7 +249,7 @@ class Workload:
             )
 
     def room(self) -> int:
-        """Return how many more orders fit under the cap."""
+        """Return how many more orders fit within the limit per member and slot."""
         return sum(self._cap - len(self._placed[seat]) for seat in self._seats)
 
     def orders(self, count: int) -> list[Signed]:
@@ -384,7 +384,7 @@ class Workload:
             self._seats.append((slot, member))
 
     def _order(self, slot: int, member: str) -> Signed:
-        """Place an order whose limit is a little beyond its price."""
+        """Place a random order whose private limit lies between its price and the grid's price."""
         rng = self._random
         low = TARIFF.feed_in_micro_per_kwh
         high = TARIFF.retail_micro_per_kwh - TARIFF.network_fee_micro_per_kwh

@@ -32,7 +32,8 @@ WRITER = (sys.executable, "-m", "gridpact.lab.faults.kill_writer")
 ROUNDS_PER_LEDGER = 10
 """Rounds after which a new ledger is started, so that audits stay short."""
 CREATING_EVERY, STARTING_EVERY = 5, 4
-"""One round in this many kills the writer during ledger creation, and during recovery."""
+"""Intervals, in rounds, at which the writer is killed during ledger creation and during recovery.
+"""
 ACKNOWLEDGED_MAX = 120
 """Maximum number of acknowledgements before a writer is killed."""
 DELAY_MAX_S = 0.05
@@ -186,7 +187,11 @@ def _inspect_ledger(ledger: _Ledger, report: KillReport) -> list[str]:
         lost = len(ledger.acknowledged)
         ledger.acknowledged.clear()
         report.lost += lost
-        return [f"{lost} acknowledged, but no ledger: {error}"] if lost else []
+        return (
+            [f"{lost} transactions were acknowledged, but the ledger cannot be opened: {error}"]
+            if lost
+            else []
+        )
     try:
         losses = _find_losses(ledger, store)
     finally:

@@ -273,7 +273,7 @@ class _Trial:
                 client.allowed.clear()
             waits = ", ".join(c.doing for c in self._clients if not c.idle.is_set())
             states = "; ".join(str(status) for status in await network.statuses())
-            return [f"no answer within {RECOVERY_TIMEOUT_S:.0f} s: {waits}; validators: {states}"]
+            return [f"no response in {RECOVERY_TIMEOUT_S:.0f} s: {waits}; validators: {states}"]
         try:
             await network.devnet.until_equal(wait_s=RECOVERY_TIMEOUT_S)
         except GridpactError as error:

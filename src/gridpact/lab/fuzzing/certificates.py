@@ -91,7 +91,10 @@ def _check_corruption(
     harmless = accepted_plain(good.terms, good.bids, WEIGHTS, bad, GAP_PPB_DEFAULT)
     # The reference uses unbounded integers, so it may accept where 64 bits overflow.
     if accepted != harmless and verdict is not ClearingVerdict.OVERFLOW:
-        report.violations.append(f"{where}, {name}: {verdict.name}, harmless: {harmless}")
+        report.violations.append(
+            f"{where}, {name}: `verify` returned {verdict.name}, but the reference check returned "
+            f"{harmless}"
+        )
 
 
 def _draw_amount(rng: Random) -> int:

@@ -317,9 +317,9 @@ def _send_broken(replica: RaftReplica, mutant: FrameMutant, before: bytes) -> tu
     if reason not in mutant.reasons:
         return reason.value, f"gave the unexpected reason {reason.value}"
     if suspect.peer != mutant.peer or suspect.evidence != mutant.data[:EVIDENCE_MAX]:
-        return reason.value, "the evidence is not what was sent"
+        return reason.value, "reported evidence that differs from the frame that was sent"
     if memory_hash(replica) != before:
-        return reason.value, "changed the replica"
+        return reason.value, "changed its state because of an invalid frame"
     return reason.value, ""
 
 
@@ -344,7 +344,7 @@ def _send_well_formed(replica: RaftReplica, mutant: FrameMutant) -> tuple[str, s
     if vote and replica.term == term and replica.voted_for != vote:
         return outcome, "voted twice in a term"
     if len(effects) > EFFECTS_MAX:
-        return outcome, f"made {len(effects)} effects"
+        return outcome, f"caused {len(effects)} effects, which exceeds the limit"
     heights = [effect.height for effect in effects if isinstance(effect, Decide)]
     if any(not commit < height <= replica.commit for height in heights):
         return outcome, "decided a height twice"

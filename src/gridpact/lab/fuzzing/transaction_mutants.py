@@ -52,7 +52,7 @@ ENVELOPE_VERDICTS = frozenset(
 
 
 KINDS_KNOWN, KINDS_ANY, DRAWN_EACH = 14, 4, 7
-"""Batch composition: previously accepted kinds, arbitrary kinds, and transactions per kind."""
+"""Transaction kinds per batch (previously accepted, and arbitrary), and transactions per kind."""
 
 
 class UnsignedTransaction(NamedTuple):
@@ -81,7 +81,7 @@ class Mutant:
 # Making mutants
 
 VERSION, KIND, SENDER, NONCE, EXPIRY, PUBLIC, PAYLOAD_HASH = range(7)
-"""Fields of an envelope."""
+"""Positions of the fields in an encoded envelope."""
 FAULTS = (
     *("blind", "envelope", "body", "payload"),
     *("other payload", "signature", "used nonce", "field"),

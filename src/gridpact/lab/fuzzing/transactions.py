@@ -301,7 +301,7 @@ class _Run:
             try:
                 self._execute(mutant)
             except Exception as error:  # noqa: BLE001 - see fuzz_transactions
-                self._report_violation(mutant, f"a block with it raised {error!r}")
+                self._report_violation(mutant, f"executing it in a block raised {error!r}")
         if self._mirror.state_map.root != self._engine.application.state_map.root:
             text = (
                 f"mutants {first} to {self._report.sent} give a different state in separate blocks"
@@ -361,11 +361,13 @@ class _Run:
         verdict = Verdict(result.receipts[0].verdict)
         if mutant.verdict is not None and (mutant.verdict, verdict) not in SAME:
             self._report_violation(
-                mutant, f"got {mutant.verdict.name} alone and {verdict.name} in a block"
+                mutant, f"got {mutant.verdict.name} from the engine, but {verdict.name} in a block"
             )
         if honest == (verdict in ENVELOPE_VERDICTS | {Verdict.EXPIRED}):
             self._report_violation(
-                mutant, f"process_proposal says {honest}, the receipt {verdict.name}"
+                mutant,
+                f"process_proposal returned {honest}, which contradicts the receipt's verdict "
+                f"{verdict.name}",
             )
         if verdict != Verdict.ACCEPTED:
             expected = dict(before)
@@ -378,7 +380,9 @@ class _Run:
                     key for key in {*state, *expected} if state.get(key) != expected.get(key)
                 }
                 self._report_violation(
-                    mutant, f"{verdict.name}, but it changed {', '.join(sorted(changed))}"
+                    mutant,
+                    f"was rejected with {verdict.name}, but changed the state keys "
+                    f"{', '.join(sorted(changed))}",
                 )
         if verdict == Verdict.EXPIRED and not mutant.in_block:
             # Only a faulty proposer consumes this nonce, so undo it to match the engine's state.

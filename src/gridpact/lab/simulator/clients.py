@@ -104,7 +104,11 @@ class ClosedClients:
         """Complete a read with the height that the host has executed."""
         heights = self._watch.heights
         if host.count < len(heights) and heights[host.count] <= effect.height:
-            raise Violation("reads wait", f"{host.name} reads {effect.height} before executing it")
+            raise Violation(
+                "reads wait",
+                f"{host.name} served a read at height {effect.height} before executing up to that "
+                "height",
+            )
         operation = host.pending.pop(effect.token, None)
         if operation is not None:
             self._complete(host, operation, host.height)
@@ -143,7 +147,8 @@ class ClosedClients:
                 if operation.height not in {-1, height}:
                     raise Violation(
                         "acknowledged stays",
-                        f"{operation.payload[:16]!r} at {operation.height}, now {height}",
+                        f"the write {operation.payload[:16]!r} was acknowledged at height "
+                        f"{operation.height}, but is now at height {height}",
                     )
                 operation.height = height
         check_linearizable(self.operations)

@@ -44,12 +44,15 @@ class DecisionWatch:
             if self.heights[count] != height or self.payloads[count] != payload:
                 raise Violation(
                     "state machine agreement",
-                    f"{host.name} decides {payload[:24]!r} at {height}, others "
-                    f"{self.payloads[count][:24]!r} at {self.heights[count]}",
+                    f"{host.name} committed {payload[:24]!r} at height {height}, but others "
+                    f"committed {self.payloads[count][:24]!r} at height {self.heights[count]}",
                 )
         else:
             if payload in self.places:
-                raise Violation("decided once", f"{payload[:24]!r} at {height} again")
+                raise Violation(
+                    "decided once",
+                    f"{payload[:24]!r} was committed a second time, at height {height}",
+                )
             self.heights.append(height)
             self.payloads.append(payload)
             self.places[payload] = height
@@ -72,7 +75,11 @@ class DecisionWatch:
             or (count and self.heights[count - 1] > effect.height)
             or (count < len(self.heights) and self.heights[count] <= effect.height)
         ):
-            raise Violation("prefix consistency", f"{host.name} restores {count} decisions")
+            raise Violation(
+                "prefix consistency",
+                f"{host.name} restored a snapshot of {count} decisions that is outdated or "
+                "differs from the committed log",
+            )
         host.count = count
         host.height = self.heights[count - 1] if count else 0
 
@@ -103,6 +110,6 @@ class ProofWatch(DecisionWatch):
     def on_decide(self, host: Host, effect: Decide) -> None:
         """Verify the decision's proof, then compare the decision with those of other hosts."""
         if not self._proves(effect.proof, effect.payload):
-            words = f"{host.name} decides {effect.payload[:24]!r} at {effect.height}"
+            words = f"{host.name} committed {effect.payload[:24]!r} at height {effect.height}"
             raise Violation("decisions are proved", f"{words} without a valid proof")
         super().on_decide(host, effect)

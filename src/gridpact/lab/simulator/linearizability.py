@@ -49,12 +49,16 @@ def check_linearizable(operations: Iterable[Operation]) -> None:
                 latest = by_end[ended]
             ended += 1
         if latest is not None and latest.order > operation.order:
-            raise Violation("linearizability", f"{_describe(latest)} before {_describe(operation)}")
+            raise Violation(
+                "linearizability",
+                f"{_describe(latest)} ended before the {_describe(operation)} began, but is "
+                "ordered after it",
+            )
 
 
 def _describe(operation: Operation) -> str:
     kind = "write" if operation.payload else "read"
     return (
-        f"{kind} of {operation.height} by client {operation.client} "
+        f"{kind} at height {operation.height} by client {operation.client} "
         f"({operation.began_us}..{operation.ended_us} us)"
     )

@@ -64,4 +64,7 @@ class QuorumWatch:
             "".join(n + " " for n, bit in self._bit.items() if bit & m).strip()
             for m in (decided, elected)
         ]
-        return f"{{{sets[0]}}} decided in term {since}, {{{sets[1]}}} elected in term {term}"
+        return (
+            f"the commit quorum {{{sets[0]}}} of term {since} does not intersect "
+            f"the election quorum {{{sets[1]}}} of term {term}"
+        )

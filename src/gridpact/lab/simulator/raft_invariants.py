@@ -92,7 +92,11 @@ class RaftWatch(DecisionWatch):
                 self._check_election(host, host.replica, shadow)
             if state.commit != shadow.commit:
                 if shadow.led != state.term:
-                    raise Violation("votes are durable", f"{host.name} decides, vote {shadow.vote}")
+                    raise Violation(
+                        "votes are durable",
+                        f"{host.name} committed before its own vote was durable; its durable vote "
+                        f"is {shadow.vote}",
+                    )
                 self._check_commit(host, host.replica, shadow)
         else:
             if state.commit != shadow.commit:
@@ -105,7 +109,9 @@ class RaftWatch(DecisionWatch):
         self.elections += 1
         other = self.leaders.setdefault(term, host.name)
         if other != host.name or shadow.led > term:
-            raise Violation("one leader per term", f"term {term}: {other} and {host.name}")
+            raise Violation(
+                "one leader per term", f"both {other} and {host.name} were elected in term {term}"
+            )
         shadow.led = term
         self._latest = max(self._latest, term)
         decided = max((top for by, top in self._decided_in.items() if by < term), default=0)
@@ -114,15 +120,17 @@ class RaftWatch(DecisionWatch):
             if entry_term != self.terms[decided - 1]:
                 raise Violation(
                     "leader completeness",
-                    f"{host.name} leads term {term} with term {entry_term} at {decided}, "
-                    f"where {self.terms[decided - 1]} is decided",
+                    f"{host.name} leads term {term} with an entry of term {entry_term} at index "
+                    f"{decided}, where an entry of term {self.terms[decided - 1]} is committed",
                 )
         supporters = replica.supporters()
         for name in supporters:
             votes = [voter.watched.vote for voter in self._by_name[name] if voter.watched]
             if not any(vote[0] > term or vote == (term, host.name) for vote in votes):
                 raise Violation(
-                    "votes are durable", f"{name} for {host.name} in term {term}; disk: {votes}"
+                    "votes are durable",
+                    f"the vote of {name} for {host.name} in term {term} is not durable; its disk "
+                    f"has {votes}",
                 )
         number = replica.membership.configuration.number
         self._quorums.record_election(number, term, supporters)
@@ -131,15 +139,18 @@ class RaftWatch(DecisionWatch):
         first, shadow.commit = shadow.commit + 1, replica.commit
         log, commit = replica.log, replica.commit
         if commit < first:
-            raise Violation("decisions stay", f"{host.name} goes back from {first - 1} to {commit}")
+            raise Violation(
+                "decisions stay",
+                f"{host.name} lowered its commit index from {first - 1} to {commit}",
+            )
         for index in range(len(self.terms) + 1, commit + 1):
             self.terms.append(log.term_at(index))
         entry_term = log.term_at(commit)
         if entry_term != self.terms[commit - 1]:
             raise Violation(
                 "state machine agreement",
-                f"{host.name} decides term {entry_term} at {commit}, "
-                f"others {self.terms[commit - 1]}",
+                f"{host.name} committed an entry of term {entry_term} at index {commit}, but "
+                f"others committed one of term {self.terms[commit - 1]}",
             )
         if shadow.led and shadow.led == replica.term:
             self._check_commit_quorum(host, replica, shadow)
@@ -151,16 +162,20 @@ class RaftWatch(DecisionWatch):
         if replica.log.term_at(commit) != term:
             raise Violation(
                 "own-term commits",
-                f"{host.name} counts an entry of term {replica.log.term_at(commit)} in {term}",
+                f"{host.name} committed an entry of term {replica.log.term_at(commit)} by "
+                f"counting replicas in term {term}",
             )
         if replica.log.last_index - commit > UNDECIDED_MAX + 2:
-            raise Violation("bounded queues", f"{replica.log.last_index - commit} undecided")
+            raise Violation(
+                "bounded queues", f"{replica.log.last_index - commit} log entries are uncommitted"
+            )
         membership = shadow.membership or replica.membership
         on_disk = {name for name in membership.members if self._is_durable(name, commit, term)}
         if not commits(membership, on_disk):
             raise Violation(
                 "durable on a quorum",
-                f"{host.name} decides {commit} in term {term}, on the disks of {sorted(on_disk)}",
+                f"{host.name} committed index {commit} in term {term}, although it is durable "
+                f"only on {sorted(on_disk)}",
             )
         self._decided_in[term] = max(commit, self._decided_in.get(term, 0))
         if term < self._latest:
@@ -180,7 +195,8 @@ class RaftWatch(DecisionWatch):
                 if entry_term != term and index > host.replica.log.snapshot.index:
                     raise Violation(
                         "leader completeness",
-                        f"{leader} leads term {later} without {index} of term {term}",
+                        f"{leader} leads term {later} without the committed entry at index "
+                        f"{index} of term {term}",
                     )
 
     def _is_durable(self, name: str, index: int, term: int) -> bool:
@@ -209,7 +225,9 @@ class RaftWatch(DecisionWatch):
             self._check_truncation(host, terms, record)
             del terms[first - 1 :]
         elif first != len(terms) + 1:
-            raise Violation("log matching", f"{host.name} leaves a gap before {first}")
+            raise Violation(
+                "log matching", f"{host.name} left a gap in its log before index {first}"
+            )
         before = terms[-1] if terms else 0
         known = self._entries
         for index, entry in enumerate(record.entries, first):
@@ -219,7 +237,9 @@ class RaftWatch(DecisionWatch):
                 known[key] = (before, entry.payload)
             elif recorded[1] != entry.payload or (recorded[0] != before and before != UNKNOWN):
                 raise Violation(
-                    "log matching", f"{host.name} has another entry at ({index}, {entry.term})"
+                    "log matching",
+                    f"{host.name} has a different entry than others at index {index} and term "
+                    f"{entry.term}",
                 )
             before = entry.term
             terms.append(before)
@@ -227,10 +247,16 @@ class RaftWatch(DecisionWatch):
     def _check_truncation(self, host: Host, terms: list[int], record: Entries) -> None:
         first = record.first
         if not record.entries or terms[first - 1] == record.entries[0].term:
-            raise Violation("conflict-only truncation", f"{host.name} drops a matching {first}")
+            raise Violation(
+                "conflict-only truncation",
+                f"{host.name} truncated the entry at index {first}, which did not conflict",
+            )
         decided = self.terms
         if first <= len(decided) and terms[first - 1] == decided[first - 1]:
-            raise Violation("decided entries stay", f"{host.name} drops the decided {first}")
+            raise Violation(
+                "decided entries stay",
+                f"{host.name} truncated the committed entry at index {first}",
+            )
 
     def on_sync(self, host: Host) -> None:
         """Apply the oldest pending write to the durable log and vote."""

@@ -84,7 +84,7 @@ class Subject(ABC):
 
 
 class RaftSubject(Subject):
-    """A Raft, with the rules of the plan."""
+    """Any Raft variant, with the rules that the plan specifies."""
 
     must_be_told = False
     replica_kind = RaftReplica

@@ -169,8 +169,9 @@ class Trial:
         counts = {host.name: host.count for host in world.hosts}
         raise Violation(
             LIVENESS,
-            f"{live_units} shortest timeouts after healing: leader "
-            f"{leader.name if leader else 'none'}, {len(watch.heights)} decided, by host {counts}",
+            f"no recovery within {live_units} minimum election timeouts after healing: leader "
+            f"{leader.name if leader else 'none'}, {len(watch.heights)} commits, executed by each "
+            f"host: {counts}",
         )
 
     def _all_caught_up(self, leader: Host) -> bool:

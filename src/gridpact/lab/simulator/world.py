@@ -124,7 +124,11 @@ class World:
             at_us, _, kind, host, first, second = heappop(heap)
             self.now_us = at_us
             if self.steps > STEPS_MAX:
-                raise Violation("bounded messages", f"{self.messages} by {at_us // 1000} ms")
+                raise Violation(
+                    "bounded messages",
+                    f"the event limit was exceeded, with {self.messages} messages in the first "
+                    f"{at_us // 1000} ms",
+                )
             if kind == CALL:
                 host(first)
             elif not host.alive:
@@ -213,7 +217,10 @@ class World:
         if busy:
             host.effects.extend(effects)
             if len(host.effects) > QUEUE_MAX:
-                raise Violation("bounded queues", f"{host.name}: {len(host.effects)} effects wait")
+                raise Violation(
+                    "bounded queues",
+                    f"{host.name} has {len(host.effects)} effects queued behind one disk write",
+                )
             return
         for index, effect in enumerate(effects):
             if type(effect) is Send:  # Fast path: a send never crashes the host or starts a write.

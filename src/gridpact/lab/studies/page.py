@@ -92,7 +92,7 @@ class Claims:
 
     claims: Sequence[Claim]
     head: tuple[str, ...] = ("claim", "theirs", "ours", "gap")
-    title: str = "Theirs, ours, the gap"
+    title: str = "Published claims and our results"
 
     @property
     def html(self) -> Html:

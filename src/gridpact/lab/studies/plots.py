@@ -24,13 +24,13 @@ class Line:
     """One of `COLOURS`."""
     dashed: bool = False
     steps: bool = False
-    """Each value holds until the next one."""
+    """Whether to draw a step curve, in which each value holds until the next one."""
     marks: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Bars:
-    """One value for each label."""
+    """One series of a bar chart, with a value for each label."""
 
     name: str
     values: Sequence[float]

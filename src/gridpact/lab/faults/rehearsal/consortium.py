@@ -24,11 +24,11 @@ TIMEOUT_S = 240
 """Real time after which a command or a wait counts as hung."""
 POLL_S = 0.5
 STOP_S = 30
-"""Real time that a node gets to end after SIGTERM."""
+"""Real time in seconds that a node has to exit after SIGTERM."""
 
 
 class RehearsalError(GridpactError):
-    """A command failed, a node ended by itself, or the network did not recover."""
+    """A command failed, a node exited unexpectedly, or the network did not recover."""
 
 
 class Consortium:
@@ -116,7 +116,7 @@ class Consortium:
         """Wait for a condition.
 
         Raises:
-            RehearsalError: it took too long, or a node has ended by itself.
+            RehearsalError: the wait timed out, or a node exited unexpectedly.
         """
         deadline_s = monotonic() + TIMEOUT_S
         while not await condition():
@@ -129,7 +129,7 @@ class Consortium:
             await asyncio.sleep(POLL_S)
 
     async def wait_until_caught_up(self) -> dict[str, NodeStatus]:
-        """Wait until all nodes know one leader and have the blocks that any of them had before."""
+        """Wait until all nodes follow one leader and have every block that existed at the call."""
         statuses: dict[str, NodeStatus] = {}
         heights: list[int] = []
 

@@ -57,7 +57,7 @@ class Switch:
         return address
 
     def partition(self, island: Collection[str]) -> None:
-        """Cut these hosts off from all others, by dropping packets silently. None heals."""
+        """Isolate these hosts by silently dropping packets; an empty set heals the partition."""
         self._configure(
             "",
             *(

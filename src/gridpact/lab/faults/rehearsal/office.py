@@ -24,7 +24,10 @@ FELLOWS = ("standby", "stadtwerk", "gemeinde")
 """The other founders. The first is the standby operator."""
 GENESIS = f"{OPERATOR}/genesis.json"
 OPENING_S, GATE_S, WAIT_S = 90, 8, 30
-"""Market terms in real seconds, long enough for the founding, a failover and an import."""
+"""Durations in real seconds of the founding, of a gate and of the wait for readings.
+
+They are long enough for the founding, a failover and an import.
+"""
 DAY = timedelta(days=1)
 LATE_SHARE = FAULTY_SHARE = 0.15
 """Probabilities that a day's file comes after the deadline, and that a second file corrects it."""
@@ -156,7 +159,7 @@ class RehearsalOffice:
                 if attempt == ATTEMPTS:
                     raise
                 self.repeated_commands += 1
-                self._consortium.log(f"office: repeats a command, because {error}")
+                self._consortium.log(f"office: retrying a command that failed: {error}")
                 await self._consortium.wait_until_caught_up()
             else:
                 return

@@ -27,9 +27,9 @@ NEWCOMER = "coop"
 DURATION_S = (6, 20)
 """Range of a fault's real duration. The longer ones outlast a gate, so that slots can lapse."""
 SETTLE_S = 2
-"""Time for the blocks that were under way when a fault began."""
+"""Time allowed for committing the blocks that were in flight when a fault began."""
 DAYS_PER_ROUND = 8
-"""Each fault happens once in so many days, or once in a shorter rehearsal."""
+"""Each fault type occurs once per this many days, and at least once per rehearsal."""
 
 
 @dataclass(frozen=True, slots=True)

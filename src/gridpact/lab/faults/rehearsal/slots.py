@@ -153,7 +153,7 @@ def settle_slot(trades: Sequence[Trade], readings: Readings, middle_price: int) 
 
 
 def correct_slot(first: Settlement, readings: Readings, middle_price: int) -> Settlement:
-    """Divide a final slot again with new readings."""
+    """Settle a final slot again with corrected readings, starting from its first settlement."""
     confirmed = [
         {m: min(first.energy_wh[Item(m, side, "traded")], readings[m][side]) for m in readings}
         for side in SIDES

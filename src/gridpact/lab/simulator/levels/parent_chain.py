@@ -126,7 +126,10 @@ class MasterLedger(LedgerStore):
             Violation: a block was skipped, anchored twice or altered.
         """
         slave, last = self._slaves[body.chain], self.heights[body.chain]
-        words = f"{slave.genesis.chain}: blocks {body.after + 1} to {body.height} after {last}"
+        words = (
+            f"{slave.genesis.chain}: blocks {body.after + 1} to {body.height} were anchored when "
+            f"the anchored height was {last}"
+        )
         if body.after > last:
             raise Violation("no gap between anchors", words)
         if body.after < last:
@@ -229,7 +232,7 @@ class LevelsTrial(Trial):
         steps = traits_of(plan.protocol, plan.profile).live_units * PROBES_A_UNIT
         while missing := self._missing():
             if not steps:
-                raise Violation(LIVENESS, f"anchored after healing: {', '.join(missing)}")
+                raise Violation(LIVENESS, f"not fully anchored after healing: {', '.join(missing)}")
             steps -= 1
             world.run(world.now_us + plan.unit_us // PROBES_A_UNIT)
         self.clients.acknowledged = sum(self._ledgers[0].heights.values())
@@ -242,7 +245,9 @@ class LevelsTrial(Trial):
             for chain, slave in self._slaves.items():
                 height, last = ledger.heights[chain], len(slave.records) - 1
                 if height < last:
-                    lagging[chain] = f"{slave.genesis.chain} to {height} of {last}"
+                    lagging[chain] = (
+                        f"{slave.genesis.chain} is anchored up to block {height} of {last}"
+                    )
         return list(lagging.values())
 
     def _rewrite(self, slave: SlaveRun) -> None:

@@ -48,7 +48,7 @@ class Orders:
         return {name: result for name, result in self.found.items() if result.rule == LIVENESS}
 
     def replay(self, found: Found) -> str:
-        """Return the shortest command that shows a finding again."""
+        """Return the shortest command that reproduces a violation."""
         words = ["gridpact simulate", self.protocol, "--profile", self.profile.value]
         return " ".join((*words, "--orders", str(found.depth)))
 
@@ -58,7 +58,7 @@ def search(protocol: ConsensusProtocol, beginning: Beginning, depth: int) -> Fou
     try:
         group, moment = beginning.begin(protocol)
     except Violation as violation:
-        words = "the beginning alone is enough"
+        words = "the violation occurs while the start state is set up"
         return Found(rule=violation.rule, words=violation.words, order=(words,))
     return Search(group, moment).run(depth)
 

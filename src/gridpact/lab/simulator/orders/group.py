@@ -193,13 +193,14 @@ class Group:
                 if isinstance(value := getattr(message, field), int)
             ]
             return (
-                f"{name} hears from {happens.peer}: {type(message).__name__} {', '.join(numbers)}"
+                f"{name} receives from {happens.peer}: {type(message).__name__} "
+                f"{', '.join(numbers)}"
             )
         if isinstance(happens, TimerFired):
-            return f"{name}: its timer {happens.timer} ends"
+            return f"{name}: its timer {happens.timer} fires"
         if isinstance(happens, Propose):
             return f"{name} proposes {happens.payload.decode()!r}"
-        return f"{name}: its application answers"
+        return f"{name}: its application returns a validation result"
 
     def _apply_step(self, moment: Moment, index: int, step: Step) -> Moment:
         """Return the state after a step of one replica."""
@@ -226,8 +227,8 @@ class Group:
             )
             raise Violation(
                 "state machine agreement",
-                f"{names[index]} decides {first[1]!r} at {first[0]}, "
-                f"{names[other]} {second[1]!r} at {second[0]}",
+                f"{names[index]} committed {first[1]!r} at height {first[0]}, but {names[other]} "
+                f"committed {second[1]!r} at height {second[0]}",
             )
 
 

@@ -155,7 +155,7 @@ class ReplicaHost:
             self._signed = self._promises.joined(self._signed, self._log)
 
     def _decide(self, effect: Decide) -> None:
-        words = f"{self.name} decides {effect.payload!r} at {effect.height}"
+        words = f"{self.name} committed {effect.payload!r} at height {effect.height}"
         if any(payload == effect.payload for _, payload in self.decided):
             raise Violation("decided once", f"{words} again")
         if not self._members.is_proved(effect):

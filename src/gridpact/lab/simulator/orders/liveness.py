@@ -50,7 +50,7 @@ class LivenessChecker:
             pause = min(group.pause(moment), silent)
             moment = group.later(moment, pause)
             units, silent = units + pause, silent - pause
-        raise Violation(LIVENESS, f"nothing new is decided: {self._describe(moment)}")
+        raise Violation(LIVENESS, f"no new block is committed: {self._describe(moment)}")
 
     def _has_recovered(self, moment: Moment) -> bool:
         for index in self._group.honest:

@@ -79,15 +79,18 @@ class Search:
     def _ends(self, moment: Moment) -> Iterator[tuple[str, Moment]]:
         """Yield the final fault scenarios of a state, in which at most one replica fails."""
         group = self._group
-        yield "then everything arrives", moment
+        yield "then all messages arrive", moment
         lost, words = moment, "then"
         if not group.in_time:
-            lost, words = group.without_messages(moment), "then what is under way is lost, and"
+            lost, words = (
+                group.without_messages(moment),
+                "then the messages in flight are lost, and",
+            )
         if len(group.honest) < len(moment.replicas):
-            yield f"{words} all go on", lost
+            yield f"{words} all replicas keep running", lost
             return
         for index in group.honest:
-            yield f"{words} {group.steps.names[index]} dies", group.stop(lost, index)
+            yield f"{words} {group.steps.names[index]} crashes", group.stop(lost, index)
 
     def _next(self, layer: Layer) -> Layer:
         """Return the states after one more event."""

@@ -56,7 +56,7 @@ def _nothing(_: Scene) -> None:
 
 
 def _decide_at_one(scene: Scene) -> None:
-    """Let only `a` hear that all commit its block."""
+    """Propose a block, and deliver the commit votes for it to `a` only."""
     scene.propose(A, b"one")
     for _ in range(2):
         scene.deliver(lambda kind, index: index == A or kind not in {"Commit", "Shown"})
@@ -64,20 +64,20 @@ def _decide_at_one(scene: Scene) -> None:
 
 
 def _decided_by_one(scene: Scene) -> None:
-    """Let all vote to commit a block, only `a` decide it, and the others leave the view."""
+    """Let only `a` commit a block that all have voted for; the others then leave the view."""
     _decide_at_one(scene)
     scene.leave(*scene.others)
 
 
 def _forgotten(scene: Scene) -> None:
-    """Let only `a` decide a block, and restart the others."""
+    """Let only `a` commit a block, and restart the others."""
     _decide_at_one(scene)
     scene.lose()
     scene.restart(*scene.others)
 
 
 def _prepared_by_one(scene: Scene) -> None:
-    """Let only `c` learn that all have prepared a block, and then leave the view."""
+    """Let only `c` receive a quorum of prepare votes; all but `a` then leave the view."""
     scene.propose(A, b"one")
     scene.deliver(lambda kind, index: kind == "PrePrepare" or (kind == "Prepare" and index == C))
     scene.leave(*scene.others)
@@ -120,14 +120,14 @@ def _left_by_one(scene: Scene) -> None:
 
 
 FIRST = "the first block"
-DECIDED = "one has decided, the others leave the view"
-FORGOTTEN = "one has decided, the others start again"
-PREPARED = "one knows that all have prepared"
+DECIDED = "one replica has committed, the others leave the view"
+FORGOTTEN = "one replica has committed, the others restart"
+PREPARED = "one replica has a prepare quorum"
 APART = "three views"
-TWO_BLOCKS = "two blocks of one leader"
-SIGNED = "all that a leader can sign"
-TWO_FACES = "a leader with two faces"
-LEFT = "one leaves the view, another one commits"
+TWO_BLOCKS = "the leader proposes two blocks"
+SIGNED = "the leader signs two blocks and votes for both"
+TWO_FACES = "the leader equivocates across a partition"
+LEFT = "one replica leaves the view while another commits"
 
 ANY_TIME = {
     FIRST: Beginning("abcd", _nothing),

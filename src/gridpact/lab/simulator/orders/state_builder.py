@@ -31,7 +31,7 @@ class Scene:
         return range(1, len(self.moment.replicas))
 
     def give(self, index: int, event: Event) -> None:
-        """Let a host give its replica an event."""
+        """Deliver a host event to a replica."""
         self.moment = self.group.give(self.moment, index, event)
 
     def propose(self, index: int, payload: bytes) -> None:

@@ -9,7 +9,7 @@ from random import Random
 from gridpact.lab.simulator.schedule import Plan
 
 SEATS_MIN = 4
-"""Every membership tolerates at least one Byzantine replica."""
+"""Smallest number of validators, so that every membership tolerates one Byzantine replica."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -158,6 +158,6 @@ class SeatsTrial(Trial):
         seats = self.subject.script[advance(0, self.watch.payloads[: host.count - 1])]
         keys = tuple((name, history.keys[name]) for name in seats.active if name in history.keys)
         if (period.members.voters, keys) != (seats.weights, self.subject.list_newcomer_keys(seats)):
-            words = f"{period.members.names} with the keys {keys} commit {effect.height}"
-            raise Violation(MEMBERSHIP, f"{words}, but the seats are {seats.active}")
+            words = f"{period.members.names} with the keys {keys} committed height {effect.height}"
+            raise Violation(MEMBERSHIP, f"{words}, but the ledger's validators are {seats.active}")
         self._epoch = max(self._epoch, epoch_of(period.first_view))

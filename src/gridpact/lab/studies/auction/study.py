@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray
 
 SELLER_GAIN, BUYER_GAIN = 0.167, 0.076
-"""Source: [WANG24], 4.1."""
+"""Published relative gains of sellers and buyers. Source: [WANG24], 4.1."""
 NEAR = 0.01
 """A day matches the paper if both of its gains are this close to the published ones."""
 PERCENTILES = (5, 95)
@@ -37,6 +37,8 @@ MARKUPS = tuple(number / 10 for number in range(11))
 TRADERS = len(BUYERS) + len(SELLERS)
 SHADING_SELLER = len(BUYERS)
 """Trader index of the seller that shades its quote: the first seller."""
+LABELS = {"all ask as much": "all use the same markup"}
+"""Legend labels that differ from the strategy's key in the JSON file."""
 LEAD = (
     "Claims of Wang et al. (2024), section 4.1, simulated on each day of a year. The feed-in "
     "price is 0.45 and the retail price 0.67 yuan/kWh, and the two-stage auction clears every "
@@ -59,27 +61,27 @@ def study_of(
     more, less = honest.gains
     sellers, buyers = map(percent, random.gains)
     claims = [
-        _gain("sellers earn more than by feeding in", SELLER_GAIN, more, honest.seller_gain),
-        _gain("buyers pay less than to the grid", BUYER_GAIN, less, honest.buyer_gain),
+        _gain("sellers' gain over the feed-in tariff", SELLER_GAIN, more, honest.seller_gain),
+        _gain("buyers' saving against the retail tariff", BUYER_GAIN, less, honest.buyer_gain),
         Claim(
-            "a day with both gains",
-            "one, not named",
-            f"{count_matching_days(honest)} of {len(honest.buyer_gain)} days "
-            "within a point of both",
-            "the gains are a statement about the chosen day",
+            "days on which both gains occur",
+            "one day, which is not named",
+            f"{count_matching_days(honest)} of {len(honest.buyer_gain)} days are within one "
+            "percentage point of both",
+            "the published gains apply only to the chosen day",
         ),
         Claim(
-            "generation over load on that day",
+            "ratio of generation to load on that day",
             "not printed",
-            f"{implied_ratio():.2f}, since each gain is its price difference times the part "
-            "that is traded",
+            f"{implied_ratio():.2f}, because each gain is its price difference times the traded "
+            "share",
             "none: it follows from the two gains",
         ),
         Claim(
-            "the same where all quote at random",
+            "gains if all traders quote at random",
             "not given",
             f"sellers {sellers}, buyers {buyers}",
-            "the second stage trades what quotes held back",
+            "the second stage trades the energy that the quotes left unmatched",
         ),
     ]
     numbers = {
@@ -131,7 +133,12 @@ def _shading_plot(shading: dict[str, list[float]]) -> Plot:
         "quotes, a small markup pays slightly.",
         ("markup (% of the spread between grid prices)", "gain (%)"),
         [
-            Line(name, [100 * kept for kept in MARKUPS], [100 * gain for gain in gains], colour)
+            Line(
+                LABELS.get(name, name),
+                [100 * markup for markup in MARKUPS],
+                [100 * gain for gain in gains],
+                colour,
+            )
             for (name, gains), colour in zip(shading.items(), "abc", strict=True)
         ],
     )
@@ -187,6 +194,7 @@ def _gain(name: str, theirs: float, ours: float, by_day: FloatArray) -> Claim:
     return Claim(
         name,
         percent(theirs),
-        f"{percent(ours)} over a year; nine of ten days from {percent(low)} to {percent(high)}",
+        f"{percent(ours)} over a year; between {percent(low)} and {percent(high)} on 90 % of the "
+        "days",
         points(ours - theirs),
     )

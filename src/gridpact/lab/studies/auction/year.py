@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray, IntArray
 
 FEED_IN, RETAIL = 450_000, 670_000
-"""0.45 and 0.67 yuan per kWh. Source: [WANG24], 4.1."""
+"""Feed-in and retail prices of 0.45 and 0.67 yuan per kWh. Source: [WANG24], 4.1."""
 BUYERS = ("H0-A", "G1-B", "G3-A")
 """Profiles of [SIMBENCH20]: a household and two businesses."""
 SELLERS = ("PV1", "PV3", "PV4", "PV7")
@@ -39,9 +39,9 @@ class Days:
     """Energy in Wh by trader, day and hour."""
 
     load_wh: IntArray
-    """Shape (3, days, 24)."""
+    """Load of the three buyers, shape (3, days, 24)."""
     sun_wh: IntArray
-    """Shape (4, days, 24)."""
+    """PV generation of the four sellers, shape (4, days, 24)."""
 
 
 @dataclass(frozen=True, slots=True)

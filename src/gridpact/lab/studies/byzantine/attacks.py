@@ -96,7 +96,7 @@ def favouring_leader(rtts_us: Rtts, leader: str) -> tuple[float, float]:
 def attack_pbft(rtts_us: Rtts, leader: str) -> dict[str, AttackOutcome]:
     """Run every attack against PBFT, which has a single profile."""
     without, with_it = repeating_voter()
-    weight = f"nothing: a vote that is sent {COPIES} times counts once, with its sender's weight"
+    weight = f"no effect: a vote that is sent {COPIES} times counts once, with its sender's weight"
     return run_attacks(
         PBFT,
         [(PBFT, leave_view)] * 3,

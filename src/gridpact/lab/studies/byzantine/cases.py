@@ -1,6 +1,6 @@
 """Simulated cases: faulty delegates, tampered results, and clearings on a ledger.
 
-Source: [AEPS22], section 3.3, cases 1 and 2. Ours: what else a leader can do.
+Source: [AEPS22], section 3.3, cases 1 and 2. Ours: further manipulations by the leader.
 """
 
 from __future__ import annotations
@@ -34,13 +34,13 @@ OUTSIDER = "mg1"
 """The microgrid that is not a delegate."""
 PERCENT = 10
 """Percentage of its rival's payments that a Byzantine leader takes."""
-HONEST = "nobody fails"
-DEAD_FOLLOWER = f"1: {RIVAL} follows and is dead"
-SILENT_FOLLOWER = f"1: {RIVAL} follows and signs nothing"
-CALLING_FOLLOWER = f"1: {RIVAL} rejects every result and calls for the next leader"
-DEAD_LEADER = f"2: {LEADER} leads and is dead"
-MOVED_MONEY = f"2: {LEADER} leads, pays {RIVAL} {PERCENT} % less and itself as much more"
-CHOSEN_PLANS = f"ours: {LEADER} leads and chooses among plans that cost the same"
+HONEST = "no faults"
+DEAD_FOLLOWER = f"1: follower {RIVAL} has crashed"
+SILENT_FOLLOWER = f"1: follower {RIVAL} signs nothing"
+CALLING_FOLLOWER = f"1: follower {RIVAL} rejects every result and requests a leader change"
+DEAD_LEADER = f"2: leader {LEADER} has crashed"
+MOVED_MONEY = f"2: leader {LEADER} diverts {PERCENT} % of {RIVAL}'s payments to itself"
+CHOSEN_PLANS = f"ours: leader {LEADER} chooses among plans of equal cost"
 
 
 def simulate_rounds(market: Market, correct: Result) -> list[Round]:
@@ -84,15 +84,15 @@ class Alteration:
 def propose_altered(market: Market, correct: Result) -> list[Alteration]:
     """Let the first leader propose tampered results."""
     altered = {
-        f"pays {RIVAL} {PERCENT} % less, itself as much more": with_moved_money(
+        f"diverts {PERCENT} % of {RIVAL}'s payments to itself": with_moved_money(
             correct, LEADER, RIVAL, PERCENT
         ),
-        f"claims that {RIVAL} alone would waste its surplus": with_wasted_surplus(
+        f"claims that {RIVAL} would curtail its surplus without trade": with_wasted_surplus(
             market, correct, RIVAL
         ),
     }
     for name in (OUTSIDER, RIVAL, BUYER):
-        altered[f"leaves out the bid of {name}"] = market.solve(name)
+        altered[f"omits the bid of {name}"] = market.solve(name)
     honest, alterations = gains(correct, correct), []
     for description, result in altered.items():
         case, data = Case(description, lie=result, bids_with_leader=True), encode(result)
@@ -149,8 +149,10 @@ def clear_on_ledgers(market: Market, correct: Result) -> list[LedgerRun]:
             "validator-1", incomplete, (RIVAL,)
         )
     }
-    silent = {f"all but {RIVAL}, without saying so": Submission("validator-1", incomplete)}
-    paid_less = {f"all four, {RIVAL} paid {PERCENT} % less": Submission("validator-1", moved)}
-    by_choice = {f"all four, by the plans that {LEADER} chose": Submission("validator-1", chosen)}
+    silent = {
+        f"all but {RIVAL}, without declaring the exclusion": Submission("validator-1", incomplete)
+    }
+    paid_less = {f"all four, with {RIVAL} paid {PERCENT} % less": Submission("validator-1", moved)}
+    by_choice = {f"all four, with the plans that {LEADER} chose": Submission("validator-1", chosen)}
     runs = (silent | left_out, all_four | left_out | paid_less, by_choice | all_four)
     return [(list(sent), clear_hour(market, list(sent.values()))) for sent in runs]

@@ -38,8 +38,8 @@ def format_ms(took_ms: float) -> str:
 def describe_latency(result: Round) -> str:
     """Describe how long a round took to commit."""
     if not result.decided:
-        return f"nothing decided in {LIMIT_US // SECOND_US}{SPACE}s"
-    return f"decided in {format_ms(result.took_ms)}"
+        return f"no commit within {LIMIT_US // SECOND_US}{SPACE}s"
+    return f"committed in {format_ms(result.took_ms)}"
 
 
 def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Choice) -> list[Claim]:
@@ -61,17 +61,17 @@ def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Cho
     before, after = choice.prices
     return [
         Claim(
-            "case 1: one follower of two is dead, or does not sign a right result",
-            "two signatures of three are enough",
+            "case 1: one of two followers crashes or refuses to sign a correct result",
+            "two of three signatures are enough",
             ours(DEAD_FOLLOWER),
             "none",
         ),
         Claim(
-            "case 1, and the follower calls for the next leader each time",
-            "others check such a call first; how is not in the text",
+            "case 1, with the follower always requesting a leader change",
+            "the others check the request first; the text does not say how",
             ours(CALLING_FOLLOWER),
-            "one call changes the leader in the paper's profile; in the hardened one it takes more "
-            "calls than there can be Byzantine delegates",
+            "one request changes the leader in the paper's profile; the hardened profile needs "
+            "more requests than there can be Byzantine delegates",
         ),
         Claim(
             "case 2: the leader lowers its rival's price and raises its own",
@@ -80,17 +80,18 @@ def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Cho
             "none",
         ),
         Claim(
-            "case 2: the leader is dead",
+            "case 2: the leader crashes",
             "the next leader solves again",
             ours(DEAD_LEADER),
-            "none; nearly all of the time is waiting for the first leader",
+            "none; nearly all of the time is spent waiting for the first leader",
         ),
         Claim(
             "no delegate can alter a result",
             "yes",
             f"{LEADER} gets {after[LEADER]:.3f} instead of {before[LEADER]:.3f} USD/kWh in the "
-            f"first hour, {RIVAL} {after[RIVAL]:.3f} instead of {before[RIVAL]:.3f}; all sign",
-            "leaders can choose among plans of the same cost; they cannot move gains of the day",
+            f"first hour, and {RIVAL} gets {after[RIVAL]:.3f} instead of {before[RIVAL]:.3f}; all "
+            "delegates sign",
+            "a leader can choose among plans of equal cost, but cannot change the daily gains",
         ),
         Claim(
             "Byzantine faults that three delegates tolerate",
@@ -116,7 +117,7 @@ def cost_claims(blocks: Sequence[Block]) -> list[Claim]:
     sdbft, pbft = by_size["SDBFT, paper", many], by_size["PBFT", many]
     return [
         Claim(
-            "messages of one block, SDBFT and PBFT",
+            "messages per block in SDBFT and PBFT",
             "O(K) and O(K\N{SUPERSCRIPT TWO})",
             f"3 (n - 1) and 2 n (n - 1); {many} delegates: {sdbft.messages:,} and "
             f"{pbft.messages:,}",
@@ -126,6 +127,7 @@ def cost_claims(blocks: Sequence[Block]) -> list[Claim]:
             "fewer messages make clearing faster",
             "yes; no times are given",
             f"{times(few)}; {times(many)}",
-            "both wait for three messages one after the other; the study has no full links",
+            "both protocols wait for three sequential messages, and our links have unlimited "
+            "bandwidth",
         ),
     ]

@@ -47,7 +47,7 @@ class Market:
         except CodecError:
             return "unreadable"
         if len(result.bids) != len(result.bidders) or len(set(result.bidders)) != len(result.bids):
-            return "not one bid of each"
+            return "bids and bidders do not match"
         # Every bid is signed by its sender, so a leader can omit a bid but cannot alter it.
         cleared = dict(zip(result.bidders, result.bids, strict=True))
         if any(self.bids.get(name) != bid for name, bid in cleared.items()):

@@ -18,8 +18,8 @@ COLOURS = dict(zip(PROTOCOLS, "abc", strict=True))
 MESSAGE_STYLES: dict[type, tuple[str, str]] = {
     Proposal: ("result", "a"),
     Approval: ("signature", "c"),
-    LeaderChange: ("call for the next leader", "b"),
-    Publication: ("more than half have signed", "d"),
+    LeaderChange: ("request for a leader change", "b"),
+    Publication: ("majority certificate", "d"),
 }
 """Legend label and colour of each message type of the paper's profile."""
 _read_frame = msgspec.msgpack.Decoder(Frame).decode
@@ -45,20 +45,21 @@ def block_plots(blocks: Sequence[Block]) -> list[Plot]:
     return [
         draw_lines(
             "messages",
-            "Messages for one block",
-            "In the paper's profile delegates talk to the leader only, so messages grow with "
-            "their number. In the other two every delegate sends its votes to every other one.",
-            ("delegates", "messages for one block"),
+            "Messages per block",
+            "In the paper's profile, delegates exchange messages only with the leader, so the "
+            "message count grows linearly. In the other two protocols, every delegate sends its "
+            "votes to all others.",
+            ("delegates", "messages per block"),
             lines(lambda block: block.messages),
             log_y=True,
         ),
         draw_lines(
             "times",
-            "Time for one block",
+            "Commit latency per block",
             f"Every protocol waits for three sequential message delays of {ONE_WAY_MS} ms, and "
             "the signature work grows with the number of delegates. The hardened profile also "
             "waits long enough to detect a conflicting result.",
-            ("delegates", "ms until all have decided"),
+            ("delegates", "ms until all have committed"),
             lines(lambda block: block.took_ms),
         ),
     ]
@@ -78,9 +79,10 @@ def round_plot(result: Round) -> Plot:
     return draw_lines(
         "round",
         "A leader that alters prices is replaced",
-        f"SDBFT, profile paper. {result.leaders[0]} sends a result that pays its rival less. Both "
-        f"others call for the next leader, {result.leaders[-1]} solves again, and its result is "
-        "signed. Each line is a message, from its sender to its receiver.",
+        f"SDBFT in the paper's profile. {result.leaders[0]} proposes a result that pays its rival "
+        f"less. Both other delegates request a leader change, {result.leaders[-1]} solves the "
+        "clearing again, and its result is signed. Each line is a message from its sender to its "
+        "receiver.",
         ("ms since the first result", ""),
         [
             Line(

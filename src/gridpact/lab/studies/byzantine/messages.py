@@ -31,7 +31,7 @@ from gridpact.lab.studies.replicas import (
 
 SIZES = (3, 4, 7, 10, 16, 25, 40, 64, 100)
 SIGN_US, CHECK_US = 40, 70
-"""Time to create and to verify an Ed25519 signature on one core."""
+"""Times in microseconds to create and to verify an Ed25519 signature on one core."""
 DONE = TimerFired("work done")
 """Signals to a busy host that the work of its oldest step is finished."""
 

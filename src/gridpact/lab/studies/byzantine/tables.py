@@ -29,12 +29,12 @@ def round_table(rounds: Sequence[Round], correct: bytes) -> Table:
     for outcome in rounds:
         text = describe_latency(outcome)
         if outcome.decided:
-            result = "right result" if outcome.decided == correct else "the leader's choice"
-            text = f"{result} of {outcome.leaders[-1]}, {text}, {len(outcome.sent)} messages"
+            result = "correct result" if outcome.decided == correct else "manipulated result"
+            text = f"{result} from {outcome.leaders[-1]}, {text}, {len(outcome.sent)} messages"
         rows.setdefault(outcome.what, []).append(text)
     return Table(
-        "One bad delegate of three",
-        ("what happens", *(f"profile {name}" for name in PROFILES)),
+        "One faulty delegate out of three",
+        ("case", *(f"profile {name}" for name in PROFILES)),
         [(case, *cells) for case, cells in rows.items()],
         "Cases 1 and 2 are from the paper. Times run from the first leader's result until every "
         "live delegate has committed.",
@@ -46,7 +46,7 @@ def alteration_table(altered: Sequence[Alteration]) -> Table:
     rows = []
     for alteration in altered:
         fooled = [profile for profile, decided in alteration.decided.items() if decided]
-        alone = f"decided ({', '.join(fooled)})" if fooled else "refused"
+        alone = f"committed ({', '.join(fooled)})" if fooled else "rejected"
         rows.append(
             (
                 alteration.what,
@@ -58,10 +58,10 @@ def alteration_table(altered: Sequence[Alteration]) -> Table:
     return Table(
         "Payoff of tampering with a result",
         (
-            f"{LEADER} leads and ...",
+            f"manipulation by leader {LEADER}",
             *altered[0].changes,
             "all bids known",
-            "only the own bid known",
+            "only own bid known",
         ),
         rows,
         "Change of each microgrid's daily gain against the correct result, in USD. On a ledger, "
@@ -76,7 +76,7 @@ def choice_table(choice: Choice) -> Table:
     before, after = choice.costs
     return Table(
         "A manipulation that passes validation",
-        ("first hour", "right result, USD", f"choice of {LEADER}", "change"),
+        ("first hour", "correct result, USD", f"choice of {LEADER}", "change"),
         [
             (
                 name,
@@ -108,7 +108,7 @@ def ledger_table(ledgers: Sequence[LedgerRun]) -> Table:
             )
     return Table(
         "Tampered clearings on a ledger",
-        ("ledger", "clearing, in the order of sending", "answer", "who receives what, USD"),
+        ("ledger", "clearing, in order of submission", "verdict", "transfers, USD"),
         rows,
         "The operator and every validator may submit a clearing. An invalid one is rejected and "
         "causes no leader change. Among valid ones, the clearing that excludes the fewest bids "
@@ -132,10 +132,10 @@ def block_table(blocks: Sequence[Block], size: int) -> Table:
             )
             for block in sorted(blocks, key=lambda block: list(PROTOCOLS).index(block.protocol))
         ],
-        f"A block is one clearing of {size / 1000:.0f} kB. A message takes {ONE_WAY_MS} ms, "
-        f"however large it is; a signature {SIGN_US} \u00b5s to write and {CHECK_US} \u00b5s to "
-        "check.\n\nThe hardened profile tolerates a Byzantine delegate if messages arrive in time. "
-        f"{_hardened_cost(blocks)}",
+        f"A block is one clearing of {size / 1000:.0f} kB. A message takes {ONE_WAY_MS} ms "
+        f"regardless of its size. A signature takes {SIGN_US} \N{MICRO SIGN}s to create and "
+        f"{CHECK_US} \N{MICRO SIGN}s to verify.\n\nThe hardened profile tolerates a Byzantine "
+        f"delegate if messages arrive in time. {_hardened_cost(blocks)}",
     )
 
 
@@ -147,13 +147,14 @@ def _hardened_cost(blocks: Sequence[Block]) -> str:
     small_pbft, small = by_size[pbft.protocol, some], by_size[hardened.protocol, few]
     later_ms = small.took_ms - by_size[paper.protocol, few].took_ms
     return (
-        f"It takes {hardened.messages / pbft.messages:g} times the messages of PBFT with as many "
-        f"delegates, and decides {later_ms:.0f} ms later than the paper's profile. To tolerate one "
-        f"Byzantine fault it needs {few} delegates and {small.messages} messages, PBFT {some} and "
-        f"{small_pbft.messages}. "
-        "Bytes grow fastest, since every delegate sends every other one the votes that it has: "
-        f"with {many} delegates {hardened.sent_bytes / 1e6:.0f} MB, where PBFT takes "
-        f"{pbft.sent_bytes / 1e6:.1f} and the paper's profile {paper.sent_bytes / 1e6:.1f}."
+        f"It sends {hardened.messages / pbft.messages:g} times as many messages as PBFT with the "
+        f"same number of delegates, and commits {later_ms:.0f} ms later than the paper's profile. "
+        f"To tolerate one Byzantine fault, it needs {few} delegates and {small.messages} "
+        f"messages, whereas PBFT needs {some} and {small_pbft.messages}. Traffic grows fastest, "
+        f"because every delegate forwards its collected votes to all others: {many} delegates "
+        f"send {hardened.sent_bytes / 1000000.0:.0f} MB, compared with "
+        f"{pbft.sent_bytes / 1000000.0:.1f} MB in PBFT and {paper.sent_bytes / 1000000.0:.1f} MB "
+        "in the paper's profile."
     )
 
 

@@ -1,7 +1,7 @@
 """EA-DPoS elections after a long-serving committee member starts to report wrong carbon results.
 
-Source: [SUN23], 3.2, which simulates no election. The replicas are the product's; the results that
-their applications hold are ours.
+Source: [SUN23], 3.2, which simulates no election. The replicas run the production code, and the
+study supplies their carbon results.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ from gridpact.lab.studies.protocols.steady_state import LIMIT_US, STEP_US, plan_
 from gridpact.ledger.rules.tracing_accuracy import CarbonChecks, CheckedSlot, compute_accuracy
 
 VALIDATORS = 5
-"""Four vote, and one is in reserve."""
+"""Number of validators: four committee members and one in reserve."""
 MEMBER = "n1"
 REPORTED_AT, BLOCKS = 60, 150
-"""Blocks before the carbon results are judged, and in all; a round has 28."""
+"""Number of blocks before the carbon results are rated, and in total. A round has 28 blocks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class Standing:
     """The position of `MEMBER` after the last block."""
 
     rank: int
-    """Its place by supervisor right, from 1."""
+    """Rank by supervisor right, the EA-DPoS election score; 1 is the best."""
     is_elected: bool
 
 

@@ -33,7 +33,7 @@ from gridpact.node.p2p.identity import (
 )
 
 SEED = 25
-"""This seed loses exactly the expected number of unacknowledged datagrams."""
+"""Seed of the packet losses, chosen so that plain UDP loses exactly the expected number."""
 HOST = "127.0.0.1"
 READINGS = 100
 """Number of readings. They are sent sequentially, each by a different functional node."""

@@ -106,24 +106,25 @@ def _protocol_claims(costs: Sequence[Cost]) -> list[Claim]:
     pbft, improved, dpos, agents = costs
     return [
         Claim(
-            "slave chains: PBFT is relieved by nodes in reserve",
+            "slave chains: reserve nodes reduce the load of PBFT",
             "yes",
-            f"{improved.messages:.0f} instead of {pbft.messages:.0f} messages a block, with "
+            f"{improved.messages:.0f} instead of {pbft.messages:.0f} messages per block, with "
             f"{GROUP} validators",
-            "nothing with 4, 7 or 10, where PBFT needs all of them for the same fault tolerance",
+            "no saving with 4, 7 or 10 validators, which are all needed for the same fault "
+            "tolerance",
         ),
         Claim(
-            "master chain: DPoS makes blocks within a second",
+            "master chain: DPoS produces a block within a second",
             "yes",
-            f"{dpos.everywhere_ms:.0f} ms until all have one, and {agents.everywhere_ms:.0f} ms by "
-            "EA-DPoS",
-            "links of 10 ms are ours; blocks of plain DPoS are not final by then",
+            f"all validators have a block after {dpos.everywhere_ms:.0f} ms with DPoS and "
+            f"{agents.everywhere_ms:.0f} ms with EA-DPoS",
+            "we assume link delays of 10 ms; blocks of plain DPoS are not final by then",
         ),
     ]
 
 
 def _accuracy_claims(standings: Sequence[Standing]) -> list[Claim]:
-    """Compare a member's place with wrong and with correct carbon results."""
+    """Compare a member's rank with wrong and with correct carbon results."""
     if not standings:
         return []
     wrong, correct = map(describe_standing, standings)
@@ -138,36 +139,36 @@ def _claims(rounds: Sequence[Round], collected: Sequence[CollectionResult]) -> l
     udp, _, tls, lossy, answered, lossy_tls = collected
     return [
         Claim(
-            "on one chain every node computes for all",
-            "its pressure grows with the nodes",
-            f"{last.one.work_ms:,.0f} ms a slot with {last.communities} communities, "
+            "on a shared chain, every node executes the orders of all communities",
+            "a node's load grows with the number of nodes",
+            f"{last.one.work_ms:,.0f} ms per slot with {last.communities} communities, "
             f"{first.one.work_ms:,.0f} ms with one",
             "none",
         ),
         Claim(
-            "on chains of their own it does not",
+            "on separate chains, a node's load stays constant",
             "efficiency improves",
-            f"{last.own.work_ms:,.0f} ms a slot with {last.communities} communities, "
+            f"{last.own.work_ms:,.0f} ms per slot with {last.communities} communities, "
             f"{first.own.work_ms:,.0f} ms with one",
             "none",
         ),
         Claim(
-            "who changes a block has to change all that are anchored with it",
-            "almost the data of the whole network",
-            f"{QUORUM} of {OWN_VALIDATORS} validators rewrite a ledger that is not anchored; "
-            f"with anchors it takes {QUORUM} of {OWN_VALIDATORS} of the master chain as well, "
-            "and all its blocks since",
-            "the ledgers of other communities stay as they are",
+            "altering a block requires altering all blocks anchored with it",
+            "almost all data of the network",
+            f"{QUORUM} of {OWN_VALIDATORS} validators can rewrite an unanchored ledger; with "
+            f"anchors, {QUORUM} of the {OWN_VALIDATORS} master validators must also rewrite all "
+            "later master blocks",
+            "the ledgers of other communities need not be altered",
         ),
         Claim(
             "UDP suits the collection of parameters better than TCP",
-            "no connection to set up, 8 bytes of header instead of 20",
-            f"a reading takes {udp.median_ms:.0f} ms and {udp.sent_bytes:,.0f} bytes; by TLS "
-            f"{tls.median_ms:.0f} ms and {tls.sent_bytes:,.0f}",
-            f"it leaves out losses: where {percent(lossy.loss)} of packets are lost, "
-            f"{lossy.missing} of {READINGS} readings never arrive. Datagrams that are repeated "
-            f"until answered all do, after {answered.longest_ms:,.0f} ms at most, by TLS after "
-            f"{lossy_tls.longest_ms:,.0f}. Datagrams are signed, but everybody can read them",
+            "no connection set-up, and a header of 8 bytes instead of 20",
+            f"a reading takes {udp.median_ms:.0f} ms and {udp.sent_bytes:,.0f} bytes over UDP, "
+            f"and {tls.median_ms:.0f} ms and {tls.sent_bytes:,.0f} bytes over TLS",
+            f"the paper ignores packet loss: at a loss rate of {percent(lossy.loss)}, "
+            f"{lossy.missing} of {READINGS} readings never arrive. With retransmission all "
+            f"arrive, within {answered.longest_ms:,.0f} ms over UDP and "
+            f"{lossy_tls.longest_ms:,.0f} ms over TLS. Datagrams are signed but not encrypted",
         ),
     ]
 
@@ -188,23 +189,24 @@ def _work_table(rounds: Sequence[Round]) -> Table:
             (f"{name}: CPU ms", *(short(work.work_ms / divisor) for work, divisor in works)),
         ]
     return Table(
-        "Work in a slot",
+        "Work per slot",
         ("communities", *(str(slot.communities) for slot in rounds)),
         [
             *rows,
             ("own chains: orders/s", *(short(slot.own_per_s) for slot in rounds)),
             ("one chain: orders/s", *(short(slot.one_per_s) for slot in rounds)),
         ],
-        f"Each community sends {ORDERS} orders. Messages and kB are between all validators of "
-        "a chain, CPU time is that of each. A community's own chain and the master chain "
-        f"have {OWN_VALIDATORS} validators; one chain for all has one of each community.",
+        f"Each community sends {ORDERS} orders. Messages and kB are totals over all validators of "
+        "a chain, and CPU time is per validator. A community's own chain and the master chain "
+        f"have {OWN_VALIDATORS} validators. The single shared chain has one validator per "
+        "community.",
     )
 
 
 def _collecting_table(collected: Sequence[CollectionResult]) -> Table:
     return Table(
         "Collecting parameters",
-        ("a reading by", "lost", "median ms", "longest", "packets", "bytes", "missing"),
+        ("transport", "lost", "median ms", "longest", "packets", "bytes", "missing"),
         [
             (
                 result.way,
@@ -217,8 +219,9 @@ def _collecting_table(collected: Sequence[CollectionResult]) -> Table:
             )
             for result in collected
         ],
-        f"{READINGS} readings of {READING_BYTES} bytes, 10 ms one way. Lost: of all packets. "
-        "Missing: readings that never arrive.",
+        f"{READINGS} readings of {READING_BYTES} bytes, with a one-way delay of 10 ms. Lost is "
+        "the share of all packets that are dropped, and missing is the number of readings that "
+        "never arrive.",
     )
 
 
@@ -230,7 +233,7 @@ def _orders_plot(rounds: Sequence[Round]) -> Plot:
         "Each chain runs on its own machines; the master chain is far from saturated.",
         ("communities", "orders per second"),
         [
-            Line("chains of their own", counts, [slot.own_per_s for slot in rounds], "a"),
+            Line("separate chains", counts, [slot.own_per_s for slot in rounds], "a"),
             Line("one chain", counts, [slot.one_per_s for slot in rounds], "b"),
         ],
         log_y=True,

@@ -26,7 +26,7 @@ PAPER_GENERATORS, PAPER_ALL = 0.196, 0.431
 SHOWN = (10, 30, 50, 70, 90)
 """Percentages of generating households that the hourly plots show."""
 HALF = 50
-AXES = ("hour of the day", "kWh in an hour")
+AXES = ("hour of the day", "kWh per hour")
 MINUTES_SHOWN = 180
 
 ByShare = Mapping[int, Sequence[Day]]
@@ -135,8 +135,8 @@ def minute_plot(homes: int) -> Plot:
     return draw_lines(
         "requests",
         f"Requests of {homes} homes in each minute",
-        "With intervals drawn from 1 to 60 minutes there are about twice as many requests, and "
-        "never many at once.",
+        "Intervals drawn from 1 to 60 minutes roughly double the number of requests, but spread "
+        "them evenly.",
         ("minute", "requests"),
         [
             Line("all on the hour", minutes, hourly, "b", dashed=True),
@@ -163,8 +163,8 @@ def price_plot() -> Plot:
                 dashed=bool(percent),
             )
             for requested_wh, label, colour in (
-                (SUPPLY_WH // 2, "half the supply", "a"),
-                (2 * SUPPLY_WH, "twice the supply", "b"),
+                (SUPPLY_WH // 2, "demand half of supply", "a"),
+                (2 * SUPPLY_WH, "demand twice the supply", "b"),
             )
             for percent in (0, 25)
         ],

@@ -35,13 +35,13 @@ if TYPE_CHECKING:
 
 HOURS = 24
 FIRST_DAY = date(2012, 11, 15)
-"""A Thursday: the tariff has its peak on working days."""
+"""The simulated day. It is a Thursday, because the tariff has its peak only on working days."""
 START_S = 1_352_898_000
 """Midnight of `FIRST_DAY` in Sydney, in Unix seconds."""
 PEAK_HOURS = range(14, 20)
 PLANT_W = 5_000
 FEED_IN = 100_000
-"""Source: [CESDT23], 4.1, about 10 cents per kWh."""
+"""Feed-in price of about 10 cents per kWh. Source: [CESDT23], 4.1."""
 OFF_PEAK, SHOULDER, PEAK = 131_000, 213_000, 525_000
 RETAIL = [
     PEAK if hour in PEAK_HOURS else SHOULDER if hour in range(7, 22) else OFF_PEAK
@@ -61,7 +61,10 @@ BATTERY = Battery(
     stored_initial_wh=0,
     stored_max_wh=5_000,
 )
-"""Source: [CESDT23], 4.1, 5,000 Wh that store no grid energy. Ours: power and efficiency."""
+"""A battery of 5 kWh that never charges from the grid.
+
+Source: [CESDT23], 4.1. Ours: power and efficiency.
+"""
 POSTPAID = AccountPolicy(AccountMode.POSTPAID, limit_micro=0, deposit_micro=0)
 AGENT = AgentPolicy(season_days=1, quoting=Quoting.TRUTHFUL, shade_max_percent=0)
 
@@ -72,14 +75,15 @@ class ProfileSet:
 
     name: str
     load_wh: IntArray
-    """Shape (loads, 24)."""
+    """Load profiles, shape (loads, 24)."""
     pv_wh: IntArray
-    """Shape (plants, 24), each of `PLANT_W`."""
+    """Generation profiles of PV plants with the peak power `PLANT_W`, shape (plants, 24)."""
 
     def scale_loads(self) -> ProfileSet:
         """Scale the loads so that PV plants on half of the households cover the total consumption.
 
-        Source: [CESDT23], 4.2: above 50 % generation exceeds consumption. Ours: it prints no sums.
+        Source: [CESDT23], 4.2: generation exceeds consumption if more than 50 % of the households
+        generate. Ours: the scaling, because the paper gives no totals.
         """
         factor = self.pv_wh.sum(axis=1).mean() / 2 / self.load_wh.sum(axis=1).mean()
         return replace(self, load_wh=np.rint(self.load_wh * factor).astype(np.int64))

@@ -50,7 +50,7 @@ SAMPLE_HOMES_MIN = 120
 SIZES_SHARE = 30
 SEEDS = 2
 MINUTE_HOMES = 60
-INVENTED = "decided by the tariff, which we made up, and by loads that we scaled"
+INVENTED = "depends on the tariff, which we invented, and on loads that we scaled"
 LEAD = (
     "Claims of Wang et al. (2023) about households that request energy from each other, "
     "simulated for one working day. The market's own rules trade and settle each day for "
@@ -84,15 +84,15 @@ class CommunityResults:
 
     def _costs(self) -> list[Claim]:
         rows = [
-            (f"consumers pay where {share} % of homes generate", paper, share, CONSUMERS)
+            (f"consumers' cost if {share} % of homes generate", paper, share, CONSUMERS)
             for share, paper in PAPER_CONSUMERS.items()
         ]
         rows += [
-            ("generators pay where half do", PAPER_GENERATORS, HALF, GENERATORS),
-            ("all homes pay where half generate", PAPER_ALL, HALF, ALL),
+            ("generators' cost if half of the homes generate", PAPER_GENERATORS, HALF, GENERATORS),
+            ("cost of all homes if half of them generate", PAPER_ALL, HALF, ALL),
         ]
         cases = [(name, theirs, self.trading[share], group) for name, theirs, share, group in rows]
-        name = "generators pay where half do and what nobody buys is wasted"
+        name = "generators' cost if half of the homes generate and unsold energy is curtailed"
         cases.append((name, PAPER_GENERATORS, self.spilling, GENERATORS))
         claims = []
         for name, theirs, days, group in cases:
@@ -112,30 +112,31 @@ class CommunityResults:
         busiest = max(requests_by_minute(MINUTE_HOMES))
         return [
             Claim(
-                "a generator pays less where more homes generate",
+                "a generator's cost falls as more homes generate",
                 "yes",
                 f"{percent(generators[0])} at {SHARES[0]} %, {percent(generators[-1])} at "
                 f"{SHARES[-1]} %",
                 "no: each earns less" if generators[-1] > generators[0] else "none",
             ),
             Claim(
-                "the market takes load off the grid when it is highest, where half generate",
+                "the market reduces grid import in the peak hours, if half of the homes generate",
                 "yes",
-                f"{peaks[1]:.2f} instead of {peaks[0]:.2f} kWh a home from "
-                f"{PEAK_HOURS[0]}:00 to {PEAK_HOURS[-1] + 1}:00",
-                "the paper prints no sums",
+                f"{peaks[1]:.2f} instead of {peaks[0]:.2f} kWh per home from {PEAK_HOURS[0]}:00 "
+                f"to {PEAK_HOURS[-1] + 1}:00",
+                "the paper gives no totals",
             ),
             Claim(
-                "more homes serve each other better",
+                "larger communities supply more of their own demand",
                 "yes",
-                f"{percent(few)} of the need with {min(self.sizes)} homes, {percent(many)} with "
+                f"{percent(few)} of the demand with {min(self.sizes)} homes, {percent(many)} with "
                 f"{max(self.sizes)}",
-                f"{points(many - few)}; drawing other homes changes more",
+                f"{points(many - few)}, which is less than the variation between samples of homes",
             ),
             Claim(
                 "random settlement intervals relieve the network",
                 "yes",
-                f"at most {busiest} requests of {MINUTE_HOMES} homes in a minute, instead of all",
+                f"at most {busiest} of {MINUTE_HOMES} homes request in the same minute, instead "
+                "of all",
                 "none",
             ),
         ]

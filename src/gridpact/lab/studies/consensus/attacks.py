@@ -41,10 +41,10 @@ PAPER = RaftProtocol("weighted-raft", lambda _, timing: weighted_raft(Profile.PA
 ANN, BOB = b"pay Ann", b"pay Bob"
 FOUR, FIVE = dict.fromkeys("abcd", 20), dict.fromkeys("abcde", 20)
 TWO_SIDES = {
-    "leader tells two stories in one term, 5 members": (FIVE | {"a": 40}, "a", "bc"),
+    "leader equivocates within one term, 5 members": (FIVE | {"a": 40}, "a", "bc"),
     "voter votes twice, 5 equal members": (FIVE, "e", "ab"),
     "voter votes twice, 4 equal members": (FOUR, "d", "a"),
-    "the same with twice the weight of others": (FOUR | {"d": 40}, "d", "a"),
+    "voter with double weight votes twice, 4 members": (FOUR | {"d": 40}, "d", "a"),
 }
 """Equivocation attacks: the weights, the attacker, and the honest members on its first side."""
 PARTITION_US = 10 * SECOND_US
@@ -58,7 +58,7 @@ CALL_US = 20 * US_PER_MS
 """Interval between two requests for a leader change."""
 SLOW = 15
 """Number of slowest followers that a colluding leader favours."""
-FORKED = "two payloads decided at one height"
+FORKED = "two payloads committed at one height"
 
 Call = Callable[[int], object]
 """Builds the message with which a member requests a leader change in a given term."""
@@ -166,7 +166,7 @@ def _two_sides(kind: Kind, weights: Mapping[str, int], liar: str, left: str) -> 
         _, after_s = two_sides(kind, weights, liar, left)
     except Violation:
         return AttackOutcome(FORKED, harm=True)
-    text = f"no fork; both payments are decided {after_s:.1f} s after the sides meet"
+    text = f"no fork; both payments are committed {after_s:.1f} s after the partition heals"
     if decides_without(kind, weights, liar):
         return AttackOutcome(text, harm=False)
     share = round(100 * weights[liar] / sum(weights.values()))
@@ -209,7 +209,7 @@ def _forgetful_voter(kind: Kind) -> AttackOutcome:
     except Violation:
         return AttackOutcome(FORKED, harm=True)
     return AttackOutcome(
-        "nothing is lost: every later quorum has an honest member with the proof of the decision",
+        "nothing is lost: every later quorum includes an honest member that holds the commit proof",
         harm=decided != [ANN, BOB],
     )
 
@@ -264,8 +264,8 @@ def restless_voter(kind: Kind, call: Call) -> tuple[int, int, int]:
 def _restless_voter(kind: Kind, call: Call) -> AttackOutcome:
     decided, changes, calls = restless_voter(kind, call)
     return AttackOutcome(
-        f"{decided} of {REQUESTS} requests decided, {calls:,} calls for another leader, "
-        f"{changes} changes of leader",
+        f"{decided} of {REQUESTS} requests committed, {calls:,} requests for a leader change, "
+        f"{changes} leader changes",
         harm=decided < REQUESTS,
     )
 
@@ -314,28 +314,28 @@ def run_attacks(
         weight: outcome of the attack in which a voter overstates its weight.
     """
     outcomes = {lie: _two_sides(kind, *group) for lie, group in TWO_SIDES.items()}
-    outcomes["voter acknowledges what it does not keep"] = _forgetful_voter(kind)
+    outcomes["voter acknowledges an entry and then discards it"] = _forgetful_voter(kind)
     decided, changes = silent_leader(kind)
     outcomes["leader sends heartbeats and ignores clients"] = AttackOutcome(
-        f"{decided} of {REQUESTS} requests decided in 10 s; replacements of the leader: {changes}",
+        f"{decided} of {REQUESTS} requests committed in 10 s, {changes} leader changes",
         harm=decided == 0,
     )
-    profiles = ("paper", "hardened", "hardened, claiming to be asked to")
+    profiles = ("paper", "hardened", "hardened, faking a leadership transfer")
     for profile, (called, call) in zip(profiles, calls, strict=True):
-        lie = f"voter asks for votes all the time ({profile})"
+        lie = f"voter constantly starts elections ({profile})"
         outcomes[lie] = _restless_voter(called, call)
     honest, favoured = favouring
-    outcomes["leader reports its friends' acknowledgements as the first"] = AttackOutcome(
-        f"participation of the {SLOW} slowest after {ROUNDS} rounds: {favoured:.1f} points instead "
-        f"of {honest:.1f}",
+    outcomes["leader reports its accomplices' acknowledgements as the first"] = AttackOutcome(
+        f"participation score of the {SLOW} slowest followers after {ROUNDS} rounds: "
+        f"{favoured:.1f} points instead of {honest:.1f}",
         harm=favoured > honest,
     )
-    return outcomes | {"voter states a larger weight than it has": weight}
+    return outcomes | {"voter overstates its weight": weight}
 
 
 def attack_raft(rtts_us: Mapping[str, int], leader: str) -> dict[str, AttackOutcome]:
     """Run every attack against weighted Raft."""
-    weight = "nothing: a reply carries no weight, it is read from the configuration"
+    weight = "no effect: weights are read from the configuration, not from replies"
     return run_attacks(
         WEIGHTED_RAFT,
         [

@@ -78,13 +78,16 @@ def score_claims() -> list[Claim]:
     below = next(k for k, points in enumerate(defaulting, 1) if points < 1)
     mild_below = next(k for k, points in enumerate(mild, 1) if points < 1)
     rows = [
-        ("credit from 0 after 10 rounds", f"{complying[9]:.1f}"),
-        ("before and after the first decay", f"{complying[29]:.1f}, {after_first:.1f}"),
+        ("credit after 10 rounds, starting from 0", f"{complying[9]:.1f}"),
+        ("credit before and after the first decay", f"{complying[29]:.1f}, {after_first:.1f}"),
         ("credit after 200 rounds", f"{complying[199]:.1f}"),
-        ("limit cycle", f"{complying[899]:.2f}, {complying[899] * DECAY:.2f}"),
-        ("30 % short each round: credit after 10", f"{defaulting[9]:.1f}"),
-        ("30 % short each round: below 1 after", f"{below} rounds"),
-        ("10 % short each round: below 1 after", f"{mild_below} rounds"),
+        (
+            "upper and lower end of the credit's limit cycle",
+            f"{complying[899]:.2f}, {complying[899] * DECAY:.2f}",
+        ),
+        ("credit after 10 rounds with a shortfall of 30 %", f"{defaulting[9]:.1f}"),
+        ("time until credit is below 1, with a shortfall of 30 %", f"{below} rounds"),
+        ("time until credit is below 1, with a shortfall of 10 %", f"{mild_below} rounds"),
     ]
     return [
         Claim(name, NOT_GIVEN, ours, "computed from the paper's formulas") for name, ours in rows
@@ -97,16 +100,17 @@ def election_claims(won: dict[str, int], plain: dict[str, int]) -> list[Claim]:
     counts = sorted(plain.values())
     return [
         Claim(
-            "weighted: elections won by 1 / 2 / 5",
+            "weighted Raft: elections won by participants 1 / 2 / 5",
             " / ".join(map(str, PAPER_WON.values())),
             " / ".join(str(won[name]) for name in PAPER_WON),
-            f"shape only; {others} won by others. The paper gives no volumes, ours are chosen",
+            f"shape only; other participants won {others}. We chose the volumes, because the "
+            "paper gives none",
         ),
         Claim(
-            "plain: elections won by each of 30",
+            "plain Raft: elections won by each of 30 participants",
             "about equal",
             f"{counts[0]} to {counts[-1]}, mean {sum(counts) / len(counts):.1f}",
-            "200 fair draws over 30 have a mean of 6.7, give or take 2.5",
+            "200 uniform draws among 30 give a mean of 6.7 and a standard deviation of 2.5",
         ),
     ]
 
@@ -132,7 +136,7 @@ def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
     near, wide, equal = "U(16.5, 43.5) ms", "U(10, 50) ms", "equal 30 ms"
     claims = [
         Claim(
-            "saved when all delays are equal",
+            "time saved if all delays are equal",
             NOT_GIVEN,
             format_saving(equal, PAPER),
             "any saving comes from differences between the links",
@@ -140,35 +144,37 @@ def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
         Claim(
             "total time saved after 200 rounds",
             "about 9 %",
-            f"{format_saving(near, PAPER)} on {near}",
+            f"{format_saving(near, PAPER)} with round trips {near}",
             f"{gap_to(0.09, savings[near][PAPER])}; the paper gives no delays",
         ),
         Claim(
-            f"the same on {wide}",
+            f"time saved with round trips {wide}",
             NOT_GIVEN,
             format_saving(wide, PAPER),
             "the saving grows with the spread of the delays",
         ),
         Claim(
-            "13 replies of 30, no weights",
+            "time saved by an unweighted commit quorum of 13 out of 30",
             NOT_GIVEN,
-            f"{format_saving(near, FLEXIBLE)} near, {format_saving(wide, FLEXIBLE)} wide",
-            "drawn evenly, 3 places of 30 are 9.0 % and 13.3 %",
+            f"{format_saving(near, FLEXIBLE)} with the narrow range of delays, "
+            f"{format_saving(wide, FLEXIBLE)} with the wide one",
+            "with uniform delays, waiting for 3 fewer replies out of 30 saves 9.0 % and 13.3 %",
         ),
         Claim(
-            "without the part for taking part",
+            "time saved without the participation score",
             NOT_GIVEN,
-            f"{format_saving(near, NO_PART)} near, {format_saving(wide, NO_PART)} wide",
-            "most of the saving is that part",
+            f"{format_saving(near, NO_PART)} with the narrow range of delays, "
+            f"{format_saving(wide, NO_PART)} with the wide one",
+            "the participation score causes most of the saving",
         ),
     ]
     claims += [
         Claim(
-            f"ours: weights {epoch_kind(faulty)}",
+            f"ours: time saved with bounded weights ({epoch_kind(faulty)})",
             NOT_GIVEN,
-            f"{format_saving(near, epoch_kind(faulty))} near, "
-            f"{format_saving(wide, epoch_kind(faulty))} wide",
-            "what bounded weights leave of it",
+            f"{format_saving(near, epoch_kind(faulty))} with the narrow range of delays, "
+            f"{format_saving(wide, epoch_kind(faulty))} with the wide one",
+            "bounding the weights reduces the saving",
         )
         for faulty in EPOCH_FAULTS
     ]
@@ -180,16 +186,16 @@ def failure_claims(far: CorrelationPoint, crash: dict[str, Mean]) -> list[Claim]
     spans = [f"{percent(estimate.mean)} in the {span}" for span, estimate in crash.items()]
     return [
         Claim(
-            "heavy members far away, without taking part",
+            "time saved if the heaviest members are farthest away, without the participation score",
             NOT_GIVEN,
             f"{percent(far.without_part.mean)} \u00b1 {100 * far.without_part.error:.1f}",
-            "the spread of scores decides, and is not given",
+            "depends on the spread of the scores, which the paper does not give",
         ),
         Claim(
-            "after the 8 heaviest followers crash",
+            "time saved after the 8 heaviest followers crash",
             NOT_GIVEN,
             "; ".join(spans),
-            "slower at first; then who still answers gains weight",
+            "slower at first, until the live members have gained weight",
         ),
     ]
 
@@ -202,19 +208,21 @@ def timeout_claims(lan: SweepPoint, wan: SweepPoint) -> list[Claim]:
 
     return [
         Claim(
-            "LAN: median time to a leader, rank and random",
+            "LAN: median election time with rank-based and with random timeouts",
             NOT_GIVEN,
             f"{lan.median_ms[PAPER_RANK]:.0f} ms, {lan.median_ms[PAPER_RANDOM]:.0f} ms",
-            f"{lan.members} members, 1 ms one way; more members draw a shorter least timeout",
+            f"{lan.members} members, 1 ms one way; with more members, the shortest random timeout "
+            "is shorter",
         ),
         Claim(
-            "40 to 100 ms one way: the paper's rank timeout elects",
+            "WAN, 40 to 100 ms one way: successful elections with the paper's rank-based timeout",
             NOT_GIVEN,
             f"{format_elected(PAPER_RANK)} within 10 s",
-            f"{wan.members} members; with 5 to 9 some draws have fast links and elect",
+            f"{wan.members} members; with 5 to 9 members, some samples have links fast enough to "
+            "elect a leader",
         ),
         Claim(
-            "the same, hardened",
+            "WAN: successful elections with the hardened timeout",
             NOT_GIVEN,
             f"{format_elected(HARDENED_RANK)}, median {wan.median_ms[HARDENED_RANK] / 1000:.1f} s",
             "none"

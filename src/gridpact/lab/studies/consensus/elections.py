@@ -40,7 +40,7 @@ class Election:
     """Outcome of an election."""
 
     winner: str
-    """Empty when nobody was elected in time."""
+    """Name of the elected leader; empty if none was elected in time."""
     after_ms: float
 
 

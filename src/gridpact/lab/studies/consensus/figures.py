@@ -108,8 +108,8 @@ def winners_plot(won: Mapping[str, int], plain: Mapping[str, int]) -> Plot:
     return draw_bars(
         "elections",
         "Winners of 200 elections",
-        "With ranks the heaviest replica of the day always wins, so three share all elections; "
-        "with random timeouts everybody leads at times.",
+        "With rank-based timeouts, the heaviest replica of the day always wins, so three replicas "
+        "share all elections. With random timeouts, every replica wins some.",
         ("participant", "elections won"),
         [str(int(name[1:])) for name in NAMES],
         [
@@ -137,25 +137,26 @@ def scenario_plots(scenarios: Sequence[Scenario]) -> list[Plot]:
         draw_lines(
             "round-time",
             "Time of each round, three leaders",
-            "Plain rounds always wait for the same reply. Weights change which reply completes "
-            "the quorum, so the time moves, and falls as those who answer first gain weight.",
+            "Plain rounds always wait for the same reply. With weights, the reply that completes "
+            "the quorum varies, and rounds get shorter as the fastest followers gain weight.",
             (ROUND, "ms"),
             times,
         ),
         draw_lines(
             "intermediate-node",
-            "How many replies a decision waits for",
+            "Number of replies that a commit waits for",
             "The paper's intermediate node is the slowest acknowledgement that completes the "
-            "quorum. Plain Raft of 30 needs 15 replies; weights bring it to 11, because 30 "
-            "points for taking part make near replicas about 1.7 times as heavy as far ones.",
-            (ROUND, "place of the intermediate node by delay"),
+            "quorum. Plain Raft with 30 members needs 15 replies. Weights reduce this to 11, "
+            "because up to 30 participation points make nearby replicas about 1.7 times as heavy "
+            "as distant ones.",
+            (ROUND, "rank of the intermediate node by delay"),
             replies,
         ),
         draw_lines(
             "time-saved",
-            "Time saved so far, three leaders",
-            "One draw of links, U(10, 50) ms. How much is saved depends on the leader's links "
-            "far more than on anything the scores measure.",
+            "Cumulative time saved, three leaders",
+            "One sample of round-trip times from U(10, 50) ms. The saving depends far more on the "
+            "leader's links than on anything that the scores measure.",
             (ROUND, "% of plain Raft's time"),
             saved,
         ),
@@ -169,11 +170,11 @@ def saving_plot(savings: Mapping[str, Mapping[str, Mean]]) -> Plot:
     return draw_bars(
         "savings",
         "Time saved over 200 rounds, by quorum rule",
-        "Raw scores save about 9 % and 14 %. Counting 13 replies of 30, with no weights at all, "
-        "saves nearly as much and asks elections for 18 votes instead. Weights bounded so that 9 "
-        "or 13 may crash save less. Whiskers: standard error over seeds.",
+        "Raw scores save about 9 % and 14 %. An unweighted commit quorum of 13 out of 30 saves "
+        "nearly as much, and needs 18 votes for an election. Weights that are bounded to tolerate "
+        "9 or 13 crashes save less. Error bars show the standard error over seeds.",
         ("", "% of plain Raft's time"),
-        ["scores", "13 replies", "epochs, f = 9", "epochs, f = 13", "without part"],
+        ["scores", "13 replies", "epochs, f = 9", "epochs, f = 13", "no participation"],
         [
             Bars(
                 f"round trips {bounds}",
@@ -230,7 +231,9 @@ def timeout_plot(points: Sequence[SweepPoint]) -> Plot:
     xs = [(point.one_way_ms[0] + point.one_way_ms[1]) / 2 for point in points]
     kinds = ((PAPER_RANK, "b"), (PAPER_RANDOM, "grid"), (HARDENED_RANK, "a"))
     failed = [x for x, point in zip(xs, points, strict=True) if not point.elected[PAPER_RANK]]
-    nobody = f" From {failed[0]:g} ms on they elect nobody." if failed else ""
+    nobody = (
+        f" From {failed[0]:g} ms upwards, the paper's timeouts elect no leader." if failed else ""
+    )
     return draw_lines(
         "timeouts",
         f"How long {points[0].members} replicas take to elect a leader",

@@ -131,7 +131,7 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
 def _time_table(results: Sequence[Scenario]) -> Table:
     """Return the paper's tables 5 to 7."""
     return Table(
-        "Total time, three leaders, one draw of links U(10, 50) ms",
+        "Total time for three leaders, one sample of round trips from U(10, 50) ms",
         ("leader", "rounds", "plain", "weighted", "saved"),
         [
             (

@@ -44,11 +44,11 @@ class Cheat:
     what: str
     unit: str
     paper: float
-    """Under the paper's rules."""
+    """Result under the paper's rules."""
     ours: float
-    """Under our rules, with a pair's whole volume counting towards its score."""
+    """Result under our rules, with a pair's whole volume counting towards its score."""
     capped: float
-    """Under our rules, with a pair's scored volume capped at `CAPPED_KWH` a day."""
+    """Result under our rules, with a pair's scored volume capped at `CAPPED_KWH` a day."""
 
 
 def cheats() -> list[Cheat]:
@@ -58,36 +58,44 @@ def cheats() -> list[Cheat]:
     honest = [simulate_season(variant).settled for variant in rules]
     return [
         Cheat(
-            "two sign 10 kWh and neither keeps it, without credit: together they pay",
+            "joint cost if both parties default on 10 kWh, with no credit",
             "yuan",
             *(joint_default(variant, 0) for variant in rules),
         ),
         Cheat(
-            "the same with 50 points of credit each",
+            "joint cost if both default, with 50 points of credit each",
             "yuan",
             *(joint_default(variant, 50) for variant in rules),
         ),
         Cheat(
-            f"a member trades under {NAMES} names for 200 days: more of others' fines",
+            f"extra share of fines from trading under {NAMES} identities for 200 days",
             "yuan",
             *(_shares(variant, _split) - _shares(variant) for variant in rules),
         ),
         Cheat(
-            f"a member sells itself {WASHED_KWH:,} kWh a day for 200 days: others' fines",
+            f"share of fines from wash-trading {WASHED_KWH:,} kWh a day for 200 days",
             "yuan",
             *(_sum(variant, LineKind.FINE_SHARE) for variant in washed),
         ),
         Cheat(
-            "the network fees that it pays for that",
+            "network fees of that wash trading",
             "yuan",
             *(-_sum(variant, LineKind.NETWORK_FEE) for variant in washed),
         ),
-        Cheat("its score then", "points", *(mean_score(variant, WASHERS) for variant in washed)),
         Cheat(
-            "the mean score of all others", "points", *(mean_score(variant) for variant in washed)
+            "score of the wash trader",
+            "points",
+            *(mean_score(variant, WASHERS) for variant in washed),
         ),
         Cheat(
-            "the same when nobody cheats", "points", *(mean_score(variant) for variant in honest)
+            "mean score of the other members",
+            "points",
+            *(mean_score(variant) for variant in washed),
+        ),
+        Cheat(
+            "mean score without a wash trader",
+            "points",
+            *(mean_score(variant) for variant in honest),
         ),
     ]
 

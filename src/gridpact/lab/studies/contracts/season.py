@@ -27,7 +27,7 @@ ROUNDS = 200
 DEFAULT_EVERY = 2
 """Days from one default to the next; the paper does not say how often."""
 TARIFF = SlotTariff(750_000, 400_000, 40_000, "study", "")
-"""Source: [XIONG23], section 5.1, yuan/kWh: B 0.75, S 0.40, G 0.04."""
+"""Retail 0.75, feed-in 0.40 and network fee 0.04 yuan/kWh. Source: [XIONG23], section 5.1."""
 PRICES = (450_000, 660_000)
 """Bounds of the random contract prices; the paper prints none."""
 

@@ -41,7 +41,12 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
     limited, unlimited = sign_sales(is_limited=True), sign_sales(is_limited=False)
     generators = [_row(season, name) for name in GENERATORS]
     consumers = [_row(season, name) for name in CONSUMERS]
-    rules = ("cheating", "the paper's rules", "ours", f"ours, {CAPPED_KWH} kWh a pair count")
+    rules = (
+        "cheating",
+        "the paper's rules",
+        "ours",
+        f"ours, scored volume capped at {CAPPED_KWH} kWh per pair",
+    )
     rows = [
         (
             f"{cheat.what}, {cheat.unit}",
@@ -91,7 +96,7 @@ def _claims(season: Season, literal: Season) -> list[Claim]:
     last, in_order = season.credit[-1], is_rising(_fine_shares_nano(season))
     return [
         Claim(
-            "who pays penalties",
+            "participants that pay penalties",
             "17 and 29",
             " and ".join(str(int(name[1:])) for name in payers),
             "none" if tuple(payers) == DEFAULTERS else "others pay too",
@@ -100,37 +105,37 @@ def _claims(season: Season, literal: Season) -> list[Claim]:
             "buyers pay less than 0.75, sellers get more than 0.40 yuan/kWh",
             "yes",
             f"at most {paid:.2f}, at least {got:.2f}",
-            "the paper prints no prices; ours are drawn",
+            "the paper gives no prices; ours are random",
         ),
         Claim(
-            "greater credit gets a greater part of fines",
+            "members with more credit get a larger share of the fines",
             "yes",
             "yes" if in_order else "no",
-            "none" if in_order else "another order",
+            "none" if in_order else "the shares are not in the order of credit",
         ),
         Claim(
-            "who sold to 17 or 29 gets as much as agreed",
+            "sellers to participants 17 and 29 receive the agreed amount",
             "yes",
             f"{_missing(season):.2f} yuan are missing",
             "none",
         ),
         Claim(
-            f"credit after {ROUNDS} days of 1, 11, 27",
-            "grows ever slower, then stays in a band",
+            f"credit of participants 1, 11 and 27 after {ROUNDS} days",
+            "grows more and more slowly, then stays within a band",
             ", ".join(f"{last[name]:.1f}" for name in ("p01", "p11", "p27")),
-            "volumes are ours",
+            "we chose the volumes",
         ),
         Claim(
-            f"credit after {ROUNDS} days of 17",
-            "falls, and moves more than others'",
+            f"credit of participant 17 after {ROUNDS} days",
+            "falls, and fluctuates more than that of the others",
             f"{last['p17']:.1f}",
-            "ours keeps its contracts on every second day",
+            "in our simulation, it fulfils its contracts on every second day",
         ),
         Claim(
-            f"fines in {ROUNDS} days by the formulas as printed",
+            f"total fines in {ROUNDS} days under the published formulas",
             "not given",
-            f"{-fines[0]:.0f} yuan; by our rules {-fines[1]:.0f}",
-            "as printed, a point costs one yuan whatever the energy",
+            f"{-fines[0]:.0f} yuan; {-fines[1]:.0f} under our rules",
+            "as published, a lost point costs one yuan regardless of the energy",
         ),
     ]
 

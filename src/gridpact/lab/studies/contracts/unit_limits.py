@@ -35,7 +35,7 @@ class Sale(NamedTuple):
 
     unit: str
     limits: UnitLimits | None
-    """None if the operator registers nothing."""
+    """The seller's unit limits; None if the operator registers no unit."""
     energy_wh: int
     is_within: bool
     """Whether (4) and (5) hold, with P = 4 E and, at cos(phi) = 0.8, Q = 0.75 P."""
@@ -88,5 +88,5 @@ async def _sign_sales(folder: Path, limits: list[UnitLimits | None]) -> list[boo
 
 
 def count_errors(in_force: list[bool]) -> int:
-    """Return the number of sales that the ledger decided against (4) and (5)."""
+    """Count the sales that the ledger accepted or rejected contrary to (4) and (5)."""
     return sum(sale.is_within != took for sale, took in zip(SALES, in_force, strict=True))

@@ -39,6 +39,8 @@ PLAIN, SOON, LITERAL, QUEUE = (
     "malicious for good",
     "found out in one's turn only",
 )
+LABELS = {LITERAL: "permanently malicious", QUEUE: "detected only when proposing"}
+"""Legend labels that differ from the variant's key in the JSON file."""
 VARIANTS = {
     PLAIN: Rules(by_score=False),
     SOON: Rules(BANNED, heals=True),
@@ -73,38 +75,38 @@ class DelegateResults:
         plain, literal, queue = map(self.median, (PLAIN, LITERAL, QUEUE))
         return [
             Claim(
-                "malicious delegates, composite score",
+                "share of malicious delegates with elections by score",
                 "never above 50 % in 24 rounds",
-                f"at most {percent(float(self.shares[SOON].max()))} in any draw, if a banned node "
-                "is honest again after its ban",
+                f"at most {percent(float(self.shares[SOON].max()))} in any sample, if a banned "
+                "node is honest again after its ban",
                 f"at most {percent(float(self.shares[SOON_BY_LOT].max()))} with delegates drawn "
                 "by lot and the same bans",
             ),
             Claim(
-                "the score alone, without bans",
-                "not shown apart from the bans",
-                f"half {_round(self.median(NO_BAN))}",
-                f"by lot, half {_round(self.median(NO_BAN_BY_LOT))}; that malicious nodes miss "
-                "their contracts is our assumption",
+                "share with elections by score, without bans",
+                "not shown separately from the bans",
+                f"reaches 50 % {_round(self.median(NO_BAN))}",
+                f"elections by lot reach 50 % {_round(self.median(NO_BAN_BY_LOT))}; we assume "
+                "that malicious nodes default on their contracts",
             ),
             Claim(
-                "the same if nodes turn for good",
-                "its text, read literally",
-                f"{percent(literal[-1])} in the last round, half {_round(literal)}",
-                "no election helps once the honest ones are fewer than half of the delegates, "
-                "from round 17 on",
+                "share if nodes stay malicious permanently",
+                "the literal reading of the text",
+                f"{percent(literal[-1])} in the last round; reaches 50 % {_round(literal)}",
+                "from round 17 on, too few honest nodes remain to fill half of the seats",
             ),
             Claim(
-                "the same if the queue alone finds them out",
-                "its text on slots and elections",
-                f"half {_round(queue)}, at most {percent(queue.max())}",
-                "one turn a round bans too few, and the next election is too late",
+                "share if a malicious delegate is detected only when it proposes a block",
+                "the text's description of slots and elections",
+                f"reaches 50 % {_round(queue)}, and peaks at {percent(queue.max())}",
+                "one proposal per round exposes too few delegates, and the next election comes "
+                "too late",
             ),
             Claim(
-                "malicious delegates, plain DPoS",
-                "much more from the start, and growing",
+                "share of malicious delegates with plain DPoS",
+                "much higher from the start, and growing",
                 f"{percent(plain[0])} at the start, {percent(plain[-1])} in the last round",
-                "the start is the same: nothing is known of anybody yet",
+                "both start at the same share, because no node has a record yet",
             ),
         ]
 
@@ -114,12 +116,19 @@ class DelegateResults:
         rounds = range(1, ROUNDS + 1)
         lines = []
         for variant, colour in zip(VARIANTS, "abcd", strict=True):
-            lines.append(Line(variant, rounds, (100 * self.median(variant)).tolist(), colour))
+            lines.append(
+                Line(
+                    LABELS.get(variant, variant),
+                    rounds,
+                    (100 * self.median(variant)).tolist(),
+                    colour,
+                )
+            )
             if variant in {SOON, LITERAL}:
                 edges = np.percentile(100 * self.shares[variant], BAND, axis=0)
                 lines += [Line("", rounds, edge.tolist(), colour, dashed=True) for edge in edges]
         lines.append(
-            Line("paper, by score: never above", rounds, [50] * ROUNDS, "grid", dashed=True)
+            Line("upper limit claimed by the paper", rounds, [50] * ROUNDS, "grid", dashed=True)
         )
         return [
             draw_lines(
@@ -127,7 +136,7 @@ class DelegateResults:
                 "Malicious delegates",
                 "Medians, with 90 % of the samples between the dashed lines. While enough honest "
                 "nodes remain, the only malicious delegates are those that have just turned.",
-                ("round", "of all delegates (%)"),
+                ("round", "share of all delegates (%)"),
                 lines,
             ),
             draw_lines(
@@ -135,7 +144,7 @@ class DelegateResults:
                 "Elections by score and by lot",
                 "Medians. With bans, after which nodes are honest again, a lottery also stays "
                 "below half. Without bans, only the score holds malicious nodes back.",
-                ("round", "of all delegates (%)"),
+                ("round", "share of all delegates (%)"),
                 [
                     Line(label, rounds, (100 * self.median(variant)).tolist(), colour)
                     for label, variant, colour in zip(
@@ -148,7 +157,7 @@ class DelegateResults:
                 "Effect of the ban length",
                 "Long bans leave too few candidates, so malicious nodes that were never "
                 "delegates are elected. 90 % of the samples stay below the line.",
-                ("elections that a malicious delegate misses", "of all delegates (%)"),
+                ("ban length (elections)", "share of all delegates (%)"),
                 [Line("worst round", BANS, [100 * peak for peak in self.worst], "b", marks=True)],
             ),
         ]
@@ -210,11 +219,11 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
 
 def _half_claim(forks: Mapping[str, bool]) -> Claim:
     """Compare the claim of 3.3.2 that approvals of half of the delegates suffice for a block."""
-    wording = {True: "two blocks at one height", False: "never two blocks"}
+    wording = {True: "two blocks are committed at one height", False: "there is no fork"}
     return Claim(
         "approvals of half of the delegates are enough for a block",
         "yes",
-        f"{wording[forks['paper']]}, where two halves of {len(APART)} honest ones hear nothing of "
-        "each other for a while",
+        f"{wording[forks['paper']]} if {len(APART)} honest delegates are temporarily partitioned "
+        "into two halves",
         f"in the profile that validators run, {wording[forks['hardened']]}",
     )

@@ -34,12 +34,12 @@ from gridpact.lab.studies.ethereum.evm_client import (
 from gridpact.ledger.settlement import NO_BILL, add_lines, imbalance_line, trade_lines
 
 FROM_S = 1_451_606_400
-"""2016-01-01T00:00:00Z."""
+"""Start of the profiles' year, 2016-01-01T00:00:00Z, in Unix seconds."""
 MARKET = "ethereum"
 TARIFF = SlotTariff(RETAIL, FEED_IN, 0, "local", "2016-01-01")
 RULES = Rules(SECONDS_PER_HOUR, FEED_IN, RETAIL, 1_000_000)
 MEMBERS = len(BUYERS) + len(SELLERS)
-"""Buyers come first."""
+"""Ids of all members, with the buyers first."""
 MISSED = 0.1
 """Maximum relative deviation of meter readings from orders on a day with imbalances."""
 

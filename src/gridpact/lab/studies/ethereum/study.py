@@ -42,8 +42,9 @@ LEAD = (
 )
 PICKED = "shape only, because we picked the day for these gains"
 FORMULA = (
-    "A year costs the figure x gas price in gwei x price of one unit of the chain's currency. By "
-    "day: each home sends its orders in one transaction a day."
+    "The yearly cost is the figure shown, times the gas price in gwei, times the price of one "
+    "unit of the chain's currency. With daily batches, each home sends a day's orders in one "
+    "transaction."
 )
 
 
@@ -80,7 +81,9 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
         compared += compare_days(play, {"bills of the picked day": honest})
         progress(2, steps)
         careless = careless_day(honest, rng)
-        compared += compare_days(play, {"bills where meters miss orders": careless})
+        compared += compare_days(
+            play, {"bills with readings that deviate from the orders": careless}
+        )
         progress(3, steps)
         costs = []
         for members in SIZES:
@@ -134,18 +137,18 @@ def study_of(
     claims = [
         Claim(name, percent(theirs), percent(ours), f"{points(ours - theirs)}; {PICKED}")
         for name, theirs, ours in (
-            ("sellers earn more than by feeding in", SELLER_GAIN, sellers),
-            ("buyers pay less than to the grid", BUYER_GAIN, buyers),
+            ("sellers' gain over the feed-in tariff", SELLER_GAIN, sellers),
+            ("buyers' saving against the retail tariff", BUYER_GAIN, buyers),
         )
     ]
     equal = Table(
-        "The contract against gridpact, to the nano",
-        ("results", "on", "compared", "different"),
+        "Exact comparison of the contract with gridpact",
+        ("results", "machine", "compared", "different"),
         [(row.what, row.where, f"{row.results:,}", str(row.different)) for row in compared],
     )
     gas = Table(
-        "Gas of a slot",
-        ("orders", "trades", "an order", "the same, by day", "clearing", "settlement", "a trade"),
+        "Gas per slot",
+        ("orders", "trades", "per order", "batched daily", "clearing", "settlement", "per trade"),
         [
             (
                 str(row.orders),
@@ -182,15 +185,16 @@ def _year_of_gas(cost: Gas) -> Table:
         (length, *(f"{slots * gas / 1e9:,.0f}" for gas in (cost.slot, cost.slot_by_day)))
         for length, slots in SLOTS.items()
     ]
-    head = ("slots of", "10^9 gas", "by day")
+    head = ("slot length", "10^9 gas", "with daily batches")
     return Table(f"{cost.orders} homes for a year", head, rows, FORMULA)
 
 
 def _year_of_ledger(day: LedgerDay) -> Table:
     spent = short(365 * day.processor_s / SECONDS_PER_HOUR), short(365 * day.store_mb / 1000)
     return Table(
-        "The same on a gridpact ledger",
-        ("slots of", "hours of one core", "GB on disk"),
+        "A year on a gridpact ledger",
+        ("slot length", "hours of one core", "GB on disk"),
         [("a quarter of an hour", *spent)],
-        "365 times a day of 99 homes, measured here with power flow and forecasts.",
+        "One day of 99 homes, including power flow and forecasts, measured on this machine and "
+        "multiplied by 365.",
     )

@@ -113,7 +113,7 @@ def misreport(window: MicrogridWindow, number: int, permille: int) -> Misreport:
     )
     return Misreport(
         who=window.ids[number],
-        told=f"{permille / 1000:g} times its loss of green shortage",
+        told=f"{permille / 1000:g} times its green-shortage cost",
         honest=bargain_of(honest).gains[number],
         gain=honest.certificate.alone_cost_nano[number] / NANO_PER_CURRENCY - true_cost,
     )

@@ -39,36 +39,36 @@ def bargain_claims(
             "a stand-in day",
         ),
         Claim(
-            "gain of each over the day",
+            "each microgrid's gain over the day",
             f"{PAPER_GAIN:,} USD",
             f"{green.gains[0]:,.1f} USD; surplus {green.surplus:,.1f}",
-            f"equal to within {max(1, round(1e9 * spread))} nano-USD; the amount is the stand-in's",
+            f"equal to within {max(1, round(1000000000.0 * spread))} nano-USD; the amount depends "
+            "on the stand-in day",
         ),
         Claim(
-            "the same with feed-in "
-            f"{CALIBRATED_MICRO / 1e6:g} instead of "
-            f"{window.terms.feed_in_micro_per_kwh[0] / 1e6:g} USD/kWh",
+            f"each microgrid's gain with a feed-in price of {CALIBRATED_MICRO / 1000000.0:g} "
+            f"instead of {window.terms.feed_in_micro_per_kwh[0] / 1000000.0:g} USD/kWh",
             f"{PAPER_GAIN:,} USD",
             f"{calibrated.gains[0]:,.1f} USD",
-            "calibrated to it: no evidence",
+            "we calibrated the price to this gain, so the match is no evidence",
         ),
         Claim(
             "buyers; sellers",
             "MG1, MG4; MG2, MG3",
             f"{_names(window, green, -1)}; {_names(window, green, 1)}",
-            "who sells follows from the generation that the stand-in gives each",
+            "the sellers follow from the generation profiles of the stand-in day",
         ),
         Claim(
-            "traded with the green attribute, and without",
+            "traded energy with and without the green attribute",
             "more with it",
             f"{green.traded_kwh:,.0f} kWh, {plain.traded_kwh:,.0f} kWh",
-            f"{100 * more:+.0f} %; unique up to swaps that cost nothing",
+            f"{100 * more:+.0f} %; plans of equal cost can have different volumes",
         ),
         Claim(
             "costs after trade without the green attribute",
             "2,618 / \u22122,664 / \u22122,087 / 3,173 USD",
             _amounts(plain.after).replace("-", MINUS) + " USD",
-            "signs only; loads of the stand-in are too large for the buyers' amounts",
+            "only the signs match; the stand-in loads are too large to match the buyers' amounts",
         ),
     ]
 
@@ -86,19 +86,21 @@ def penalty_claims(
             ours = comparison.cut(number)
             claims.append(
                 Claim(
-                    f"penalty of {name}, unified to rolling; errors {comparison.error}",
+                    f"penalty of {name}, from unified to rolling clearing; forecast error "
+                    f"{comparison.error}",
                     known,
                     f"{comparison.unified(number):.1f} to {comparison.rolling(number):.1f} USD, "
                     f"{percent(-ours)}",
-                    "errors that do not grow leave nothing to save"
+                    "rolling clearing saves nothing if errors do not grow with the lead time"
                     if comparison.error == CONSTANT
-                    else f"{points(ours - saving)}; the size is the error model's",
+                    else f"{points(ours - saving)}; the amount depends on the error model",
                 )
             )
         claims.append(
             Claim(
-                f"seeds in which rolling pays less; errors {comparison.error}",
-                "one day, less",
+                "seeds in which rolling clearing lowers the penalties; forecast error "
+                f"{comparison.error}",
+                "lower on the one day shown",
                 f"{comparison.better} of {len(comparison.played)}",
                 f"clearings without an accepted proof: {comparison.refused}",
             )
@@ -111,10 +113,10 @@ def perfect_claims(perfect: SeedResult) -> list[Claim]:
     difference = sum(perfect.rolling_costs) - sum(perfect.unified_costs)
     return [
         Claim(
-            "perfect forecasts: total cost, rolling less unified",
+            "perfect forecasts: total cost of rolling minus unified clearing",
             "not given",
             f"{difference:+.6f}".replace("-", MINUS) + f" of {sum(perfect.unified_costs):,.2f} USD",
-            f"rounding to whole Wh; penalties {sum(perfect.rolling):g} and "
+            f"due to rounding to whole Wh; the penalties are {sum(perfect.rolling):g} and "
             f"{sum(perfect.unified):g} USD",
         )
     ]
@@ -141,16 +143,18 @@ def payment_claims(
     exact = max(abs(a - b) for a, b in zip(by_left, green.transfers, strict=True))
     return [
         Claim(
-            "hours whose first-period surplus is below zero, where eq. (18) has no logarithm",
+            "hours with a negative first-period surplus, for which the logarithm in eq. (18) is "
+            "undefined",
             "none mentioned",
             f"{sum(comparison.negative for comparison in compared)} in {days} days; "
             f"{len(perfect.negative_slots)} with perfect forecasts",
-            "hours from 0: " + (", ".join(str(hour) for hour in hours) or "none"),
+            "affected hours of the day: " + (", ".join(str(hour) for hour in hours) or "none"),
         ),
         Claim(
-            "perfect forecasts: largest difference of a day's transfers to those of the whole day",
+            "perfect forecasts: largest difference between rolling and whole-day transfers",
             "not given",
-            f"{difference:,.1f} USD by first periods, {exact:.6f} USD by what is left",
-            "first periods depend on which of many best plans is proposed",
+            f"{difference:,.1f} USD if settled by first periods, {exact:.6f} USD if settled by "
+            "remaining savings",
+            "first-period costs depend on which of the optimal plans is proposed",
         ),
     ]

@@ -34,9 +34,10 @@ def positions_plot(window: MicrogridWindow, day: Day) -> Plot:
 
     return draw_lines(
         "positions",
-        "Sold to the others, hour by hour",
-        "Above zero sells, below buys; rolling clearing, perfect forecasts. MG2 and MG3 sell, MG1 "
-        "and MG4 buy. The sums of each hour are unique only up to swaps that cost nothing.",
+        "Hourly net sales of each microgrid",
+        "Sales are above zero and purchases below, with rolling clearing and perfect forecasts. "
+        "MG2 and MG3 sell, and MG1 and MG4 buy. Other plans of equal cost can have different "
+        "hourly volumes.",
         (HOURS, "kWh in the hour"),
         [
             step_line(name, [sold_kwh(slot.agreements[number]) for slot in day.slots], colour)
@@ -80,7 +81,7 @@ def price_plot(window: MicrogridWindow, day: Day, outside: int, total: int) -> P
     feed_in = [price / MICRO_PER_CURRENCY for price in terms.feed_in_micro_per_kwh]
     return draw_lines(
         "prices",
-        "Prices of pairs, one choice of many",
+        "One possible set of pairwise prices",
         "Only each microgrid's total transfer is determined; with two sellers and two buyers, "
         "many sets of prices realise it. These are the closest to the midpoint of the tariffs. "
         f"Equal gains push them far from it: {outside} of {total} lie below the feed-in price or "
@@ -99,7 +100,7 @@ def cost_plot(window: MicrogridWindow, bargain: Bargain) -> Plot:
     return draw_bars(
         "costs",
         "Cost of the day, before and after trade",
-        f"All gain the same, {bargain.gains[0]:,.0f} USD: for the two sellers that turns a cost "
+        f"Each microgrid gains {bargain.gains[0]:,.0f} USD, which turns the two sellers' cost "
         "into an income.",
         ("", "USD"),
         window.ids,
@@ -114,13 +115,14 @@ def volume_plot(window: MicrogridWindow, green: Bargain, plain: Bargain) -> Plot
     """Draw sales with and without the green attribute."""
     return draw_bars(
         "volumes",
-        "Sold over the day, with and without the green attribute",
-        f"{green.traded_kwh:,.0f} kWh against {plain.traded_kwh:,.0f} kWh. Below zero buys.",
+        "Daily net sales, with and without the green attribute",
+        f"{green.traded_kwh:,.0f} kWh are traded with the green attribute, and "
+        f"{plain.traded_kwh:,.0f} kWh without it. Negative values are purchases.",
         ("", "kWh"),
         window.ids,
         [
-            Bars("green energy is worth more", green.net_sales_kwh, "c"),
-            Bars("all energy is alike", plain.net_sales_kwh, "grid"),
+            Bars("with the green attribute", green.net_sales_kwh, "c"),
+            Bars("without the green attribute", plain.net_sales_kwh, "grid"),
         ],
     )
 
@@ -141,7 +143,7 @@ def penalty_plot(compared: Sequence[Comparison]) -> Plot:
         "see the same forecasts, so their difference is more certain than the error bars "
         "suggest. The saving of rolling clearing depends on how fast errors grow with lead time, "
         "which the paper's text does not give.",
-        ("error of forecasts", "USD a day"),
+        ("forecast error", "USD per day"),
         [comparison.error for comparison in compared],
         bars,
     )

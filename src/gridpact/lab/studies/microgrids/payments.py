@@ -63,9 +63,9 @@ class Pairs:
     """Pairwise prices that realise the transfers of a slot, in currency per kWh."""
 
     prices: FloatArray
-    """(M, M), seller by buyer, NaN where nothing is sold."""
+    """Price of each seller (row) and buyer (column), shape (M, M); NaN where nothing is sold."""
     side: FloatArray
-    """(M,): side payments that no price per kWh can express, in currency."""
+    """Side payments in currency that no price per kWh can express, shape (M,)."""
 
 
 def pairs_of(window: MicrogridWindow, slot: Slot, period: int) -> Pairs:

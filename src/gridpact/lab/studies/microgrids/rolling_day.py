@@ -48,7 +48,7 @@ class Clearing:
     certificate: Certificate
     first_surplus_nano: int
     plan: IntArray
-    """(columns, M, periods)"""
+    """Values of all variables, shape (columns, microgrids, periods)."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -139,7 +139,7 @@ def run_study(
     }
     return Study(
         "microgrids",
-        "Microgrids that bargain, cleared anew every hour",
+        "Bargaining microgrids with hourly rolling clearing",
         f"{LEAD} Averages are over {seeds} seeds.",
         [
             _manipulation_table(window, green, misreports, paid.choice),
@@ -222,26 +222,26 @@ def _manipulation_table(
     honest, last = green.gains[0], len(window.ids) - 1
     joins = null_player(window, None)
     gains = [
-        (f"{name} appears as two halves", honest, split_in_two(window, number))
+        (f"{name} bids as two halves", honest, split_in_two(window, number))
         for number, name in enumerate(window.ids)
     ]
-    gains += [(f"{lie.who} tells {lie.told}", lie.honest, lie.gain) for lie in lies]
+    gains += [(f"{lie.who} reports {lie.told}", lie.honest, lie.gain) for lie in lies]
     picks = (
-        f"Who proposes the clearing of hour {choice.period} picks, among plans that all cost "
-        f"least, what the hour costs {choice.who} alone"
+        f"The proposer of hour {choice.period} chooses {choice.who}'s no-trade cost in that hour "
+        "among the optimal plans"
     )
     rows = [
         (
-            "A microgrid with nothing at all joins as a fifth",
+            "A microgrid without load or assets joins as a fifth member",
             "0",
             _money(joins, 0),
             f"each of the others loses {honest - joins:,.0f}",
         ),
         (
-            f"A microgrid with nothing at all is there instead of {window.ids[last]}",
+            f"A microgrid without load or assets replaces {window.ids[last]}",
             "0",
             _money(null_player(window, last), 0),
-            "for nothing",
+            "gains without contributing",
         ),
         *(
             (action, _money(before, 0), _money(after, 0), f"{100 * (after / before - 1):+.0f} %")
@@ -267,7 +267,12 @@ def _transfers(window: MicrogridWindow, paid: Payments, green: Bargain) -> Table
     rows = zip(window.ids, paid.by_first, paid.by_left, green.transfers, strict=True)
     return Table(
         "Two payment rules for rolling clearing",
-        ("microgrid", "by first periods, USD", "by what is left, USD", "whole day at once, USD"),
+        (
+            "microgrid",
+            "by first periods, USD",
+            "by remaining savings, USD",
+            "whole day at once, USD",
+        ),
         [(name, *map(_money, amounts)) for name, *amounts in rows],
         "The paper settles each hour by that hour's part of the two plans. Plans of equal cost "
         "can place their savings in different hours, and the proposer chooses among them. The "
@@ -279,7 +284,12 @@ def _transfers(window: MicrogridWindow, paid: Payments, green: Bargain) -> Table
 def _compensations(paid: list[Compensation]) -> Table:
     return Table(
         "Payment on contract or on delivery",
-        ("buyer", "undelivered", "compensation, USD", "too much if it pays for deliveries, USD"),
+        (
+            "buyer",
+            "undelivered",
+            "compensation, USD",
+            "overcompensation if paying on delivery, USD",
+        ),
         [
             (
                 buyer.who,

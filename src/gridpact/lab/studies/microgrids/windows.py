@@ -23,7 +23,7 @@ from gridpact.markets.microgrid.solver.proposal import propose
 from gridpact.markets.microgrid.solver.sparse import form_of, piqp_point
 
 ENERGY_WH = 1_000_000
-"""Default unit of which the sizes of microgrids are multiples."""
+"""Default scale of the microgrids; their loads and generation are multiples of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class SolvedWindow:
 def random_bids(
     microgrids: int, periods: int, seed: int, energy_wh: int = ENERGY_WH
 ) -> tuple[MicrogridTerms, list[MicrogridBid]]:
-    """Draw terms and bids like those of [AEPS22]: loads with two peaks, sun and wind, a storage.
+    """Draw terms and bids like those of [AEPS22], with two load peaks, PV, wind and storage.
 
     Loads are 2..9 times `energy_wh` in an hour, generation up to 14 times.
     """

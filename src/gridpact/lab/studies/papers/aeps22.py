@@ -62,7 +62,7 @@ def _better_days(studies: Studies, error: str) -> tuple[int, int]:
 
 
 def _commits_correct_result(change: str, *cases: str) -> Answer:
-    """Return the answer whether both profiles commit the correct result in these cases."""
+    """Return an answer that tests whether both profiles commit the correct result in the cases."""
 
     def select(studies: Studies, key: str) -> list[dict[str, Any]]:
         return [result for result in numbers(studies, "byzantine", key) if result["what"] in cases]
@@ -108,7 +108,7 @@ def _block(studies: Studies, protocol: str, delegates: int = MANY) -> Block:
 
 
 def _exponents(studies: Studies, protocol: str) -> list[float]:
-    """Return the power of the delegates with which messages grow, in a protocol and in PBFT."""
+    """Return the exponent k of messages ~ delegates^k, for this protocol and for PBFT."""
     return [
         log(_block(studies, name).messages / _block(studies, name, FEW).messages, MANY / FEW)
         for name in (protocol, "PBFT")
@@ -128,14 +128,14 @@ def _penalty(name: str) -> PaperClaim:
         ours = 1 - paid[1] / paid[0]
         return Finding(
             f"{percent(-ours)}, {paid[0]:.1f} to {paid[1]:.1f} USD",
-            f"{points(ours - saving)} saved; decided by how fast errors grow, "
-            "which is not in the text",
+            f"{points(ours - saving)} saved; depends on how fast forecast errors grow, which the "
+            "text does not give",
             Verdict.SHAPE if ours > 0 else Verdict.NOT,
         )
 
     return PaperClaim(
         "3.2, table 3",
-        f"penalty of {name} where each hour is cleared anew",
+        f"change in the penalty of {name} with hourly rolling clearing",
         f"{percent(-saving)}, {saved:g} USD less",
         answer,
     )
@@ -144,23 +144,23 @@ def _penalty(name: str) -> PaperClaim:
 CLAIMS = (
     PaperClaim(
         "3, table 1 and figure B1",
-        "devices, loads and generation of four microgrids, errors of forecasts",
+        "devices, loads, generation and forecast errors of four microgrids",
         "not in the text",
-        unknown("neither the table nor the appendix is", "a stand-in day"),
+        unknown("the text includes neither the table nor the appendix", "a stand-in day"),
     ),
     PaperClaim(
         "3.1, figure 3",
-        "who buys and who sells",
+        "buyers; sellers",
         "MG1, MG4; MG2, MG3",
         from_claim("microgrids", "buyers; sellers"),
     ),
     PaperClaim(
         "3.1, figure 3",
-        "more is traded where green energy is worth more",
+        "a premium on green energy increases the traded volume",
         "yes",
         from_claim(
             "microgrids",
-            "traded with the green attribute, and without",
+            "traded energy with and without the green attribute",
             lambda studies: (
                 numbers(studies, "microgrids", "numbers", "bargain").traded_kwh
                 > numbers(studies, "microgrids", "numbers", "without_green_attribute").traded_kwh
@@ -170,30 +170,30 @@ CLAIMS = (
     ),
     PaperClaim(
         "3.1, figure 4",
-        "in each hour the costs of all fall by the same",
+        "the costs of all microgrids fall by the same amount in each hour",
         "yes",
         from_numbers(
-            lambda studies: f"they rise in {_negative_hours(studies)} of 24 hours",
+            lambda studies: f"costs rise in {_negative_hours(studies)} of 24 hours",
             lambda studies: _negative_hours(studies) == 0,
             STAND_IN,
-            otherwise="on the stand-in day, storages move gains between hours",
+            otherwise="on the stand-in day, storage shifts gains between hours",
         ),
     ),
     PaperClaim(
         "3.1, table 2",
-        "over the day all gain the same",
+        "all microgrids gain the same amount over the day",
         "yes",
         controlled(
             _gains,
             lambda gains: max(gains) - min(gains) < 5e-9,
             lambda gains: f"{min(gains):,.2f} to {max(gains):,.2f} USD".replace("-", MINUS),
             Control("the bargain's transfers are not paid", _gains_without_transfers),
-            gap="none, to five nano-USD",
+            gap="none, to within five nano-USD",
         ),
     ),
     PaperClaim(
         "3.1, table 2",
-        "what each gains",
+        "gain of each microgrid",
         f"{PAPER_GAIN:,} USD",
         from_numbers(
             lambda studies: f"{_gains(studies)[0]:,.0f} USD",
@@ -203,13 +203,13 @@ CLAIMS = (
     ),
     PaperClaim(
         "3.1, table 2 and figure C1",
-        "costs, network fees, income and spending of each",
+        "costs, network fees, income and spending of each microgrid",
         "not in the text",
-        unknown("of these the text has the gain alone", "costs of a stand-in day"),
+        unknown("the text gives only the gain", "costs of a stand-in day"),
     ),
     PaperClaim(
         "3.1",
-        "costs where green energy is worth no more",
+        "costs without a premium on green energy",
         f"2,618, {MINUS}2,664, {MINUS}2,087, 3,173 USD",
         from_numbers(
             lambda studies: (
@@ -235,7 +235,7 @@ CLAIMS = (
     ),
     PaperClaim(
         "3.1",
-        "buyers and sellers gain more where green energy is worth more",
+        "a premium on green energy increases the gains of buyers and sellers",
         "yes",
         from_numbers(
             lambda studies: (
@@ -250,22 +250,22 @@ CLAIMS = (
     _penalty("MG3"),
     PaperClaim(
         "3.2",
-        "clearing each hour anew lowers penalties",
+        "hourly rolling clearing lowers the penalties",
         "yes, on one day",
         controlled(
             lambda studies: _better_days(studies, GROWING_ERROR),
             lambda days: days[0] > days[1] / 2,
             lambda days: f"on {days[0]} of {days[1]} days",
             Control(
-                "forecast errors do not grow with the lead",
+                "forecast errors do not grow with the lead time",
                 lambda studies: _better_days(studies, CONSTANT),
             ),
-            chosen="decided by how fast errors grow, which is not in the text",
+            chosen="depends on how fast forecast errors grow, which the text does not give",
         ),
     ),
     PaperClaim(
         "3.3, figure 5a",
-        "a follower that is dead or refuses to sign stops nothing",
+        "a follower that crashes or refuses to sign does not prevent a commit",
         "yes",
         _commits_correct_result("both followers fail", DEAD_FOLLOWER, SILENT_FOLLOWER),
     ),
@@ -277,7 +277,7 @@ CLAIMS = (
     ),
     PaperClaim(
         "3.3",
-        "a dead leader is replaced",
+        "a crashed leader is replaced",
         "yes",
         _commits_correct_result("followers have no timeout", DEAD_LEADER),
     ),
@@ -299,7 +299,7 @@ CLAIMS = (
     ),
     PaperClaim(
         "2.2",
-        "messages grow with the delegates, and with their square in PBFT",
+        "the message count is linear in the number of delegates, and quadratic in PBFT",
         "O(K), O(K\N{SUPERSCRIPT TWO})",
         controlled(
             lambda studies: _exponents(studies, "SDBFT, paper"),
@@ -315,7 +315,7 @@ CLAIMS = (
     PaperClaim(
         "2.2",
         "fewer messages make clearing faster",
-        "yes; no times",
+        "yes; no times are given",
         from_claim(
             "byzantine",
             "fewer messages make clearing faster",
@@ -331,32 +331,34 @@ AEPS22 = Paper(
     title="Microgrids that bargain",
     lead="Wang Dong, Li Da, Feng Jingli, Jia Qiangang, Ping Jian, Yan Zheng: trusted autonomous "
     "electricity trading between microgrids that considers green attributes (in Chinese). "
-    "Automation of Electric Power Systems 46(23), 2022.\n\n"
-    "Four microgrids plan together, share what that saves alike, and agree on the result among "
-    "themselves.",
+    "Automation of Electric Power Systems 46(23), 2022.\n\nFour microgrids plan jointly, share "
+    "the savings equally, and reach consensus on the result among themselves.",
     claims=CLAIMS,
     data={
         "loads, generation, devices, prices": (
             "a stand-in day that ships with the package: microgrids/aeps22.json"
         ),
-        "errors of forecasts": (
-            "5 % for the next hour and 0.9 % of news for each hour more; ten seeds"
+        "forecast errors": (
+            "5 % for the next hour, plus an independent 0.9 % for each further hour; ten seeds"
         ),
         "messages": "10 ms each, in a simulated network",
     },
     readings={
-        "The price of an hour comes from a logarithm, (18), that does not exist where storages "
-        "move gains out of the hour.": "the closed form, in which all lose alike",
-        "Whether a buyer pays for what does not come, and is compensated too, is left open.": (
-            "it pays for the contract and is compensated"
+        "An hour's price follows from the logarithm in (18), which is undefined if storage makes "
+        "that hour's surplus negative.": (
+            "we use the closed form, in which all microgrids share the loss equally"
         ),
-        "More than half of the signatures decide. A leader that signs two results gets both "
-        "decided.": "delegates wait until they would have seen a second result",
-        "How delegates check a call for the next leader is not said.": "one call is not enough",
+        "The paper leaves open whether a buyer pays for undelivered energy for which it is "
+        "compensated.": ("the buyer pays for the contracted energy and is compensated"),
+        "A simple majority of signatures commits a result, so a leader that signs two results can "
+        "get both committed.": "delegates wait long enough to see a conflicting result",
+        "The paper does not say how delegates check a request for a leader change.": (
+            "a single request does not change the leader"
+        ),
     },
     shown=(
         ("Figure 3", "microgrids", "positions"),
-        ("Figure 3, sums of the day", "microgrids", "volumes"),
+        ("Figure 3, daily totals", "microgrids", "volumes"),
         ("Figure 4 and table 2", "microgrids", "costs"),
         ("Table 3", "microgrids", "penalties"),
         ("Figures 5b and 5c", "byzantine", "round"),

@@ -80,19 +80,19 @@ def _falls(values: Sequence[float]) -> bool:
 
 
 def _group(studies: Studies, group: str, kind: str = WITH) -> list[float]:
-    """Return a group's cost in percent of its grid-only cost, by percentage that generate."""
+    """Return a group's cost in percent of its grid-only cost, by share of generating homes."""
     samples = numbers(studies, "community", kind).values()
     return [100 * cost_share(days, group) for days in samples]
 
 
 def _falling_import(energies: str, hours: range) -> Answer:
-    """Return the answer whether a household's import falls as more households generate."""
+    """Return an answer that tests whether imports fall as more households generate."""
     return controlled(
         lambda studies: _by_share(studies, energies, hours),
         _falls,
-        lambda kwh: f"{_ends(kwh, 2)} kWh a home from {hours[0]}:00 to {hours[-1] + 1}:00",
+        lambda kwh: f"{_ends(kwh, 2)} kWh per home from {hours[0]}:00 to {hours[-1] + 1}:00",
         Control(NO_MARKET, lambda studies: _by_share(studies, energies, hours, WITHOUT)),
-        gap="none; where 10 and 90 % generate",
+        gap="none; the range is from 10 to 90 % generating homes",
     )
 
 
@@ -114,19 +114,19 @@ CLAIMS = (
     PaperClaim(
         "4.1, table 1",
         "parameters of the simulation",
-        "in a picture",
-        unknown("the text has the plants' 5 kW and the batteries' 5 kWh alone", "30 homes"),
+        "only in an image",
+        unknown("the text gives only the plants' 5 kW and the batteries' 5 kWh", "30 homes"),
     ),
     PaperClaim(
         "4.1, table 2",
         "price of energy by hour",
-        "in a picture",
-        unknown("the text has the 10 cents for feeding in alone", "13 to 53 cents, made up"),
+        "only in an image",
+        unknown("the text gives only the feed-in price of 10 cents", "13 to 53 cents, invented"),
     ),
     PaperClaim(
         "4.1, figures 3 and 4",
         "hourly loads of 15 homes and generation of 3",
-        "in pictures",
+        "only in images",
         unknown("the homes are not named", "16 homes of the same state and month"),
     ),
     PaperClaim(
@@ -141,23 +141,23 @@ CLAIMS = (
                 "every interval lasts an hour",
                 lambda _: max(requests_by_minute(MINUTE_HOMES, gates=1)),
             ),
-            gap="none for the peak; there are about twice as many requests in all",
+            gap="none for the peak; the total number of requests roughly doubles",
         ),
     ),
     PaperClaim(
         "4.2, figure 5",
-        "by day neighbours serve a part of what homes need",
+        "neighbours supply part of the demand in the daytime",
         "yes",
         controlled(
             lambda studies: local_supply_share(_days(studies, HALF)),
             lambda served: served > 0,
-            lambda served: f"{percent(served)} of the day's need, where half generate",
+            lambda served: f"{percent(served)} of the daily demand, if half of the homes generate",
             Control(NO_MARKET, lambda studies: local_supply_share(_days(studies, HALF, WITHOUT))),
         ),
     ),
     PaperClaim(
         "4.2, figure 6",
-        "what a home needs does not change with the number of homes",
+        "demand per home is independent of the number of homes",
         "yes",
         from_numbers(
             lambda studies: (
@@ -165,41 +165,41 @@ CLAIMS = (
                 "a day, with 15 to 300 homes"
             ),
             lambda studies: max(_by_size(studies)) < 1.1 * min(_by_size(studies)),
-            "within a tenth; decided by our drawing all homes from the same 16 profiles",
+            "within 10 %; follows from sampling all homes from the same 16 profiles",
         ),
     ),
     PaperClaim(
         "4.2, figure 7",
-        "the more homes, the less each takes from the grid by day",
+        "daytime grid import per home falls as the number of homes grows",
         "yes",
         from_claim(
             "community",
-            "more homes serve each other better",
+            "larger communities supply more of their own demand",
             lambda studies: _served_by_size(studies)[1] > _served_by_size(studies)[0] + 0.02,
         ),
     ),
     PaperClaim(
         "4.2, figure 8",
-        "the more homes generate, the less they need from 9:00 on",
+        "demand after 9:00 falls as more homes generate",
         "yes",
         _falling_import("need_wh", DAYTIME),
     ),
     PaperClaim(
         "4.2, figure 9",
-        "the more homes generate, the less the grid gives at noon",
+        "grid import at noon falls as more homes generate",
         "yes",
         _falling_import("grid_wh", NOON),
     ),
     PaperClaim(
         "4.2, figure 9",
-        "where more than half generate, some energy is wasted",
+        "some energy is wasted if more than half of the homes generate",
         "yes",
-        unknown("loads are not printed", "ours are scaled so that it is true"),
+        unknown("the paper gives no loads", "we scaled our loads so that this holds"),
     ),
     *(
         share(
             "4.2, figure 10",
-            f"consumers pay, where {generating} % generate",
+            f"consumers' cost if {generating} % of homes generate",
             theirs,
             _costs(generating, CONSUMERS),
             shape=lambda ours: ours < 1,
@@ -209,7 +209,7 @@ CLAIMS = (
     ),
     share(
         "4.2, figure 10",
-        "homes with a plant pay, where half generate",
+        "generators' cost if half of the homes generate",
         PAPER_GENERATORS,
         _costs(HALF, GENERATORS),
         shape=lambda ours: 0 < ours < 1,
@@ -217,7 +217,7 @@ CLAIMS = (
     ),
     share(
         "4.2, figure 10",
-        "all homes pay, where half generate",
+        "cost of all homes if half of them generate",
         PAPER_ALL,
         _costs(HALF, ALL),
         shape=lambda ours: 0 < ours < 1,
@@ -225,39 +225,39 @@ CLAIMS = (
     ),
     PaperClaim(
         "4.2, figure 10",
-        f"homes with a plant earn money where {EARNS_FROM} % generate",
+        f"generators earn money if {EARNS_FROM} % of homes generate",
         "yes",
         from_numbers(
-            lambda studies: f"they pay {percent(_costs(EARNS_FROM, GENERATORS)(studies))}",
+            lambda studies: f"their cost is {percent(_costs(EARNS_FROM, GENERATORS)(studies))}",
             lambda studies: _costs(EARNS_FROM, GENERATORS)(studies) < 0,
-            "here they do so wherever homes generate",
+            "in our simulation, they earn money at every share of generating homes",
         ),
     ),
     PaperClaim(
         "4.2, figure 10",
-        "the more homes generate, the less consumers pay",
+        "consumers' cost falls as more homes generate",
         "yes",
         controlled(
             lambda studies: _group(studies, CONSUMERS),
             _falls,
             lambda paid: f"{_ends(paid, 0)} %",
             Control(NO_MARKET, lambda studies: _group(studies, CONSUMERS, WITHOUT)),
-            gap="none; where 10 and 90 % generate",
+            gap="none; the range is from 10 to 90 % generating homes",
         ),
     ),
     PaperClaim(
         "4.2, figure 10",
-        "the more homes generate, the less homes with a plant pay",
+        "generators' cost falls as more homes generate",
         "yes",
         from_numbers(
             lambda studies: f"{_ends(_group(studies, GENERATORS), 0)} %",
             lambda studies: _falls(_group(studies, GENERATORS)),
-            otherwise="they earn, and the more there are, the less each sells",
+            otherwise="generators earn money, and each sells less as their number grows",
         ),
     ),
     PaperClaim(
         "4.2, figure 10",
-        "where 30 % generate, consumers pay less than homes with a plant did before",
+        "if 30 % of homes generate, consumers pay less than generators do without the market",
         "yes",
         from_numbers(
             lambda studies: (
@@ -267,12 +267,12 @@ CLAIMS = (
             lambda studies: (
                 _costs(30, CONSUMERS)(studies) < cost_share(_days(studies, 30, WITHOUT), GENERATORS)
             ),
-            otherwise="here plants earn without a market, too",
+            otherwise="in our simulation, generators earn money even without a market",
         ),
     ),
     share(
         "Abstract",
-        "customers save",
+        "customers' saving",
         ABSTRACT,
         lambda studies: 1 - _costs(HALF, ALL)(studies),
         shape=lambda ours: ours > 0,
@@ -280,14 +280,14 @@ CLAIMS = (
     ),
     PaperClaim(
         "4.2",
-        "the market takes load off the grid when it is highest",
+        "the market reduces grid import in the peak hours",
         "yes",
         from_numbers(
             lambda studies: (
-                f"{_peak_kwh(studies, WITH):.2f} instead of {_peak_kwh(studies, WITHOUT):.2f} "
-                "kWh a home in the tariff's peak hours; in the homes' own highest hour "
-                f"{max(_grid_kwh(studies, WITH)):.2f} instead of "
-                f"{max(_grid_kwh(studies, WITHOUT)):.2f}"
+                f"{_peak_kwh(studies, WITH):.2f} instead of {_peak_kwh(studies, WITHOUT):.2f} kWh "
+                f"per home in the tariff's peak hours; {max(_grid_kwh(studies, WITH)):.2f} "
+                f"instead of {max(_grid_kwh(studies, WITHOUT)):.2f} kWh in the hour of the "
+                "highest import"
             ),
             lambda studies: _peak_kwh(studies, WITH) < _peak_kwh(studies, WITHOUT),
             INVENTED,
@@ -306,22 +306,25 @@ CESDT23 = Paper(
     claims=CLAIMS,
     data={
         "loads": (
-            "mean days in November of 16 homes in New South Wales, scaled so that plants on half "
-            "of the homes generate what all use, as section 4.2 has it"
+            "mean November days of 16 homes in New South Wales, scaled so that plants on half of "
+            "the homes cover the total consumption, as in section 4.2"
         ),
         "plants": "5 kW, computed for Sydney under a clear sky; batteries of 5 kWh",
-        "prices": "0.10 for feeding in; 0.131, 0.213 and 0.525 AUD/kWh by hour, made up",
-        "homes": "30, of two draws; by number of homes 120 or more in all",
+        "prices": (
+            "feed-in 0.10 AUD/kWh; invented time-of-use prices of 0.131, 0.213 and 0.525 AUD/kWh"
+        ),
+        "homes": "two samples of 30 homes; at least 120 homes in total for each community size",
     },
     readings={
-        "The formulas of the suggested price, (5) and (6), have signs and sums that do not fit "
-        "their words.": "the mean of the last prices that were accepted",
-        "That price falls to the lowest allowed one and hardly rises, as the cheapest offers "
-        "are accepted first.": "a term for scarcity can be added",
-        "Sellers are sorted from low to high in the text and from high to low in (12).": "the text",
-        "The 60 % of the abstract stand nowhere in section 4.2: there all homes pay 43.1 %.": (
-            "both are compared"
+        "The signs and sums in the formulas of the suggested price, (5) and (6), contradict their "
+        "description.": "we use the mean of the most recent accepted prices",
+        "That price falls to the floor and hardly rises, because the cheapest offers are accepted "
+        "first.": "an optional scarcity term raises the price",
+        "Sellers are sorted from low to high in the text and from high to low in (12).": (
+            "we follow the text"
         ),
+        "The abstract's saving of 60 % does not appear in section 4.2, where all homes together "
+        "pay 43.1 %.": ("we compare our result with both figures"),
     },
     shown=(
         ("Figure 5", "community", "usage"),
@@ -330,7 +333,7 @@ CESDT23 = Paper(
         ("Figure 8", "community", "need"),
         ("Figure 9", "community", "grid"),
         ("Figure 10, consumers", "community", "consumers"),
-        ("Figure 10, homes with a plant", "community", "generators"),
+        ("Figure 10, generators", "community", "generators"),
         ("Section 4.1", "community", "requests"),
     ),
 )

@@ -30,12 +30,16 @@ class Verdict(StrEnum):
 
 
 MEANINGS: dict[str, str] = {
-    Verdict.REPRODUCED: "It holds here, and the same test fails on a control: a run with the "
-    "mechanism switched off, a wrong formula or a changed input.",
-    Verdict.SHAPE: "It goes the same way, but the amounts differ, an input that we fitted or "
-    "invented decides the result, or no control fails the test.",
-    Verdict.NOT: "It comes out otherwise here.",
-    Verdict.UNKNOWN: "The paper's text lacks what it takes to compare.",
+    Verdict.REPRODUCED: (
+        "The claim holds in our simulation, and the same test fails on a control: a run with the "
+        "mechanism switched off, a wrong formula or a changed input."
+    ),
+    Verdict.SHAPE: (
+        "The trend matches, but the amounts differ, an input that we fitted or invented decides "
+        "the result, or no control fails the test."
+    ),
+    Verdict.NOT: "Our result contradicts the claim.",
+    Verdict.UNKNOWN: "The paper's text lacks the data for a comparison.",
     Verdict.UNTRIED: "This overview does not simulate it.",
 }
 
@@ -144,7 +148,7 @@ def numbers(studies: Studies, study: str, *keys: object) -> Any:
 
 
 def unknown(reason: str, ours: str = "none") -> Answer:
-    """Return the answer that the paper's text lacks the data for a comparison.
+    """Return an answer with the verdict "cannot be known", for a claim that lacks data.
 
     Args:
         ours: the substitute that we use.
@@ -153,7 +157,7 @@ def unknown(reason: str, ours: str = "none") -> Answer:
 
 
 def not_simulated(reason: str) -> Answer:
-    """Return the answer that the claim was not simulated."""
+    """Return an answer with the verdict "not tried", for a claim that no study simulates."""
     return lambda _: Finding("none", reason, Verdict.UNTRIED)
 
 
@@ -165,7 +169,7 @@ def controlled(
     *,
     gap: str = "none",
     chosen: str = "",
-    otherwise: str = "it comes out otherwise",
+    otherwise: str = "our result contradicts the claim",
 ) -> Answer:
     """Return an answer that is "reproduced" if our result passes a test that the control fails.
 
@@ -218,8 +222,8 @@ def from_claim(
 def from_numbers(
     ours: Callable[[Studies], str],
     holds: Callable[[Studies], bool],
-    gap: str = "no control tests it",
-    otherwise: str = "it comes out otherwise",
+    gap: str = "the claim has no control",
+    otherwise: str = "our result contradicts the claim",
 ) -> Answer:
     """Return an answer without a control, at best "shape only", from a study's numbers.
 

@@ -81,7 +81,7 @@ def study_of(studies: Studies) -> Study:
         LEAD,
         [
             _count_table(judged),
-            Pairs("What the verdicts say", MEANINGS),
+            Pairs("Meaning of the verdicts", MEANINGS),
             _control_table(every),
             Claims(every, JUDGED_HEAD, "Every claim"),
         ],
@@ -136,7 +136,7 @@ def _page(paper: Paper, claims: Sequence[EvaluatedClaim], studies: Studies) -> S
         paper.lead,
         [
             Claims(claims, JUDGED_HEAD),
-            Pairs("Where the paper is wrong or silent, and what is done here", paper.readings),
+            Pairs("Errors and omissions in the paper, and how we resolve them", paper.readings),
             Pairs("Data and seeds", paper.data),
             *(_part(studies[study], name, place) for place, study, name in paper.shown),
         ],

@@ -54,8 +54,8 @@ def _grows(messages: Messages) -> bool:
 def _describe_messages(messages: Messages) -> str:
     few, many = min(messages), max(messages)
     return (
-        f"{messages[few]:,.0f} messages a validator with {few} community, "
-        f"{messages[many]:,.0f} with {many}"
+        f"{messages[few]:,.0f} messages per validator with {few} community, {messages[many]:,.0f} "
+        f"with {many}"
     )
 
 
@@ -80,12 +80,12 @@ CLAIMS = (
     PaperClaim(
         "4.3, table 1",
         "loads and lines of the four-node system, real and virtual results",
-        "in a picture",
-        unknown("the text names two thermal units and nothing else", "the system of its source"),
+        "only in an image",
+        unknown("the text mentions only two thermal units", "the system from the paper's source"),
     ),
     PaperClaim(
         "4.3, table 1",
-        "results from virtual data are the real ones",
+        "results from masked (virtual) data equal the true results",
         "yes",
         controlled(
             lambda studies: max(numbers(studies, "tracing", "apart").values()),
@@ -100,7 +100,7 @@ CLAIMS = (
     ),
     PaperClaim(
         "4.1 and 4.2",
-        "all carbon of the units is handed on to loads and losses",
+        "all emitted carbon is allocated to loads and losses",
         "yes",
         controlled(
             lambda studies: _unaccounted(studies, "loads", "losses"),
@@ -111,27 +111,27 @@ CLAIMS = (
     ),
     PaperClaim(
         "4.3",
-        "comparing two providers makes results correct",
+        "comparing the answers of two providers ensures correct results",
         "yes",
         from_claim(
             "tracing",
-            "two providers that are compared make results correct",
+            "comparing the answers of two providers ensures correct results",
             lambda studies: _count_detected(studies) > 0,
         ),
     ),
     PaperClaim(
         "4.1.2",
-        "masks keep data from the provider",
+        "masks hide the data from the provider",
         "yes",
         from_claim(
             "tracing",
-            "masks keep the grid's data from the provider",
+            "masks hide the grid's data from the provider",
             lambda studies: not all(numbers(studies, "tracing", "degrees_shown").values()),
         ),
     ),
     PaperClaim(
         "3.1",
-        "on one chain the work of each node grows with the nodes",
+        "on a shared chain, a node's load grows with the number of nodes",
         "yes",
         controlled(
             _on_one_chain,
@@ -142,41 +142,42 @@ CLAIMS = (
     ),
     PaperClaim(
         "3.1",
-        "on slave chains it does not",
+        "on slave chains, a node's load stays constant",
         "yes",
         controlled(
             _on_slave_chains,
             lambda messages: not _grows(messages),
             _describe_messages,
             Control("all communities share one chain", _on_one_chain),
-            chosen="decided by our set-up: four validators a chain, and no trade between chains",
+            chosen="follows from our set-up: four validators per chain, and no trade between "
+            "chains",
         ),
     ),
     PaperClaim(
         "3.1",
-        "who changes a block has to change almost all data of the network",
+        "altering a block requires altering almost all data of the network",
         "yes",
         not_simulated("it is an argument about anchors, and no study measures it"),
     ),
     PaperClaim(
         "3.1",
-        "UDP suits collecting better than TCP, with 8 bytes of header instead of 20",
+        "UDP suits data collection better than TCP, with a header of 8 bytes instead of 20",
         "yes",
         from_numbers(
-            lambda studies: "{:.0f} instead of {:.0f} ms a reading".format(
+            lambda studies: "{:.0f} instead of {:.0f} ms per reading".format(
                 *(result.median_ms for result in _udp(studies)[:2])
             ),
             lambda studies: _udp(studies)[0].median_ms < _udp(studies)[1].median_ms,
-            "readings are lost, and everybody can read them",
+            "UDP loses readings and does not encrypt them",
         ),
     ),
     PaperClaim(
         "3.2",
-        "slave chains: nodes in reserve relieve PBFT",
+        "slave chains: reserve nodes reduce the load of PBFT",
         "yes",
         from_claim(
             "chains",
-            "slave chains: PBFT is relieved by nodes in reserve",
+            "slave chains: reserve nodes reduce the load of PBFT",
             lambda studies: (
                 _cost(studies, "improved-pbft").messages < _cost(studies, "pbft").messages
             ),
@@ -184,11 +185,11 @@ CLAIMS = (
     ),
     PaperClaim(
         "3.2",
-        "master chain: blocks within a second",
+        "master chain: a block is produced within a second",
         "yes",
         from_claim(
             "chains",
-            "master chain: DPoS makes blocks within a second",
+            "master chain: DPoS produces a block within a second",
             lambda studies: _cost(studies, "ea-dpos").everywhere_ms < MS_PER_S,
         ),
     ),
@@ -209,9 +210,9 @@ CLAIMS = (
     ),
     PaperClaim(
         "3.2",
-        "agents drawn anew keep a few from holding all power",
+        "re-electing the agents prevents a concentration of power",
         "yes",
-        unknown("the paper plays no election"),
+        unknown("the paper simulates no election"),
     ),
 )
 
@@ -226,34 +227,36 @@ SUN23 = Paper(
     title="Carbon traced from masked data",
     lead="H. Sun, T. Li, C. Yang, Y. Zhang, J. Song, Z. Lei, G. Gong, Y. Liu: Research on carbon "
     "flow traceability system for distribution network based on blockchain and power flow "
-    "calculation. Frontiers in Energy Research 11, 2023.\n\n"
-    "Providers trace carbon from masked data and are compared. Communities have chains of their "
-    "own, anchored in a master chain.",
+    "calculation. Frontiers in Energy Research 11, 2023.\n\nTwo providers trace carbon from "
+    "masked data, and their answers are compared. Each community has its own chain, which is "
+    "anchored in a master chain.",
     claims=CLAIMS,
     data={
         "four-node system": (
             "the case of Wang et al., Science Technology and Engineering 22(12), 2022, which the "
             "paper builds on; solved with PYPOWER"
         ),
-        "masks": "drawn with a fixed seed here, at random elsewhere",
-        "chains": "100 orders of each of 1 to 64 communities; messages of 10 ms",
+        "masks": "drawn with a fixed seed in this study, and at random otherwise",
+        "chains": "1 to 64 communities with 100 orders each; message delay 10 ms",
     },
     readings={
-        "Of the masks the text has a matrix and a random vector, no formula.": (
-            "three kinds of matrices, and an offset for each source. Without it two lazy "
-            "providers give the same wrong answer without a word between them"
+        "The text describes a mask as a matrix and a random vector, but gives no formula.": (
+            "we use three kinds of matrices, and an offset for each source. Without the offset, "
+            "two lazy providers can return the same wrong answer without colluding"
         ),
-        "Two providers who agree are believed.": (
-            "an answer can be put into the equations, which one provider is enough for"
+        "An answer is accepted if two providers agree on it.": (
+            "we also check an answer against the equations, which needs only one provider"
         ),
-        "Handing tracing out is to relieve weak nodes.": (
-            "it does not: masking and checking alone take longer than tracing"
+        "Outsourcing is meant to relieve nodes with little computing power.": (
+            "it does not: masking and checking take longer than the tracing itself"
         ),
-        "Rules of both protocols are named and not given.": "ours are in PROTOCOL.md of each",
+        "Both consensus protocols are named but not specified.": (
+            "each protocol's PROTOCOL.md specifies our version"
+        ),
     },
     shown=(
         ("Table 1, units", "tracing", "Real and virtual data of the units"),
-        ("Table 1, loads and losses", "tracing", "Who causes the carbon"),
+        ("Table 1, loads and losses", "tracing", "Carbon allocated to loads and losses"),
         ("Section 4.3", "tracing", "Wrong answers of two providers"),
         ("Section 3.1", "chains", "orders"),
     ),

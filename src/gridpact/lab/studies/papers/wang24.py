@@ -21,7 +21,7 @@ from gridpact.lab.studies.papers.claims import (
     unknown,
 )
 
-CHOSEN = "decided by the day, which the paper does not name; ours is a year of other homes"
+CHOSEN = "depends on the day, which the paper does not name; we simulate a year of other homes"
 
 
 def _median(studies: Studies, variant: str) -> list[float]:
@@ -36,11 +36,11 @@ CLAIMS = (
         "4.1",
         "hourly loads of three buyers and generation of four sellers",
         "not in the text",
-        unknown("neither day nor homes are named", "each hour of a year, SimBench"),
+        unknown("the paper names neither the day nor the homes", "each hour of a year, SimBench"),
     ),
     share(
         "4.1",
-        "sellers earn more than by feeding in",
+        "sellers' gain over the feed-in tariff",
         SELLER_GAIN,
         lambda studies: numbers(studies, "auction", "gains", "sellers"),
         shape=lambda ours: ours > 0,
@@ -48,7 +48,7 @@ CLAIMS = (
     ),
     share(
         "4.1",
-        "buyers pay less than to the grid",
+        "buyers' saving against the retail tariff",
         BUYER_GAIN,
         lambda studies: numbers(studies, "auction", "gains", "buyers"),
         shape=lambda ours: ours > 0,
@@ -58,7 +58,7 @@ CLAIMS = (
         "4.1",
         "the market runs as a contract on a private Ethereum chain",
         "yes; neither gas nor time is given",
-        not_simulated("`gridpact study ethereum` plays it, with an environment of its own"),
+        not_simulated("`gridpact study ethereum` simulates it in a separate environment"),
     ),
     PaperClaim(
         "3.2.2",
@@ -81,38 +81,39 @@ CLAIMS = (
         "delegates agree on the paths that traded energy takes",
         "yes",
         unknown(
-            "the paper names a routing algorithm and gives none, and no result",
-            "cheapest paths with room left, gridpact route",
+            "the paper names a routing algorithm, but gives neither its steps nor a result",
+            "cheapest paths with spare capacity, as in `gridpact route`",
         ),
     ),
     PaperClaim(
         "4.2, figure 3",
-        "malicious delegates elected by score stay below half in 24 rounds",
+        "with elections by score, malicious delegates stay below half for 24 rounds",
         "never above 50 %",
         controlled(
             lambda studies: numbers(studies, "delegates", "highest", SOON),
             lambda highest: highest <= 0.5,
-            lambda highest: f"at most {percent(highest)} in any draw",
+            lambda highest: f"at most {percent(highest)} in any sample",
             Control(
                 "delegates drawn by lot, with the same bans",
                 lambda studies: numbers(studies, "delegates", "highest", SOON_BY_LOT),
             ),
-            chosen="we assume that a malicious delegate is always banned, and returns honest",
+            chosen="we assume that a malicious delegate is always banned, and is honest after its "
+            "ban",
         ),
     ),
     PaperClaim(
         "4.2, figure 3",
-        "the same where who turns malicious stays so, as the text has it",
+        "they stay below half even if nodes stay malicious permanently, as the text says",
         "never above 50 %",
         from_claim(
             "delegates",
-            "the same if nodes turn for good",
+            "share if nodes stay malicious permanently",
             lambda studies: max(_median(studies, LITERAL)) <= 0.5,
         ),
     ),
     PaperClaim(
         "4.2, figure 3",
-        "malicious delegates of plain DPoS become ever more",
+        "with plain DPoS, the share of malicious delegates keeps growing",
         "yes",
         from_numbers(
             lambda studies: (
@@ -127,12 +128,12 @@ CLAIMS = (
     ),
     PaperClaim(
         "4.2, figure 3",
-        "plain DPoS begins with many more of them",
+        "plain DPoS starts with many more malicious delegates",
         "yes",
         from_numbers(
             lambda studies: (
-                f"{100 * _median(studies, PLAIN)[0]:.0f} %, by score "
-                f"{100 * _median(studies, SOON)[0]:.0f} %"
+                f"{100 * _median(studies, PLAIN)[0]:.0f} %, and "
+                f"{100 * _median(studies, SOON)[0]:.0f} % with elections by score"
             ),
             lambda studies: _median(studies, PLAIN)[0] > 1.5 * _median(studies, SOON)[0],
             otherwise="no member has a delivery record yet from which to compute a score",
@@ -142,35 +143,36 @@ CLAIMS = (
 
 WANG24 = Paper(
     key="WANG24",
-    title="A two-stage auction, and delegates by score",
+    title="A two-stage auction, and delegates elected by score",
     lead="H. Wang, H. Qian, H. Qi, W. Zhang: An Exploration of the Optimization of Distributed "
     "Power Transaction Models Based on Blockchain. Frontiers in Artificial Intelligence and "
-    "Applications, IOS Press, 2024.\n\n"
-    "Homes sell to each other at the middle of their quotes. Those who deliver what they promised "
-    "elect each other to decide on blocks.",
+    "Applications, IOS Press, 2024.\n\nHomes trade with each other at the midpoint of their "
+    "quotes. Members that fulfil their contracts earn a higher score, which elects the delegates "
+    "that commit blocks.",
     claims=CLAIMS,
     data={
-        "prices": "0.45 for feeding in, 0.67 yuan/kWh from the grid, section 4.1",
+        "prices": "feed-in 0.45 and retail 0.67 yuan/kWh, section 4.1",
         "loads and generation": (
-            "SimBench profiles of 2016, with 0.68 as much generation as load: so much follows "
-            "from the paper's two gains"
+            "SimBench profiles of 2016, scaled to a generation-to-load ratio of 0.68, which "
+            "follows from the paper's two gains"
         ),
-        "delegates": "150 nodes, 50 delegates, 10 % turn malicious a round; 100 draws",
+        "delegates": "150 nodes, 50 delegates, 10 % turn malicious per round; 100 samples",
     },
     readings={
-        "The second stage trades after all that can meet has met.": (
-            "each side has a quote and a limit; the second stage trades what quotes held back"
+        "The second stage is meant to trade after all compatible quotes have been matched.": (
+            "each order has a quote and a private limit; the second stage trades within the limits"
         ),
-        "Half of the approvals make a block. Two halves then decide two blocks, and nobody lied.": (
-            "delegates decide as in PBFT"
-        ),
+        "Half of the approvals commit a block, so two halves can commit different blocks without "
+        "any Byzantine fault.": "delegates commit blocks as in PBFT",
         "Whether a malicious node becomes honest again is left open, and decides the result.": (
-            "both are simulated; it is honest again after six elections"
+            "we simulate both readings; in one, a node is honest again after six elections"
         ),
         "The weights of the score have no values, and equation (2) can be negative.": (
             "both weights are one half, and the reputation stops at 0"
         ),
-        "A routing algorithm is named and not given.": "cheapest paths with room left",
+        "A routing algorithm is named but not specified.": (
+            "we use the cheapest paths with spare capacity"
+        ),
     },
     shown=(
         ("Section 4.1", "auction", "days"),

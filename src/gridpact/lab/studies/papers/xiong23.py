@@ -46,7 +46,7 @@ DRIFT_MAX = 2
 """Largest drift, in points, of a total score that counts as settled."""
 SALES = range(2 * SALE_EVERY, ROUNDS, SALE_EVERY)
 """Rounds with a sale of certificates, from the second sale on."""
-LINKS = "decided by link delays, which the paper does not give and we drew"
+LINKS = "depends on the link delays, which we drew because the paper gives none"
 
 Totals = list[list[tuple[int, float, float, float]]]
 """For each leader, rows of (rounds, plain s, weighted s, saved)."""
@@ -72,7 +72,7 @@ def _weighted_ms(totals: Totals) -> list[tuple[float, float]]:
 
 
 def _chi_squared(won: Mapping[str, int]) -> float:
-    """Return the distance of the elections won from an even distribution."""
+    """Return the chi-squared statistic of the election wins against a uniform distribution."""
     mean = fmean(won.values())
     return sum((count - mean) ** 2 / mean for count in won.values())
 
@@ -89,16 +89,16 @@ def _accepted_prices() -> tuple[float, float]:
     return highest / MICRO_PER_CURRENCY, band[0] / MICRO_PER_CURRENCY
 
 
-def _dents(credit: Sequence[float]) -> list[int]:
+def _find_dips(credit: Sequence[float]) -> list[int]:
     """Return the rounds after which credit falls."""
     return [k for k, (before, after) in enumerate(pairwise(credit), 1) if after < before]
 
 
-def _rises_with_dents(credit: Sequence[float]) -> bool:
+def _rises_with_dips(credit: Sequence[float]) -> bool:
     """Return whether credit ends near its limit, and falls at decays and at no other time."""
-    dents = _dents(credit)
-    at_decays = all(k % PAPER_RULES.decay_every == 0 for k in dents)
-    return credit[-1] > 95 and bool(dents) and at_decays
+    dips = _find_dips(credit)
+    at_decays = all(k % PAPER_RULES.decay_every == 0 for k in dips)
+    return credit[-1] > 95 and bool(dips) and at_decays
 
 
 def _three_win(studies: Studies) -> bool:
@@ -152,7 +152,7 @@ CLAIMS = (
         controlled(
             lambda studies: numbers(studies, "contracts", "limit_errors", "ours"),
             lambda errors: errors == 0,
-            lambda errors: f"{errors} sales at or beyond a limit are decided wrongly",
+            lambda errors: f"{errors} sales at or beyond a limit are wrongly accepted or rejected",
             Control(
                 "units registered without limits",
                 lambda studies: numbers(studies, "contracts", "limit_errors", "control"),
@@ -162,22 +162,24 @@ CLAIMS = (
     PaperClaim(
         "5.1, tables 1 and 2",
         "energy, price, income and credit of each of 30 participants",
-        "in pictures",
+        "only in images",
         unknown(
-            "the text names no energy and no price", "a table of the same form, from drawn data"
+            "the text gives no energies or prices", "a table of the same form, from random data"
         ),
     ),
     PaperClaim(
         "5.1, tables 1 and 2",
-        "who pays penalties",
+        "participants that pay penalties",
         "17 and 29",
         from_claim(
-            "contracts", "who pays penalties", gap="we let these two default, as the paper does"
+            "contracts",
+            "participants that pay penalties",
+            gap="we let these two default, as the paper does",
         ),
     ),
     PaperClaim(
         "5.1",
-        "who has more credit gets more of the fines",
+        "members with more credit get a larger share of the fines",
         "yes",
         controlled(
             lambda studies: numbers(studies, "contracts", "fine_shares_nano"),
@@ -191,7 +193,7 @@ CLAIMS = (
     ),
     PaperClaim(
         "5.1",
-        "who keeps a contract that the other breaks is made whole",
+        "the counterparty of a defaulting member is fully compensated",
         "yes",
         controlled(
             lambda studies: numbers(studies, "contracts", "missing"),
@@ -210,12 +212,12 @@ CLAIMS = (
         from_numbers(
             lambda _: "at most {:.6f}, at least {:.6f}".format(*_accepted_prices()),
             lambda _: _accepted_prices()[0] < 0.75 and _accepted_prices()[1] > 0.40,
-            "decided by our rule that rejects other prices; no negotiation is simulated",
+            "follows from our rule that rejects other prices; no negotiation is simulated",
         ),
     ),
     PaperClaim(
         "5.2.1, table 3",
-        "plain Raft elects each of 30 about equally often",
+        "plain Raft elects each of 30 participants about equally often",
         "yes",
         controlled(
             lambda studies: numbers(studies, "consensus", "numbers", "winners_plain"),
@@ -233,9 +235,11 @@ CLAIMS = (
     ),
     PaperClaim(
         "5.2.1, table 4",
-        "of 200 elections by weight 1, 2 and 5 win",
+        "wins of participants 1, 2 and 5 in 200 weighted elections",
         "146, 24, 30",
-        from_claim("consensus", "weighted: elections won by 1 / 2 / 5", _three_win),
+        from_claim(
+            "consensus", "weighted Raft: elections won by participants 1 / 2 / 5", _three_win
+        ),
     ),
     PaperClaim(
         "5.2.2, figures 1 to 3",
@@ -259,7 +263,7 @@ CLAIMS = (
     ),
     PaperClaim(
         "5.2.3, figures 4 to 6",
-        "what weighted Raft saves grows with the rounds",
+        "the time that weighted Raft saves grows with the rounds",
         "yes, with three leaders",
         controlled(
             _totals,
@@ -275,47 +279,50 @@ CLAIMS = (
     ),
     PaperClaim(
         "5.2.3, tables 5 to 7",
-        "total time after so many rounds, three leaders",
-        "in pictures",
+        "total time by number of rounds, for three leaders",
+        "only in images",
         unknown(
             "the text gives no times and no link delays",
-            "a table of the same form, from drawn data",
+            "a table of the same form, from random data",
         ),
     ),
     share(
         "5.2.3",
-        "weighted Raft saves after 200 rounds",
+        "time that weighted Raft saves in 200 rounds",
         0.09,
         lambda studies: numbers(studies, "consensus", "numbers", "savings", NEAR, BY_SCORE).mean,
         shape=lambda ours: ours > 0,
-        chosen="decided by link delays, which the paper does not give; ours are chosen near it",
+        chosen="depends on the link delays, which the paper does not give; we chose ours to come "
+        "close",
     ),
     PaperClaim(
         "5.3.1, figure 7",
-        "credit of 1, 11 and 27 grows ever slower and stays in a band",
+        "credit of participants 1, 11 and 27 grows more and more slowly and stays within a band",
         "yes",
-        from_claim("contracts", "credit after 200 days of 1, 11, 27", _grows_slower),
+        from_claim(
+            "contracts", "credit of participants 1, 11 and 27 after 200 days", _grows_slower
+        ),
     ),
     PaperClaim(
         "5.3.1, figure 7",
-        "credit of 17, which defaults often, is low and moves more",
+        "credit of participant 17, which defaults often, is low and fluctuates more",
         "yes",
         from_claim(
             "contracts",
-            "credit after 200 days of 17",
+            "credit of participant 17 after 200 days",
             lambda studies: max(_credit(studies, "p17")[100:]) < min(_credit(studies, "p11")[100:]),
-            gap="decided by how often it defaults, which we chose: on every second day",
+            gap="depends on how often it defaults; we chose every second day",
         ),
     ),
     PaperClaim(
         "5.3.1, figure 8",
-        "credit of who always complies goes from 0 up, with a dent at each decay",
+        "credit of a member that always complies rises from 0, with a dip at each decay",
         "a curve without numbers",
         controlled(
             lambda studies: numbers(studies, "consensus", "numbers", "credit", "complying"),
-            _rises_with_dents,
+            _rises_with_dips,
             lambda credit: (
-                f"{credit[-1]:.1f} after {len(credit)} rounds, with {len(_dents(credit))} dents"
+                f"{credit[-1]:.1f} after {len(credit)} rounds, with {len(_find_dips(credit))} dips"
             ),
             Control(
                 "scores do not decay",
@@ -325,7 +332,7 @@ CLAIMS = (
     ),
     PaperClaim(
         "5.3.1, figure 8",
-        "credit of who always defaults goes from 100 to 0",
+        "credit of a member that always defaults falls from 100 to 0",
         "a curve without numbers",
         controlled(
             lambda studies: numbers(studies, "consensus", "numbers", "credit", "defaulting"),
@@ -335,17 +342,17 @@ CLAIMS = (
                 "no shortfall counts as a default",
                 lambda _: credit_curves(ROUNDS, rules=ScoreRules(tolerance_permille=PERMILLE))[1],
             ),
-            gap="none; ours is 30 % short each time, which sets only the speed",
+            gap="none; we assume a shortfall of 30 %, which affects only the speed",
         ),
     ),
     PaperClaim(
         "5.3.2, figure 9",
-        "who sells green certificates loses weight, who buys them gains it",
+        "selling green certificates lowers a member's weight, and buying them raises it",
         "yes",
         controlled(
             lambda studies: _count_moves(numbers(studies, "consensus", "numbers", "certificates")),
             lambda moves: moves == len(SALES),
-            lambda moves: f"on {moves} of {len(SALES)} days of sale",
+            lambda moves: f"on {moves} of {len(SALES)} days with a sale",
             Control(
                 "no certificate changes hands",
                 lambda _: _count_moves(certificate_parts(simulate_season(SEED, ROUNDS, ()))),
@@ -358,36 +365,38 @@ CLAIMS = (
         "yes",
         from_numbers(
             lambda studies: (
-                f"means of rounds 101 to 150 and 151 to 200 are {_drift(studies):.1f} "
-                "points apart at most"
+                "the means of rounds 101 to 150 and 151 to 200 differ by at most "
+                f"{_drift(studies):.1f} points"
             ),
             lambda studies: _drift(studies) < DRIFT_MAX,
-            "decided by our volumes, which are drawn around constant means",
+            "follows from our volumes, which are drawn around constant means",
         ),
     ),
     PaperClaim(
         "6",
         "weights make companies generate and use more renewable energy",
         "yes",
-        unknown("the paper plays no decision about plants or purchases, so nothing can show it"),
+        unknown(
+            "the paper simulates no investment or purchase decisions, so this cannot be tested"
+        ),
     ),
 )
 
 XIONG23 = Paper(
     key="XIONG23",
-    title="Raft whose votes are scores",
+    title="Raft with scores as voting weights",
     lead="X. Xiong, Y. Liu, H. Qu, Y. Cai: Power trading Raft consensus mechanism considering "
     "green certificate and carbon emission weights. Frontiers in Energy Research 11, 2023.\n\n"
-    "30 participants trade by contract. Who keeps contracts and holds certificates gets a better "
-    "score, and scores are votes.",
+    "Thirty participants trade by contract. Fulfilling contracts and holding certificates raises "
+    "a participant's score, which is its voting weight.",
     claims=CLAIMS,
     data={
         "volumes, prices, carbon positions": (
-            "drawn, since the paper prints none; seed 0. Mean volumes of 1, 2 and 5 are chosen so "
-            "that 1 is the heaviest on most days, as in table 4"
+            "random with seed 0, because the paper gives none. The mean volumes of participants "
+            "1, 2 and 5 are chosen so that 1 is the heaviest on most days, as in table 4"
         ),
         "tariff": "0.40, 0.75 and 0.04 yuan/kWh, section 5.1",
-        "link delays": "drawn evenly between bounds; savings are means of 40 seeds",
+        "link delays": "uniformly distributed; savings are means over 40 seeds",
         "factors of the score": "section 5.2",
     },
     readings={
@@ -396,21 +405,23 @@ XIONG23 = Paper(
             "follows from a registered power factor"
         ),
         "The upper limit of credit is printed as zero, so nobody could gain any.": "100 points",
-        "The formula of the part for taking part, (19), lost its fraction in print.": (
-            "a round k adds (k + 1) / k points"
+        "The participation formula, (19), is printed without its fraction.": (
+            "round k adds (k + 1) / k points"
         ),
-        "Weights change after each trade, at once. Two majorities that share nobody can then "
-        "decide different things.": "weights change between epochs, by a decision of their own",
-        "The timeout of 100 + 5 n ms, (7), elects nobody once votes take longer than 105 ms to "
-        "come back.": "the least timeout is ten round trips",
-        "Where both sides break a contract and have no credit, nobody pays anything, (32).": (
-            "both losses and a tenth more go to those who keep theirs"
+        "Weights change immediately after each trade, so two disjoint majorities can commit "
+        "different entries.": (
+            "weights change only between epochs, through a committed configuration change"
         ),
-        "What is saved is said to come from reliable members.": (
-            "it comes from near ones: they answer first, and that is what most of the points are "
-            "for. Counting 13 replies of 30 saves about as much without any score"
+        "The timeout of 100 + 5 n ms, (7), elects no leader if votes take longer than 105 ms to "
+        "return.": "the minimum timeout is ten round trips",
+        "If both parties default and have no credit, neither pays anything under (32).": (
+            "both losses plus 10 % are paid to the members that fulfilled their contracts"
         ),
-        "Members are trusted not to lie.": (
+        "The paper attributes the time saved to reliable members.": (
+            "it comes from nearby members, which reply first and so earn the most points. An "
+            "unweighted commit quorum of 13 out of 30 saves about as much"
+        ),
+        "Members are assumed to be honest.": (
             "one Byzantine member can cause a fork; PBFT tolerates it"
         ),
     },
@@ -420,7 +431,11 @@ XIONG23 = Paper(
         ("Tables 3 and 4", "consensus", "elections"),
         ("Figures 1 to 3", "consensus", "round-time"),
         ("Figures 4 to 6", "consensus", "time-saved"),
-        ("Tables 5 to 7", "consensus", "Total time, three leaders, one draw of links U(10, 50) ms"),
+        (
+            "Tables 5 to 7",
+            "consensus",
+            "Total time for three leaders, one sample of round trips from U(10, 50) ms",
+        ),
         ("Figure 7", "contracts", "credit"),
         ("Figure 8", "consensus", "credit"),
         ("Figure 9", "consensus", "certificates"),

@@ -49,7 +49,7 @@ class Cost:
     latency_ms: float
     """Median time from a request until the member that received it has executed it."""
     everywhere_ms: float
-    """Median, from the request until all members have executed it."""
+    """Median time from a request until all members have executed it."""
     per_s: float
     """Commits per second."""
     finality: Finality | None

@@ -69,14 +69,14 @@ def honest(masked: FloatArray) -> FloatArray:
 
 
 def one_entry(masked: FloatArray) -> FloatArray:
-    """Change one number by a millionth of the largest."""
+    """Change one entry of the answer by a millionth of its largest value."""
     changed = masked.copy()
     changed[0, 0] += 1e-6 * np.abs(masked).max()
     return changed
 
 
 def single_precision(masked: FloatArray) -> FloatArray:
-    """Compute with 32 bits."""
+    """Return the answer rounded to 32-bit floats."""
     return masked.astype(np.float32).astype(np.float64)
 
 

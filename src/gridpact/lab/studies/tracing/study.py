@@ -33,8 +33,11 @@ if TYPE_CHECKING:
     from gridpact.energy.carbon.masking.problem import Problem
 
 CASE = files("gridpact.lab.studies.tracing") / "four_nodes.json"
-"""Source: data of [WANG22], solved with PYPOWER. [SUN23] names a system of four nodes with thermal
-units at 1 and 2, and prints neither loads nor lines in its text."""
+"""Power flow of the four-bus case, from the data of [WANG22], solved with PYPOWER.
+
+[SUN23] mentions a four-node system with thermal units at buses 1 and 2, but its text gives neither
+loads nor lines.
+"""
 MASKS = {"diagonal": diagonal_mask, "sparse": sparse_mask, "dense": dense_mask}
 SEED = 5
 """Seed of the masks."""
@@ -51,9 +54,9 @@ class MaskedResult:
     """A provider's masked results, and their error after unmasking."""
 
     coal: FloatArray
-    """w' of each unit."""
+    """Masked coal consumption of each unit, w' in the paper."""
     carbon: FloatArray
-    """e' of each unit."""
+    """Masked carbon intensity of each unit, e' in the paper."""
     apart: float
     """Largest difference of the unmasked result and the real one, relative to the largest value."""
     apart_with_other_mask: float
@@ -160,31 +163,34 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
         },
         [
             Claim(
-                "results from masked data are the real ones",
+                "results from masked data equal the true results",
                 "yes",
-                f"apart by at most {max(masked.apart for masked in results.masked.values()):.0e} "
-                "of the largest, in each of three kinds of masks",
+                "they differ by at most "
+                f"{max(masked.apart for masked in results.masked.values()):.0e} of the largest "
+                "value, for each of three kinds of masks",
                 "none",
             ),
             Claim(
-                "all carbon of the units is handed on to loads and losses",
+                "all emitted carbon is allocated to loads and losses",
                 "yes",
-                f"{total:.2f} t/h, {abs(float(real.residual_t_per_h[0])):.0e} of it left over",
+                f"{total:.2f} t/h are emitted, and {abs(float(real.residual_t_per_h[0])):.0e} t/h "
+                "are unaccounted for",
                 "none",
             ),
             Claim(
-                "two providers that are compared make results correct",
+                "comparing the answers of two providers ensures correct results",
                 "yes",
                 f"{len(results.told) - 1 - len(missed)} of {len(results.told) - 1} kinds of wrong "
-                "answers are seen",
+                "answers are detected",
                 "; ".join(f"missed: {attack}" for attack in missed),
             ),
             Claim(
-                "masks keep the grid's data from the provider",
+                "masks hide the grid's data from the provider",
                 "yes",
                 f"{len(MASKS) - len(revealing)} of {len(MASKS)} kinds of masks hide how many "
                 "neighbours each node has",
-                f"not the {', '.join(revealing)} one; no mask of real numbers is encryption",
+                f"the {', '.join(revealing)} mask reveals this; no real-valued mask is as strong "
+                "as encryption",
             ),
         ],
     )
@@ -242,7 +248,7 @@ def _flow_table(results: TracingResults) -> Table:
             strict=True,
         )
     ]
-    return Table("Who causes the carbon", ("", "MW", "t/MWh", "t/h"), rows)
+    return Table("Carbon allocated to loads and losses", ("", "MW", "t/MWh", "t/h"), rows)
 
 
 def _attack_table(results: TracingResults) -> Table:
@@ -253,7 +259,7 @@ def _attack_table(results: TracingResults) -> Table:
 
     return Table(
         "Wrong answers of two providers",
-        ("what they do", "compared", "put into the equations"),
+        ("providers' behaviour", "comparison", "residual check"),
         [
             (attack, describe(passed.double, index == 0), describe(passed.residual, index == 0))
             for index, (attack, passed) in enumerate(results.told.items())

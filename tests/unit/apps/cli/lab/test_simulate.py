@@ -61,10 +61,10 @@ def test_the_paper_decides_two_blocks_in_some_order() -> None:
     violations = {
         violation["beginning"]: violation for violation in json.loads(result.stdout)["violations"]
     }
-    fork = violations["two blocks of one leader"]
+    fork = violations["the leader proposes two blocks"]
     assert fork["property"] == "state machine agreement"
     assert fork["replay"] == "gridpact " + " ".join(words)
-    assert "b hears from a: Proposal height 1, turn 0" in fork["order"]
+    assert "b receives from a: Proposal height 1, turn 0" in fork["order"]
     assert fork["replay"] in CliRunner().invoke(app, words).stdout
 
 
