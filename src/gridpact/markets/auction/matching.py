@@ -20,9 +20,9 @@ SECOND_STAGE = 2
 def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     """Match the book of one slot in two stages.
 
-    Stage 1 matches the quotes, see `match_quotes`. Stage 2: every order with energy left that finds
-    the mean price of stage 1 within its limit quotes exactly that price, and those quotes are
-    matched the same way.
+    Stage 1 matches the quotes, see `match_quotes`. In stage 2, every order with unmatched energy is
+    quoted again at the mean price of stage 1, if its limit allows that price. Those quotes are
+    matched in the same way.
 
     >>> from gridpact.core.model import TieRule
     >>> bids = Orders.of(price_micro_per_kwh=[600_000], energy_wh=[2_000])
@@ -31,9 +31,9 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     >>> result.trades.energy_wh, result.trades.price_sum_micro_per_kwh, result.remaining_bid_wh
     (array([1500]), array([1100000]), array([500]))
 
-    Source: [WANG24], section 3.2.2. Ours: ties; the private limit that decides about stage 2
-    (the paper says only that the rest "refer to Pa"); Pa as `Matching` defines it, reported even
-    when one side has nothing left, and then of no use.
+    Source: [WANG24], section 3.2.2. Ours: the tie rules, and the private limit that admits an order
+    to stage 2 (the paper says only that the rest "refer to Pa"). The mean price Pa is defined in
+    `Matching`. It is reported even if one side has no energy left.
     """
     first = match_quotes(bids, offers, tie)
     reference = first.reference_price_micro_per_kwh

@@ -149,7 +149,7 @@ def accept_offer(call: Call, body: ContractBody, acceptance: Acceptance) -> Verd
 
 
 def draw_lot(buyer: str, body: ContractBody) -> int:
-    """Return a buyer's place among the acceptances of one barrier, lowest first.
+    """Return a buyer's lottery number; the acceptances of one barrier apply in ascending order.
 
     It depends on the offer's first slot, and on nothing that the buyer can choose.
     """

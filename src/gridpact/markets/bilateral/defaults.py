@@ -20,7 +20,8 @@ from gridpact.markets.bilateral.delivery import Delivery
 from gridpact.markets.bilateral.rules import FineMode, PenaltyRules, bilateral_rules
 
 PLEDGE = "pledge"
-"""Replaces the slot start in the key of the escrow for a round's fines in `POINTS` mode."""
+"""Marks the state key of the escrow for a day's fines in `POINTS` mode, in place of a slot start.
+"""
 
 
 class Default(Wire, frozen=True):
@@ -60,7 +61,7 @@ def defaults_group(market: str, billing_day: str) -> str:
 
 
 def of_day(key: str) -> str:
-    """Return the group of a defaults key."""
+    """Return the billing-day group to which a key from `defaults_key` belongs."""
     _, _, market, billing_day, _ = key.split("/")
     return defaults_group(market, billing_day)
 
@@ -87,7 +88,7 @@ def max_penalty_nano(rules: PenaltyRules, loss_nano: int) -> int:
 def missing_pledges(
     draft: Draft, rules: PenaltyRules, owner: str, market: str, days: Collection[str]
 ) -> dict[str, SlotDefaults]:
-    """Return the pledges to escrow before a member's first contract of each billing day."""
+    """Return the fine deposits that a member's first contract of a billing day needs."""
     if rules.fine is FineMode.SCALED:
         return {}
     keys = [defaults_key(owner, market, day, PLEDGE) for day in sorted(days)]
@@ -102,7 +103,8 @@ def find_defaults(
     defaults = defaultdict(list)
     for delivery in deliveries:
         contracted_wh = deliverable_wh(delivery.contract)
-        price = delivery.contract.price_sum_micro_per_kwh // 2  # exact: it is twice the price
+        # The division is exact, because a contract stores twice its price.
+        price = delivery.contract.price_sum_micro_per_kwh // 2
         short_wh = contracted_wh - delivery.given_wh, contracted_wh - delivery.taken_wh
         sides = (
             (delivery.seller, Side.OFFER, delivery.buyer),

@@ -35,7 +35,7 @@ class Delivery(NamedTuple):
     given_wh: int
     """Share of the seller's export; at most the contracted energy net of curtailment."""
     taken_wh: int
-    """Share of the buyer's import, with the same bound."""
+    """Share of the buyer's import; at most the contracted energy net of curtailment."""
     excess_wh: tuple[int, int] = (0, 0)
     """Shares of the seller's export and the buyer's import beyond all their contracts."""
 
@@ -65,7 +65,8 @@ def split_register(split: Split, register_wh: int, wanted_wh: Mapping[int, int])
     >>> split_register(Split.PRO_RATA, 7, {0: 5, 1: 5})
     {0: 4, 1: 3}
 
-    Source: [XIONG23] meters each contract on its own. Ours.
+    Source: [XIONG23] meters each contract separately. Ours: one meter serves several contracts, so
+    its reading is split.
     """
     trades = sorted(wanted_wh)
     available_wh = min(register_wh, sum(wanted_wh.values()))

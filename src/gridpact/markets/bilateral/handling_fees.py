@@ -26,10 +26,10 @@ class FeesDue(Wire, frozen=True):
 def charge_fee(
     draft: Draft, market: Market, start_s: int, slot: SlotState, contract: bytes, *owners: str
 ) -> None:
-    """Charge the parties of a new contract, whose first slot is given.
+    """Charge the handling fee to the parties of a new contract that starts in `slot`.
 
-    Under a timetable the fee waits until that slot is cleared. A lapse deletes the entry with the
-    slot's deals, so that it costs the parties nothing.
+    In a market with a timetable, the fee is billed only when that slot is cleared. If the slot
+    lapses, the pending fee is deleted with the slot's deals, and the parties pay nothing.
     """
     if not bilateral_rules(market).handling_fee_nano:
         return
@@ -42,7 +42,7 @@ def charge_fee(
 
 
 def bill_due_fees(draft: Draft, market: Market, start_s: int, slot: SlotState) -> None:
-    """Bill the fees that have waited for a slot's clearing."""
+    """Bill the pending handling fees of the contracts that start in a newly cleared slot."""
     for key in draft.group(position_group(FEES_DUE, market.market, start_s)):
         fees = [(owner_of(key), contract) for contract in draft.require(key, FeesDue).contracts]
         _bill(draft, market, start_s, slot, fees)

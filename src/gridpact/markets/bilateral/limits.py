@@ -13,10 +13,12 @@ from gridpact.ledger.rules.terms import StateReader
 def read_contract_range(
     state: StateReader, genesis: Genesis, member: str, side: Side
 ) -> PowerRange:
-    """Return the power that a member may contract; without a registered unit, it sells nothing.
+    """Return the power range that a member may contract.
 
-    A ledger that was founded under older rules is exempt from that default. Its operator could not
-    register limits, so raising the rules would stop every seller at once.
+    A member without a registered unit may not sell.
+
+    A ledger that was founded under older rules is exempt from this restriction. Its operator could
+    not register limits, so a rules upgrade would stop every seller at once.
     """
     power = read_power_range(state, member, side)
     if side == Side.OFFER and power.max_w is None and genesis.app_version >= UNIT_LIMITS_SINCE:
@@ -27,7 +29,7 @@ def read_contract_range(
 def fit_total_wh(
     call: Call | Claimed, market: Market, member: str, start_s: int, side: Side, total_wh: int
 ) -> int:
-    """Return the most of `total_wh` that a member's contracts in a slot may add up to."""
+    """Reduce a member's total contracted energy in a slot to the maximum that its limits allow."""
     power = read_contract_range(call.draft, call.rules.genesis, member, side)
     length_s = end_of_slot_s(call.draft, market, start_s) - start_s
     return power.fit_wh(total_wh, length_s)

@@ -57,8 +57,8 @@ def _dealt_nano(slot_deals: SlotDeals, phase: Phase) -> int:
 def _list_measured_deliveries(draft: Draft, market: Market, start_s: int) -> list[Delivery]:
     """Return the deliveries that can lead to penalties and change scores.
 
-    In a real market, those with an estimated reading on either side cannot: penalties stand once
-    the day is final, whatever a late file shows.
+    A real market excludes deliveries with an estimated reading on either side, because a late
+    reading cannot reverse a penalty once the day is final.
     """
     readings = latest_readings(draft, market, start_s)
     deliveries = deliveries_of(draft, market, start_s, readings)

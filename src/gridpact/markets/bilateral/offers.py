@@ -24,7 +24,7 @@ from gridpact.markets.bilateral.rules import BilateralRules
 OFFERS = "contract-offers"
 """Prefix of the offers' state keys."""
 BINDING_OFFERS, ACCEPTANCES = "binding-offers", "accepted-offers"
-"""Prefixes of the private entries of `acceptance`, which end with the offers."""
+"""Prefixes of the private state keys of `acceptance`, which are deleted with the offers."""
 OFFERS_MAX = 8
 """Maximum number of a member's offers with the same first slot."""
 

@@ -28,7 +28,7 @@ class Partners(Wire, frozen=True):
 
 
 def pairs_key(owner: str, market: str, billing_day: str) -> str:
-    """Return the key of a member's partners of a billing day, kept until it is over."""
+    """Return the state key of a member's `Partners` for a billing day."""
     return f"pairs/{owner}/{market}/{billing_day}"
 
 
@@ -60,7 +60,7 @@ def add_to_pair(
 
 
 def end_pairs(draft: Draft, market: str, billing_day: str) -> None:
-    """Remove the sums of a day that is over."""
+    """Delete the totals of all pairs for a billing day that has ended."""
     for key in draft.group(f"pairs/{market}/{billing_day}"):
         draft.delete(key)
 

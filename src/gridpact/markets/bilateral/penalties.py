@@ -45,7 +45,9 @@ def fine_nano(rules: PenaltyRules, loss_nano: int, lost_credit_micro: int) -> in
     and the floor.
     """
     if rules.fine is FineMode.POINTS:
-        fine = rules.fine_permille * lost_credit_micro  # 10^9 nano for 10^6, in thousandths
+        # The factor of 1,000 from micro-points to nano-currency cancels the division by 1,000 for
+        # permille.
+        fine = rules.fine_permille * lost_credit_micro
     else:
         weighed = loss_nano * rules.fine_permille * lost_credit_micro
         fine = floor_divide(weighed, PERMILLE * SCORE_MAX_MICRO)
@@ -58,7 +60,7 @@ def end_round(draft: Draft, market: Market, ended: EndedRound) -> None:
     defaults = _release_defaults(draft, market.market, ended.tariff.billing_day)
     postings = SlotPostings(draft, ended.tariff)
     for owner, lines in penalties(rules, market.market, defaults, ended).items():
-        postings.correct(owner, lines)  # bills have been issued
+        postings.correct(owner, lines)  # a correction, because the bills have been issued
     postings.close()
 
 
@@ -154,7 +156,7 @@ class _PenaltyLines:
         names = [name for name in self._compliant_credit if name not in sides]
         weights = [self._compliant_credit[name] for name in names]
         if not any(weights):
-            return  # the market fund is the other side of what nobody gets
+            return  # the market fund keeps a fine that no member is entitled to
         for name, part in zip(names, split_by_largest_remainder(amount_nano, weights), strict=True):
             self._shares[name] += part
 

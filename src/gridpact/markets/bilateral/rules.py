@@ -46,7 +46,7 @@ class PenaltyRules(Wire, frozen=True):
 
     fine: FineMode
     fine_permille: Quantity
-    """kappa, in thousandths."""
+    """Factor that scales the fine, in thousandths; kappa in [XIONG23]."""
     floor_permille: Quantity
     """Minimum fine, in thousandths of the loss; it applies even with no credit left to lose."""
     joint_default: JointDefault
@@ -67,7 +67,7 @@ class BilateralRules(Wire, frozen=True):
 
 PENALTIES = PenaltyRules(FineMode.SCALED, 1000, 100, JointDefault.SHARED)
 PAPER_PENALTIES = PenaltyRules(FineMode.POINTS, 1000, 0, JointDefault.FREE)
-"""Source: [XIONG23], (32)-(33)."""
+"""The penalty rules as published. Source: [XIONG23], (32)-(33)."""
 DEFAULT_RULES = BilateralRules(
     contracts_per_slot=32,
     handling_fee_nano=0,

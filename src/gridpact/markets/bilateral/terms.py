@@ -72,7 +72,7 @@ class Deal(Wire, frozen=True):
     """One party's record of one slot of a contract."""
 
     contract: Hash
-    """`contract_id`."""
+    """Id of the contract, as returned by `contract_id`."""
     phase: Natural
     """Number of the barrier at which the contract took effect."""
     submitted_ms: Natural

@@ -12,7 +12,7 @@ from gridpact.core.model import Side
 from gridpact.core.units import split_by_largest_remainder
 
 SlotQuote = tuple[Side, int, int]
-"""(side, price, energy)"""
+"""A quote as (side, price in micro-currency per kWh, energy in Wh)."""
 
 
 class Point(NamedTuple):

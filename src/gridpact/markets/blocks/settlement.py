@@ -107,7 +107,8 @@ def _clear(draft: Draft, market: Market, starts: range) -> None:
     for slot, start_s in enumerate(starts):
         price = cleared.prices_micro_per_kwh[slot]
         traded_wh = sum(wh for wh in sold_wh[slot].values() if wh > 0)
-        if not fits_int64(money_nano(price, traded_wh)):  # nobody trades what cannot be added up
+        # A slot whose turnover would overflow 64 bits is cleared without trades.
+        if not fits_int64(money_nano(price, traded_wh)):
             sold_wh[slot], traded_wh = {}, 0
         for owner, net_wh in sold_wh[slot].items():
             if net_wh:

@@ -7,7 +7,7 @@ from gridpact.core.model import Side
 from gridpact.ledger.rules.genesis import Market
 
 NO_PARENT = 0
-"""Nonces begin at 1."""
+"""Value of `parent_nonce` for a block without a parent; real nonces begin at 1."""
 
 
 class BlockRules(Wire, frozen=True):
@@ -118,7 +118,7 @@ class Position(Wire, frozen=True):
     """A member's net traded energy in a slot."""
 
     net_wh: Int64
-    """+ sold, - bought."""
+    """Net energy sold; negative for a purchase."""
     wanted_wh: Natural
     """Net purchase if all its bids had been served.
 

@@ -18,7 +18,7 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     a pair sets the price; simultaneous orders trade at their midpoint.
 
     Args:
-        tie: without effect.
+        tie: ignored, because time priority always applies.
 
     >>> bids = Orders.of(price_micro_per_kwh=[600_000], energy_wh=[2_000], submitted_ms=[1])
     >>> offers = Orders.of(price_micro_per_kwh=[500_000], energy_wh=[1_500], submitted_ms=[2])

@@ -13,4 +13,4 @@ class ContinuousReport(OrderBookReport):
 
     def pricing(self, state: SlotState) -> str:
         """Explain that the resting order sets the price."""
-        return "Each pair trades at the price of the order that was there first."
+        return "Each pair trades at the price of the earlier order."

@@ -75,17 +75,20 @@ def step_problems(where: str, bid: MicrogridBid) -> list[Problem]:
     for index, step in enumerate(steps):
         at, loss = f"{where}.lower_steps[{index}]", step.shortage_micro_per_kwh
         if len(step.energy_wh) != periods:
-            fact = f"has {len(step.energy_wh)} periods, the green demand has {periods}"
-            problems.append(Problem(f"{at}.energy_wh", f"{fact}; give one number for each"))
+            fact = f"has {len(step.energy_wh)} periods, but the green demand has {periods}"
+            problems.append(Problem(f"{at}.energy_wh", f"{fact}; give one number per period"))
         if loss >= before:
-            fact = f"{loss} is not below the loss of the step before, {before}"
-            remedy = "list the steps by decreasing loss"
+            fact = f"{loss} is not below the previous step's shortage cost, {before}"
+            remedy = "list the steps by decreasing shortage cost"
             problems.append(Problem(f"{at}.shortage_micro_per_kwh", f"{fact}; {remedy}"))
         before = loss
     for period, parts in enumerate(zip(*(step.energy_wh for step in steps), strict=False)):
         demand = bid.green_demand_wh[period] if period < periods else 0
         if sum(parts) > demand:
-            fact = f"{sum(parts)} Wh in period {period} are more than the whole green demand"
+            fact = (
+                f"the steps total {sum(parts)} Wh in period {period}, which exceeds the green "
+                "demand"
+            )
             problems.append(Problem(f"{where}.lower_steps", f"{fact}; allowed: 0..{demand} Wh"))
     return problems
 

@@ -16,7 +16,7 @@ class MicrogridSlot:
     refused: str
     """Reason why the slot was not cleared; empty if it was."""
     agreements: tuple[Agreement, ...]
-    """Empty without a clearing."""
+    """Each microgrid's agreement; empty if the slot was not cleared."""
     window_surplus_nano: int
     """Planned total gain from trade over the window."""
     first_surplus_nano: int
@@ -34,7 +34,7 @@ class MicrogridSlot:
     solver: str = ""
     """The party that solved and signed the clearing; empty without one."""
     passed_over: tuple[tuple[str, str], ...] = ()
-    """The validators that led the slot in vain, each with the reason."""
+    """Validators that failed to deliver the clearing in their turn, each with the reason."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
-    """Match the book of one slot so that nobody gains by another quote.
+    """Match the book of one slot so that no member gains by misreporting its price.
 
     A lottery assigns each member to one of two halves. The clearing price of each half applies to
     the other half, where bids at or above it and offers at or below it trade. The long side is
@@ -31,7 +31,7 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     neither its price nor its priority.
 
     Args:
-        tie: without effect on who trades.
+        tie: does not affect which orders trade.
 
     >>> from gridpact.core.model import TieRule
     >>> bids = Orders.of(price_micro_per_kwh=[600_000] * 6, energy_wh=[1_000] * 6)

@@ -9,13 +9,13 @@ from gridpact.markets.order_book.report.page import OrderBookReport
 class MudaReport(OrderBookReport):
     """Order-book report that explains the prices of the two half-markets."""
 
-    queues = "Bids are drawn from the highest price down, offers from the lowest up."
+    queues = "Bids are plotted in order of falling price, and offers in order of rising price."
     at_the_curves = False
-    served_first = "where energy is short, lots decide"
+    served_first = "a lottery rations the long side"
 
     def pricing(self, state: SlotState) -> str:
         """Explain how each half-market gets its price."""
         return (
-            "Members were drawn into two halves, and each half traded at the price where the "
-            "curves of the other one meet."
+            "Members were split at random into two halves, and each half traded at the other "
+            "half's clearing price."
         )

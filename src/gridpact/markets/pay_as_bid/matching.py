@@ -27,7 +27,7 @@ def match(bids: Orders, offers: Orders, tie: TieRule) -> Matching:
     array([1200000])
 
     Source: [GSY], which prices a trade at the buyer's bid. Ours: merit order on both sides, so that
-    the volume is where the curves meet; the source begins with the dearest offer.
+    the volume is where the curves meet; the source begins with the most expensive offer.
     """
     matching = match_quotes(bids, offers, tie)
     trades = matching.trades

@@ -26,7 +26,7 @@ class OrderBook:
     bids: Orders
     """Parallel integer arrays, such as `price_micro_per_kwh` and `energy_wh`."""
     offers: Orders
-    """As `bids`."""
+    """The offers, as parallel integer arrays like `bids`."""
     buyers: tuple[str, ...]
     """The member of each bid."""
     sellers: tuple[str, ...]

@@ -96,7 +96,8 @@ def _match(
         if not takes_book(rule):
             return validate_matching(call(_copy(bids), _copy(offers), tie), bids, offers)
         pairs = match_quotes(bids, offers, tie)
-        if not len(pairs.trades):  # A rule then has nothing to price, and no empty side to guard.
+        # Skip the rule if a side is empty, so that rules need not handle that case.
+        if not len(pairs.trades):
             return pairs
         result = call(_build_book(_copy(bids), _copy(offers), tie, pairs))
         matching = result if isinstance(result, Matching) else apply_prices(result, pairs)
@@ -107,7 +108,10 @@ def _match(
 
 def _build_book(bids: Orders, offers: Orders, tie: TieRule, pairs: Matching) -> OrderBook:
     if bids.senders is None or offers.senders is None or bids.senders.terms is None:
-        raise InvalidResultError("needs a slot's tariff, which bare orders lack; run a scenario")
+        raise InvalidResultError(
+            "needs a slot's tariff, which is unknown when only orders are cleared; run a scenario "
+            "instead"
+        )
     slot, tariff, payer = bids.senders.terms
     lowest, highest = price_limits(payer, tariff)
     return OrderBook(

@@ -96,7 +96,10 @@ def _check_side(side: str, orders: Orders, trades: Trades, remaining: object) ->
 
 
 def _check_prices(trades: Trades, bids: Orders, offers: Orders) -> None:
-    """Escrow covers no more than the bid price, and no seller may sell below its own price."""
+    """Check that every trade's price lies between its offer price and its bid price.
+
+    Escrow covers no more than the bid price, and no seller may sell below its own price.
+    """
     lowest = offers.price_micro_per_kwh[trades.offer].astype(np.int64)
     highest = bids.price_micro_per_kwh[trades.bid].astype(np.int64)
     sums = trades.price_sum_micro_per_kwh

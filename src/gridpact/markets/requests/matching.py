@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 def accept_offers(requests: Orders, offers: Orders, tie: TieRule) -> Matching:
     """Accept offers for requests, each at its own price.
 
-    The cheapest offer serves the request that pays most. An offer above what a request pays does
-    not serve it. Among equal prices `tie` decides.
+    The cheapest offer serves the request with the highest price limit, and no offer serves a
+    request whose limit is below its price. `tie` orders equal prices.
 
     >>> from gridpact.core.model import TieRule
     >>> requests = Orders.of(price_micro_per_kwh=[300_000], energy_wh=[505])

@@ -32,9 +32,9 @@ def band_of(tariff: SlotTariff | SlotPrices, payer: FeePayer = FeePayer.BUYER) -
 def suggested_price(rules: RequestRules, recent: RecentTrades, band: range) -> int:
     """Return the price around which suppliers offer.
 
-    It is the mean of recent prices, in the middle of the band before there are any. With
-    `scarcity_percent` half the band times (requested - offered) / (requested + offered) is added.
-    The band must not be empty.
+    It is the mean of recent prices, or the middle of the band if there are none yet. The scarcity
+    adjustment adds `scarcity_percent` of half the band, times (requested - offered) / (requested +
+    offered). The band must not be empty.
 
     >>> from gridpact.markets.requests.rules import DEFAULT_RULES
     >>> recent, band = RecentTrades([120_000, 140_000], 3_000, 1_000), range(100_000, 300_001)
@@ -45,7 +45,7 @@ def suggested_price(rules: RequestRules, recent: RecentTrades, band: range) -> i
     155000
 
     Source: [CESDT23], (5) and (6). Ours: the printed sums add energies to prices, so scarcity is a
-    ratio here; the price stays in the band; gates count alike, however many trades they have.
+    ratio here; the price stays in the band; all gates have equal weight.
     """
     lowest, highest = band[0], band[-1]
     prices = recent.prices_micro_per_kwh

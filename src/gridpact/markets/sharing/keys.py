@@ -76,11 +76,10 @@ def by_priority(available_wh: int, taken_wh: Sequence[int], priorities: Sequence
 def by_pair(
     fed_in_wh: Sequence[int], taken_wh: Sequence[int], shares_ppm: Sequence[Sequence[int]]
 ) -> list[list[int]]:
-    """Split each plant's energy by shares of its own.
+    """Split each plant's energy by that plant's own shares.
 
-    A meter that is offered more than it takes leaves each plant a part in proportion to its offer.
-    `shares_ppm` and the result are by plant, then by meter; a plant's shares sum to a million at
-    most.
+    If a meter's shares exceed its consumption, they are all reduced pro rata. `shares_ppm` and the
+    result are by plant, then by meter; a plant's shares sum to a million at most.
 
     >>> by_pair([6_000, 3_000], [4_000, 5_000], [[500_000, 500_000], [1_000_000, 0]])
     [[2000, 3000], [2000, 0]]
@@ -116,7 +115,7 @@ def by_pair_shares(
 def offer_pair_shares(
     fed_in_wh: Mapping[MeterId, int], shares: Sequence[PairShare[MeterId]]
 ) -> list[int]:
-    """Return the energy that each share stands for, whether its meter can use it or not."""
+    """Return the energy that each share entitles its meter to, before capping at consumption."""
     offers = [0] * len(shares)
     for plant, rows in group_rows([share.plant for share in shares]).items():
         parts = _by_shares(fed_in_wh[plant], [shares[row].share_ppm for row in rows])

@@ -118,7 +118,8 @@ def _highest_sum(shares: list[Share]) -> int:
     steps = [(share.since_s, share.share_ppm) for share in shares]
     steps += [(share.until_s, -share.share_ppm) for share in shares]
     total = peak = 0
-    for _, step in sorted(steps):  # at equal times what ends comes first
+    # At equal times, a share that ends is sorted before one that begins.
+    for _, step in sorted(steps):
         total += step
         peak = max(peak, total)
     return peak

@@ -13,4 +13,7 @@ class UniformReport(OrderBookReport):
     def pricing(self, state: SlotState) -> str:
         """State the market clearing price."""
         price = price_text(state.reference_price_micro_per_kwh)
-        return f"All trade at one price, {price} {self.currency}/kWh: where supply meets demand."
+        return (
+            f"All orders trade at one price, {price} {self.currency}/kWh, at which supply meets "
+            "demand."
+        )

@@ -74,7 +74,7 @@ def test_slots_may_be_times(tmp_path: Path) -> None:
         ("a,1,bid,1,9999,,,\n", "price '9999' is not allowed"),
         ("a,1,bid,1,0.2,maybe,,\n", "write yes or no"),
         ("a,1,bid,1,0.2,yes,-1,\n", "later_slots '-1' is not allowed"),
-        ("a,1,bid,1,0.2,,3,\n", "only if it is all-or-nothing"),
+        ("a,1,bid,1,0.2,,3,\n", "only an all-or-nothing order"),
         ("a,1,bid,1,0.2,yes,,b\n", "parent 'b' is not an all-or-nothing order"),
         ("a,1,bid,1,0.2,yes,,a\n", "is its own parent: a -> a"),
         ("a,1,bid,1,0.2,yes,,b\nb,1,bid,1,0.2,yes,,a\n", "a -> b -> a"),

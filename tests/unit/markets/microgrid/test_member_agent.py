@@ -136,7 +136,7 @@ def test_a_bid_above_the_markets_limit_is_reported_and_blocks_no_other(tmp_path)
 
 @pytest.mark.parametrize(
     ("rule", "message"),
-    [("weights={ada=2}", "not a member's id"), ("weights={m1=0}", "from 1"), ("gap=1", "gap")],
+    [("weights={ada=2}", "not a member id"), ("weights={m1=0}", "from 1"), ("gap=1", "gap")],
 )
 def test_a_wrong_rule_founds_nothing(tmp_path, rule, message):
     options = ("--name", "S", "--market", "microgrid", "--unsealed", "--rule", rule)

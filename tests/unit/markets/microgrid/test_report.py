@@ -186,8 +186,8 @@ def test_plots_of_many_show_the_largest_and_stack_the_rest() -> None:
     held = storage_figure(drawing)
     assert [trace["name"] for trace in held.data] == ["m1", "m2", "m3"], "others have no storage"
     page = parse_report(result)
-    assert "Drawn are the 6 that trade most; the CSV has all." in words(page, "trade")
-    assert "Drawn are" not in words(page_of(), "trade")
+    assert "The plot shows the 6 largest traders; the CSV has all of them." in words(page, "trade")
+    assert "The plot shows" not in words(page_of(), "trade")
 
 
 def test_the_short_table_of_many_has_the_outer_ends_and_the_sum() -> None:
@@ -198,8 +198,8 @@ def test_the_short_table_of_many_has_the_outer_ends_and_the_sum() -> None:
     assert [row[0] for row in shown] == ["m11", "m10", "m9", "m8", "m7", "m12", "m13", "all 14"]
     assert [row[-1] for row in shown[-3:]] == [f"{MINUS}1.00", f"{MINUS}2.00", "+75.00"]
     assert report.facts()["Microgrids"] == (
-        "2 of 14 lost by trade; above are the largest gains and losses, report.html and run.json "
-        "have all"
+        "2 of 14 lost money by trading. The table shows the largest gains and losses; "
+        "report.html and run.json list all"
     )
     few = market_report(run_of(*SLOTS))
     assert [row[0] for row in few.table()] == ["EUR", "east", "west"]
@@ -253,9 +253,9 @@ def test_page_begins_with_traded_energy_and_savings() -> None:
 
 def test_page_reports_undelivered_energy_and_uncleared_slots() -> None:
     page = page_of()
-    assert "1.0 kWh were sold and did not come" in words(page, "penalties")
+    assert "1.0 kWh were sold but not delivered" in words(page, "penalties")
     facts = plain(page.all("dl", **{"class": "facts"})[0].text)
-    assert "Cost of all together3.50 EUR0.40 EUR less than without trade" in facts
+    assert "Total cost3.50 EUR0.40 EUR less than without trade" in facts
     assert "Delivered75.0 %3.0 of 4.0 kWh sold" in facts
     assert "Slots cleared1 of 2" in facts
     complete = page_of(
@@ -268,7 +268,7 @@ def test_page_reports_undelivered_energy_and_uncleared_slots() -> None:
 def test_slots_with_a_loss_to_share_are_counted() -> None:
     lost = replace(TRADED, first_surplus_nano=-100_000_000)
     facts = plain(page_of(lost, IDLE).all("dl", **{"class": "facts"})[0].text)
-    assert "Slots cleared1 of 2in 1 the gain lies in later slots" in facts
+    assert "Slots cleared1 of 21 with a loss that pays off in later slots" in facts
 
 
 def test_page_has_the_general_sections_and_a_plot_for_each_placeholder() -> None:

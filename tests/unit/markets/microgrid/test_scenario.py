@@ -111,7 +111,7 @@ def test_green_demand_in_steps_is_part_of_the_bid(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("old", "new", "words"),
     [
-        ("= 10_000", "= 30_000", "lower_step[2].shortage_micro_per_kwh: 30000 is not below that"),
+        ("= 10_000", "= 30_000", "lower_step[2].shortage_micro_per_kwh: 30000 is not below the"),
         ("permille = 100", "permille = 301", "lower_step[2].green_permille: 301 exceeds the"),
         ("permille = 100", "permille = 0", "lower_step[2].green_permille: 0 is not allowed"),
         ("= 10_000", "= 10_000\n" + STEPS, "microgrid.lower_step: has 4 steps; allowed: up to 3"),
@@ -151,7 +151,11 @@ def test_a_short_slot_has_room_for_less() -> None:
         ("[battery]", '[agents]\nquoting = "shaded"\n[battery]', "agents.quoting: has no meaning"),
         ("green_permille = 500", "green_permille = 1001", "microgrid.green_permille: 1001 is not"),
         ("shortage_micro_per_kwh = 60_000", "lack = 1", "microgrid.lack: is not a known"),
-        ("= 60_000", "= 600_000", "participant home-0: microgrid: states 600000 micro-currency"),
+        (
+            "= 60_000",
+            "= 600_000",
+            "home-0: microgrid: its shortage cost or marginal turbine cost",
+        ),
         ("slot_length_s = 3600", "slot_length_s = 300", "slot_length_s: 300 gives 300 slots"),
         ('id = "home-1"', 'id = "home-0.plant"', "is the name of a meter of participant home-0"),
     ],

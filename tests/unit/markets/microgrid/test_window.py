@@ -79,7 +79,7 @@ def test_limits_follow_from_the_bid() -> None:
     ("changes", "words"),
     [
         ({"green_demand_wh": [60, 51]}, "bids[1].green_demand_wh[1]: 51 Wh is above the load"),
-        ({"load_wh": [100]}, "bids[1].load_wh: has 1 periods, the window has 2"),
+        ({"load_wh": [100]}, "bids[1].load_wh: has 1 periods, but the window has 2"),
         ({"renewable_wh": [1, 2, 3]}, "bids[1].renewable_wh: has 3 periods"),
         ({"load_wh": [100, 2.5]}, "bids[1]: Expected `int`, got `float`"),
         ({"load_wh": [100, 2**31]}, "bids[1]: Expected `int` <= 2147483647"),
@@ -97,8 +97,8 @@ def test_bids_that_do_not_fit(changes: dict[str, Any], words: str) -> None:
     ("changes", "words"),
     [
         ({"content_min_uwh": 10 * KWH}, "content_min_uwh: 10000000000 is above content_max_uwh"),
-        ({"content_start_uwh": KWH - 1}, "content_start_uwh: 999999999 is not in"),
-        ({"content_start_uwh": 9 * KWH + 1}, "content_start_uwh: 9000000001 is not in"),
+        ({"content_start_uwh": KWH - 1}, "content_start_uwh: 999999999 is outside"),
+        ({"content_start_uwh": 9 * KWH + 1}, "content_start_uwh: 9000000001 is outside"),
         ({"content_end_uwh": 9 * KWH - UWH_PER_WH + 2}, "content_end_uwh: 8999000002 leaves less"),
         ({"charge_permille": 0}, "bids[1]: Expected `int` >= 1"),
     ],
@@ -141,7 +141,7 @@ def test_too_many() -> None:
 def test_numbers_that_64_bits_could_not_hold() -> None:
     problems = complaints(shortage_micro_per_kwh=2**31 - 1, load_wh=[100, 2**30])
     assert len(problems) == 1
-    assert f"allowed: 0..{TERM_MAX}; state money in a larger unit" in problems[0]
+    assert f"allowed: 0..{TERM_MAX}; use a larger currency unit" in problems[0]
     # The turbine's last Wh counts like a price.
     steep = Turbine(2**20, 0, 2**28)
     assert (

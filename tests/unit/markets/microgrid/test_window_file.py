@@ -83,7 +83,7 @@ def test_all_problems_are_reported_together(tmp_path: Path, document: dict[str, 
         "window.json: microgrids[0].renewable_kw: has 23 numbers for 24 periods",
         "window.json: microgrids[1].id: 'MG1' is not a unique name",
         "window.json: microgrids[1].turbine.p_max_kw: 'much' is not a number",
-        "window.json: microgrids[2].storage: start and end are not within",
+        "window.json: microgrids[2].storage: the initial or final content is outside",
         "window.json: microgrids[3].load_kw[0]: '1E+300' is not a number",
         "window.json: microgrids[3].shortage_loss_usd_per_kwh: -0.5 is out of range",
     ]
@@ -145,7 +145,8 @@ def test_steps_that_cannot_be_are_named(tmp_path: Path, document: dict[str, Any]
     in_steps(document, 0.02, 0.03)
     (rising,) = problems_of(tmp_path, document)
     assert rising.startswith(
-        f"{at}[1].shortage_loss_usd_per_kwh: 0.03 is not below 0.02, that of the step before"
+        f"{at}[1].shortage_loss_usd_per_kwh: 0.03 is not below the previous step's shortage "
+        "cost, 0.02"
     )
     in_steps(document, 0.02, 0.01)[1]["green_demand_kw"] = [0] * 24
     (empty,) = problems_of(tmp_path, document)

@@ -65,9 +65,7 @@ def test_the_book_shows_the_trade_prices(mechanism: str) -> None:
 def test_page_and_terminal_say_the_rule(mechanism: str) -> None:
     run = run_of(mechanism)
     tie = TIE_TEXTS[TIES.get(mechanism, TieRule.PRO_RATA)]
-    served = (
-        "where energy is short, lots decide" if mechanism == "muda" else f"at equal prices {tie}"
-    )
+    served = "a lottery rations the long side" if mechanism == "muda" else f"at equal prices {tie}"
     rule = f"{MARKETS[mechanism].summary}; {served}"
     assert f"Rules{rule}" in words(parse_report(run), "method")
     assert facts_of(run)["Rules"] == rule
@@ -75,8 +73,8 @@ def test_page_and_terminal_say_the_rule(mechanism: str) -> None:
 
 def test_only_the_auction_speaks_of_midpoints_and_stages() -> None:
     told = {name: words(parse_report(run_of(name)), "order-book") for name in PRICES}
-    assert "All trade at one price, 0.16 EUR/kWh" in told["uniform"]
+    assert "All orders trade at one price, 0.16 EUR/kWh" in told["uniform"]
     assert "Each buyer pays its own bid" in told["pay-as-bid"]
     for name, text in told.items():
-        for word in ("middle", "second stage", "mean price"):
+        for word in ("midpoint", "second stage", "mean price"):
             assert (word in text) == (name == "auction"), f"{name}: {word}"

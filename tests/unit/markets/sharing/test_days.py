@@ -202,7 +202,7 @@ def test_an_auditor_sees_energy_that_has_one_side_only() -> None:
         ),
     )
     assert unbalanced_days(state, [key]) == [
-        f"{key}: members got 1101 Wh of each other and gave 1100"
+        f"{key}: members received 1101 Wh of shared energy and supplied 1100 Wh"
     ]
 
 

@@ -58,9 +58,9 @@ def test_plants_and_groups_have_tables_of_their_own(tmp_path: Path) -> None:
     ("market", "words"),
     [
         ('key = "fair"', 'allowed: "dynamic"'),
-        ('key = "static"', "key static splits by shares"),
+        ('key = "static"', "key static needs shares"),
         ("shares = { home-0 = 5 }", "key dynamic does not use shares"),
-        ("priority = { home-0 = 5 }", "only key priority"),
+        ("priority = { home-0 = 5 }", "priorities apply only"),
         ('key = "static"\nshares = { home-0 = 70, home-1 = 40 }', "sum to 1100000 ppm"),
         ('key = "static"\nshares = { home-0 = 101 }', "a number from 0 to 100"),
         ('key = "static"\nshares = { home-9 = 10 }', "home-9 is not a participant"),

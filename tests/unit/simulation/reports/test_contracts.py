@@ -102,12 +102,12 @@ def test_a_member_sees_its_contracts_and_why_it_pays(deals_run: RunResult) -> No
     match = re.search(r"Your contracts.*?Damages and fines\S+", ann)
     assert match is not None
     assert match[0] == (
-        "Your contractsWithAgreedkWhKeptkWhPaid for itEURDamagesEUR"
+        "Your contractsWithAgreedkWhDeliveredkWhPaymentEURDamagesEUR"
         "benyou sold0.800.50+0.0950-0.0270"
-        "Damages-0.0270Your fines on top-0.0027Damages and fines-0.0297Plus:"
+        "Damages-0.0270Your additional fines-0.0027Damages and fines-0.0297You"
     )
     assert "your credit is 0.0 of 100 points" in ann
-    assert "is 12.2 of 100 points; your weight in votes follows it" in ann
+    assert "is 12.2 of 100 points; it determines your voting weight" in ann
     ben = member_text(deals_run, "ben")
     assert "annyou bought0.800.50-0.0950+0.0270" in ben
     assert "12.2" not in ben, "a member's score is its own"

@@ -76,7 +76,7 @@ def test_inapplicable_keys_are_rejected(tmp_path: Path) -> None:
     path = write_scenario(tmp_path)
     text = path.read_text("utf-8")
     path.write_text(f'{text}\n[market]\nmechanism = "blocks"\ntie = "time"\n', "utf-8")
-    with pytest.raises(InputError, match="equal prices share"):
+    with pytest.raises(InputError, match="equal prices are filled"):
         load_scenario(path)
 
 

@@ -82,7 +82,7 @@ def test_the_ledger_replays_and_the_report_is_written(village: Village, tmp_path
     write_report(village.result, tmp_path / "report.html")
     write_markdown(village.result, tmp_path / "report.md")
     assert "Requests and offers" in (tmp_path / "report.html").read_text(encoding="utf-8")
-    assert "neighbours agreed to serve" in (tmp_path / "report.md").read_text(encoding="utf-8")
+    assert "neighbours agreed to supply" in (tmp_path / "report.md").read_text(encoding="utf-8")
     summary = run_json(village.result, None)
     assert summary["groups"]["all"]["members"] == 4
     assert summary["grid_peak"]["power_w"] == max(

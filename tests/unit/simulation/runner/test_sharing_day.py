@@ -78,7 +78,9 @@ def test_the_ledger_replays_and_the_report_is_written(village: Village, tmp_path
     assert audit_ledger(village.ledger).ok
     write_report(village.result, tmp_path / "report.html")
     write_markdown(village.result, tmp_path / "report.md")
-    assert "Who gave to whom" in (tmp_path / "report.html").read_text(encoding="utf-8")
+    assert "Shared energy by pair of members" in (tmp_path / "report.html").read_text(
+        encoding="utf-8"
+    )
     assert "Members shared" in (tmp_path / "report.md").read_text(encoding="utf-8")
     summary = run_json(village.result, None)
     assert summary["market"] == "sharing"

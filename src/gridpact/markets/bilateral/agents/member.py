@@ -48,11 +48,11 @@ from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
 from gridpact.operations.view import LedgerView
 
 REVIEWS = 12
-"""Number of equal parts of the time before a day's first gate; offers are read after each."""
+"""Number of equal intervals before a day's first gate; a buyer reads the offers between them."""
 
 
 class ContractInstructions(PriceLimits, frozen=True, kw_only=True):
-    """The instructions for bilateral contracts."""
+    """A member's standing instructions for bilateral contracts."""
 
     contract_percent: Annotated[int, Meta(ge=0, le=100)] = 50
     """Share of the forecast to contract. A shortfall costs damages; with 0, all is shared."""
@@ -71,7 +71,7 @@ _Context = AgentContext[ContractInstructions]
 
 
 class _Candidate(NamedTuple):
-    """An acceptable offer. The smallest is accepted first."""
+    """An offer that the member may accept. Candidates sort in the order of preference."""
 
     preference: int
     price_micro_per_kwh: int

@@ -34,7 +34,7 @@ class Agreement(NamedTuple):
     """Terms that two members have agreed on."""
 
     seller: int
-    """Row of the member."""
+    """Index of the seller in the list of members."""
     buyer: int
     price_micro_per_kwh: int
     first: int

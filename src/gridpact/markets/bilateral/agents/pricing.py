@@ -5,7 +5,7 @@ from __future__ import annotations
 SELLERS_MAX = 5
 """Maximum number of a buyer's contracts for the same slots."""
 CONTRACT_MIN_WH = 100
-"""Least energy for which a member seeks a contract."""
+"""Smallest energy for which a member seeks a contract."""
 
 
 def clamp_price(price_micro_per_kwh: int, band: range) -> int:

@@ -25,7 +25,7 @@ def list_unit_limits(scenario: Scenario, profiles: Profiles) -> list[UnitLimits]
 
 
 def _compute_export_w(member: Member, peak_w: int) -> int:
-    """Return the most that a member's plant, battery and vehicles can feed in together."""
+    """Return the total power in W that a member's plant, battery and vehicles can feed in."""
     power_w, home = max(member.pv_nominal_w, peak_w), member.home
     if home is None:
         return power_w

@@ -31,7 +31,7 @@ class FileContract:
     where: str
     """File and line, for messages."""
     label: str
-    """The start as the file writes it."""
+    """Start time exactly as written in the file."""
     start_s: int
     seller: str
     buyer: str
@@ -90,7 +90,11 @@ class _Rows(RowReader):
         """First line of each distinct set of terms, to detect duplicates."""
 
     def read(self, line: int, time_s: int, fields: Sequence[str]) -> FileContract | None:
-        """Return a contract, or None if invalid; `time_s` is its start or a clock mark (< 0)."""
+        """Parse one row into a contract; return None if the row is invalid.
+
+        `time_s` is the start in Unix seconds. It is negative if the time could not be parsed or is
+        at a clock change.
+        """
         texts = dict(zip(self._texts, fields, strict=False))
         numbers = dict(zip(self.columns, fields[len(texts) :], strict=True))
         label, seller, buyer = (texts[name] for name in NAMES)
@@ -115,7 +119,7 @@ class _Rows(RowReader):
         first = self._lines.setdefault(terms, line)
         if first != line:
             message = f"duplicates {self.problem_log.unit} {first}; remove one of them, or, if "
-            message += f"both are contracts, tell them apart in a column {NUMBER!r}"
+            message += f"both are intended, give them different values in a column {NUMBER!r}"
             self.note(line, message)
         where = self.problem_log.place(line)
         return FileContract(

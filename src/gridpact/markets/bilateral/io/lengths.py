@@ -43,10 +43,10 @@ def aggregate_readings(
         InputError: the lengths are incompatible, or the contract length is ambiguous.
     """
     if len(metered.starts_s) < 2:
-        return metered, 1  # nothing tells how long a lone reading is
+        return metered, 1  # a single reading does not reveal its interval length
     reading_s = _step_s(metered.starts_s)
     reading = f"a reading of {_minutes(reading_s)} minutes"
-    remedy = "correct the time, or give readings that are as long as contracts, or shorter"
+    remedy = "correct the start time, or provide readings that are no longer than the contracts"
     _check_starts(contracts, int(metered.starts_s[0]), reading_s, reading, remedy)
     if length_s is None:
         length_s = _length_s(contracts, reading_s)
@@ -57,7 +57,7 @@ def aggregate_readings(
         raise InputError([Problem(OPTION, message)])
     else:
         contract = f"a contract of {_minutes(length_s)} minutes"
-        remedy = f"correct the time, or {OPTION}"
+        remedy = f"correct the start time or the value of {OPTION}"
         _check_starts(contracts, contracts[0].start_s, length_s, contract, remedy)
     readings = length_s // reading_s
     if readings == 1:
@@ -75,9 +75,11 @@ def _length_s(contracts: Sequence[FileContract], reading_s: int) -> int:
     length_s = _step_s(starts_s)
     if length_s in (reading_s, *np.diff(starts_s).tolist()):
         return length_s
-    message = f"may last {_minutes(reading_s)} minutes, as readings do, or {_minutes(length_s)}, "
-    message += f"and no contract follows right after another; add {OPTION} {_minutes(length_s)}, "
-    message += "or the actual length"
+    message = (
+        f"the contract length is ambiguous: it could be {_minutes(reading_s)} minutes, like the "
+        f"readings, or {_minutes(length_s)} minutes; add {OPTION} {_minutes(length_s)}, or the "
+        "actual length"
+    )
     raise InputError([Problem(contracts[0].where, message)])
 
 
@@ -92,7 +94,7 @@ def _check_starts(
     """Reject contracts whose start is not aligned to the intervals."""
     for contract in contracts:
         if (contract.start_s - first_s) % length_s:
-            message = f"starts at {contract.label}, inside {interval}; {remedy}"
+            message = f"starts at {contract.label}, in the middle of {interval}; {remedy}"
             raise InputError([Problem(contract.where, message)])
 
 
@@ -101,7 +103,7 @@ def _minutes(seconds: int) -> str:
 
 
 def _sums(metered: Energies, start_s: int, length_s: int, readings: int) -> Energies:
-    """Return sums of intervals that begin `length_s` apart, one of them at `start_s`."""
+    """Sum the readings into intervals of `length_s`, aligned so that one begins at `start_s`."""
     numbers = (metered.starts_s - start_s) // length_s
     _, first = np.unique(numbers, return_index=True)
     counts = np.add.reduceat(metered.present.astype(np.int64), first, axis=0)

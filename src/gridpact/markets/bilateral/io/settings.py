@@ -27,7 +27,7 @@ JOINT_DEFAULTS = {"shared": JointDefault.SHARED, "free": JointDefault.FREE}
 NANO_PER_MICRO = NANO_PER_CURRENCY // MICRO_PER_CURRENCY
 FEE_MAX_MICRO = 10**9
 PERMILLE_MAX = 100_000
-"""A hundred times the loss."""
+"""Upper limit of the fine settings, in thousandths of the loss: a hundred times the loss."""
 
 
 class BilateralSettings(SettingsReader):

@@ -1,6 +1,7 @@
 """The section of a member's page on its own contracts: counterparties, deliveries and costs.
 
-It shows terms that the member signed and lines of its own bills. Of others it shows only the name.
+It shows only the terms that the member signed, the lines of its own bills and the names of its
+counterparties.
 """
 
 from __future__ import annotations
@@ -130,8 +131,8 @@ def _table(result: RunResult, own: MemberContracts, digits: int) -> Html:
     heads = (
         ("With", ""),
         ("Agreed", "kWh"),
-        ("Kept", "kWh"),
-        ("Paid for it", currency),
+        ("Delivered", "kWh"),
+        ("Payment", currency),
         ("Damages", currency),
     )
     parts = _parts(own)
@@ -145,12 +146,13 @@ def _table(result: RunResult, own: MemberContracts, digits: int) -> Html:
         class_="deals",
     )
     caption = (
-        "Plus: you get it. Minus: you pay it. A party that did not deliver or take the agreed "
-        "energy pays damages equal to the other side's loss. Network fees are not in this table."
+        "You receive positive amounts and pay negative ones. A party that did not deliver or "
+        "consume the agreed energy pays damages equal to the other side's loss. Network fees are "
+        "not in this table."
     )
     return joined(
         tag("div", table, class_="scroll", tabindex="0", role="region", aria_label="Contracts"),
-        rest_note(DEALS_SHOWN, len(own.deals), "gridpact export gives you all"),
+        rest_note(DEALS_SHOWN, len(own.deals), "gridpact export lists all of them"),
         tag("p", caption, class_="note"),
     )
 
@@ -182,7 +184,7 @@ def _parts(own: MemberContracts) -> dict[str, int]:
     """Return a member's damages, fines and fine shares, by row label."""
     return {
         "Damages": sum(deals.damages_nano for deals in own.deals.values()),
-        "Your fines on top": own.fines_nano,
+        "Your additional fines": own.fines_nano,
         "Your share of others' fines": own.shares_nano,
     }
 
@@ -211,16 +213,16 @@ def _credit(result: RunResult, participant: str) -> Html:
         for points in (last.credit_micro, last.score_micro)
     )
     text = (
-        f"After {period_text(last.day)} your credit is {credit} of 100 points. It rises with "
-        "contracts that you keep and falls with others; more credit gives a larger share of "
-        f"others' fines. Your score, of which credit is a part, is {score} of 100 points"
+        f"After {period_text(last.day)} your credit is {credit} of 100 points. It rises when you "
+        "fulfil a contract and falls when you do not. More credit earns a larger share of others' "
+        f"fines. Your score, which includes your credit, is {score} of 100 points"
     )
     if explain_unused_voting(result.engine):
         return tag("p", f"{text}.")
     if last.delegates:
         composite = fixed(last.composite_micro.get(participant, 0), POINT_MICRO, 1)
-        vote = f"Your vote for delegates counts with your composite score, {composite} points."
+        vote = f"Your vote for delegates is weighted by your composite score of {composite} points."
         return tag("p", f"{text}. {vote}")
     if participant in last.weights:
-        return tag("p", f"{text}; your weight in votes follows it.")
+        return tag("p", f"{text}; it determines your voting weight.")
     return tag("p", f"{text}.")

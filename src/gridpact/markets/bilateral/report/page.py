@@ -49,10 +49,8 @@ class BilateralReport(MarketReport):
 
     placed = "contract"
     lost = "Damages and fines"
-    corrected = (
-        "readings came late, or contracts were not kept, which is settled when the day is over"
-    )
-    why_worse = "they did not keep contracts, or paid for contracts more than they gained by them"
+    corrected = "readings arrived late, or damages and fines were charged at the end of the day"
+    why_worse = "they defaulted on contracts, or their contracts cost more than they saved"
 
     def __init__(self, result: RunResult) -> None:
         super().__init__(result)
@@ -86,25 +84,32 @@ class BilateralReport(MarketReport):
     def details(self, timeline: Timeline) -> list[Section]:
         """Return the sections on penalties, offers and contracts."""
         return [
-            Section("penalties", "Who kept contracts, and who paid", self._penalties()),
+            Section("penalties", "Defaults and penalties", self._penalties()),
             Section("offers", "Offers and their outcomes", self._offers_table()),
             Section("contracts", "Contracts", self._contracts()),
         ]
 
     def own_contracts(self, participant: str, digits: int) -> Html:
         """Return the section with a member's own contracts, their settlement and its credit."""
-        if self._own is None:  # for the first of many pages
+        if self._own is None:  # computed once for the pages of all members
             self._own = own_by_member(self.result, self.contracts)
         return own_section(self.result, self._own.get(participant), participant, digits)
 
     def words(self) -> dict[str, str]:
         """Add the glossary entries on penalties."""
         return super().words() | {
-            "Damages": "What a side that did not keep a contract pays the other, which then has as "
-            "much as if it had been kept.",
-            "Fine": "What it pays on top. Members who kept their contracts of the day share it.",
-            "Credit, score": "Credit, 0 to 100 points, says how well a member keeps contracts. It "
-            "is one part of the score.",
+            "Damages": (
+                "Compensation that a defaulting party pays to the other party. It covers exactly "
+                "that party's loss."
+            ),
+            "Fine": (
+                "An additional payment by a defaulting party. It is shared among the members who "
+                "fulfilled their contracts on that day."
+            ),
+            "Credit, score": (
+                "Credit (0 to 100 points) measures how reliably a member fulfils its contracts. "
+                "It is one component of the score."
+            ),
         }
 
     def summary(self) -> dict[str, object]:
@@ -130,12 +135,12 @@ class BilateralReport(MarketReport):
             Heading("Member", holds="words"),
             Heading("Contracts"),
             Heading("Contracted", "kWh"),
-            Heading("Not kept", "%"),
+            Heading("Shortfall", "%"),
             Heading("Damages\npaid", self.currency),
             Heading("Damages\nreceived", self.currency),
             Heading("Fines\npaid", self.currency),
             Heading("Shares\nof fines", self.currency),
-            Heading("Together", self.currency),
+            Heading("Net", self.currency),
             Heading("Credit", "points"),
             Heading("Score", "points"),
         )
@@ -148,10 +153,10 @@ class BilateralReport(MarketReport):
         if not rows:
             return tag("p", "Nobody signed a contract.")
         caption = (
-            "Not kept is what a member's own meters did not give, or did not take, of what it "
-            "contracted. What the grid could not carry does not count."
+            "The shortfall is the contracted energy that a member did not feed in or consume, "
+            "according to its own meters. Energy that the grid could not carry does not count."
         )
-        return joined(tag("p", caption), wide_table("Conduct by member", headings, rows))
+        return joined(tag("p", caption), wide_table("Performance by member", headings, rows))
 
     def _row(self, name: str, conduct: Conduct, digits: int) -> tuple[str, ...]:
         last = self.result.scores[-1] if self.result.scores else None
@@ -181,11 +186,11 @@ class BilateralReport(MarketReport):
             Heading("Agreed, mean", f"{self.currency}/kWh"),
         )
         caption = (
-            "Sellers publish what they expect to have left, and what they ask for it. Buyers "
-            "answer the cheapest first, and both meet halfway between what is asked and bid."
+            "Sellers publish their expected surplus and an asking price. Buyers respond to the "
+            "cheapest offer first, and both agree on the midpoint of the asking price and the bid."
         )
         rows = [self._offer_row(response) for response in self.offers[:CONTRACTS_SHOWN]]
-        rest = rest_note(CONTRACTS_SHOWN, len(self.offers), "the ledger has all")
+        rest = rest_note(CONTRACTS_SHOWN, len(self.offers), "the ledger has all of them")
         return joined(tag("p", caption), wide_table("Offers", headings, rows), rest)
 
     def _offer_row(self, response: OfferResponse) -> tuple[str, ...]:
@@ -222,5 +227,5 @@ class BilateralReport(MarketReport):
             )
             for contract in self.contracts[:CONTRACTS_SHOWN]
         )
-        rest = rest_note(CONTRACTS_SHOWN, len(self.contracts), "the ledger has all")
+        rest = rest_note(CONTRACTS_SHOWN, len(self.contracts), "the ledger has all of them")
         return joined(wide_table("Contracts", headings, rows), rest)

@@ -69,7 +69,7 @@ class OfferResponse:
     contracts: int = 0
     energy_wh: int = 0
     paid_micro_wh: int = 0
-    """Price x energy, in micro-currency per kWh x Wh."""
+    """Total value of the contracts in nano-currency: price in micro-currency per kWh times Wh."""
 
     @property
     def price_micro_per_kwh(self) -> int | None:

@@ -19,8 +19,8 @@ def build_block(
 ) -> BlockPayload | None:
     """Return a block that may run anywhere in a window, or None if it cannot be placed there.
 
-    The grid is the alternative, so its price bounds the limit. A block asks for slightly better
-    than that, so that it never displaces a neighbour who cannot wait.
+    The grid tariff bounds the limit price. The block's limit is one unit inside that bound, so that
+    inflexible orders, which are quoted at the bound, are served first.
 
     Args:
         bands: the allowed prices of each slot of the window.

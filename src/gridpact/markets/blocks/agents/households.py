@@ -57,7 +57,7 @@ class BlockPlayers(HomePlayers):
         self._row = profiles.row
         homes = [member.home for member in scenario.members if member.home is not None]
         if any(not load.interruptible for home in homes for load in home.deferrable):
-            load_solver()  # if it is missing, better now than after a day of orders
+            load_solver()  # fail before any order is placed if the solver is missing
         self._days: list[DayResult] = []
 
     @staticmethod

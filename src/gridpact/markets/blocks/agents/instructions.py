@@ -51,7 +51,7 @@ class DailyBlock(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
 
 
 class BlockInstructions(PriceLimits, frozen=True, kw_only=True):
-    """The instructions for the market `blocks`."""
+    """A member's standing instructions for the market `blocks`."""
 
     blocks: Annotated[tuple[DailyBlock, ...], Meta(max_length=_BLOCKS_MAX)] = ()
     """Loads and generators whose start the market chooses each day."""

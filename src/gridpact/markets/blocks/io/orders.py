@@ -126,7 +126,7 @@ class _Rows(OrderReader):
             later = "0"
         if whole is False and (parent or int(later)):
             message = (
-                f"can start later or have a parent only if it is all-or-nothing; write {WHOLE} yes"
+                f"only an all-or-nothing order can start later or have a parent; set {WHOLE} to yes"
             )
             self.note(line, message)
         slot = self._slot(line, time_s, texts["slot"])

@@ -17,7 +17,7 @@ class BlockSettings(SettingsReader):
 
     def market(self, market: TableReader, agents: TableReader) -> None:
         """Reject the keys of markets that clear slot by slot."""
-        market.refuse(("tie",), "equal prices share in proportion to energy")
+        market.refuse(("tie",), "orders with equal prices are filled in proportion to their energy")
         message = "trades are settled by meter readings, without escrow"
         market.refuse(("sealed_deposit_micro", "settlement"), message)
         market.refuse(("fee_payer", "gates"), "buyers pay the network fee, and slots have one gate")

@@ -29,7 +29,7 @@ def village_scenario(source: Path | None, _: int = 1) -> Scenario:
     """Give every fourth member a washing machine and every eleventh a car to charge.
 
     Args:
-        source: a scenario file, which stays as it is; None for the built-in village.
+        source: a scenario file, which is loaded unchanged; None for the built-in village.
     """
     if source is not None:
         return load_scenario(source)

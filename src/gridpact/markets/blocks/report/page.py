@@ -25,7 +25,7 @@ BLOCKS_SHOWN = 200
 class BlockReport(MarketReport):
     """Market report with the results of the block orders."""
 
-    why_worse = "readings came later than the day was settled"
+    why_worse = "readings arrived after the day was settled"
 
     def __init__(self, result: RunResult) -> None:
         super().__init__(result)
@@ -42,10 +42,10 @@ class BlockReport(MarketReport):
             f"{kwh_text(sum(block.energy_wh for block in accepted))} kWh"
         )
         if missed := sum(block.regretted for block in self.blocks):
-            text += f"; {missed} rejected although the prices were good enough"
+            text += f"; {missed} rejected although the prices met the limit"
         if gap_nano := sum(day.gap_nano for day in self.days):
             gap_text = money_with_code(gap_nano, self.currency)
-            text += f"; another choice would gain at most {gap_text} more"
+            text += f"; the best possible selection would gain at most {gap_text} more"
         return super().facts() | {"Blocks": text}
 
     def details(self, timeline: Timeline) -> list[Section]:
@@ -55,10 +55,13 @@ class BlockReport(MarketReport):
     def words(self) -> dict[str, str]:
         """Explain blocks and why some are rejected."""
         return super().words() | {
-            "Block": "Energy of several slots that trades whole or not at all, for a load that "
-            "cannot pause.",
-            "Rejected although the prices were good enough": "Accepting a block moves the prices, "
-            "and then it may lose, or others would.",
+            "Block": (
+                "An all-or-nothing order over several slots, for a load that cannot be interrupted."
+            ),
+            "Rejected although the prices met the limit": (
+                "Accepting the block would have moved the prices beyond its own limit or that of "
+                "another block."
+            ),
         }
 
     def summary(self) -> dict[str, object]:
@@ -73,7 +76,7 @@ class BlockReport(MarketReport):
 
     def _table(self) -> Html:
         if not self.blocks:
-            return tag("p", "Nobody had a load that can wait and cannot pause.")
+            return tag("p", "No member placed a block order.")
         headings = (
             Heading("Member", holds="words"),
             Heading("Energy", "kWh"),
@@ -84,9 +87,10 @@ class BlockReport(MarketReport):
             Heading("Mean price", f"{self.currency}/kWh"),
         )
         rows = [self._row(block) for block in self.blocks[:BLOCKS_SHOWN]]
-        rest = rest_note(BLOCKS_SHOWN, len(self.blocks), "run.json has all")
+        rest = rest_note(BLOCKS_SHOWN, len(self.blocks), "run.json has all of them")
         caption = (
-            "Loads that can wait and cannot pause. Those of rejected blocks ran on grid energy."
+            "Loads that can be deferred but not interrupted. The loads of rejected blocks ran on "
+            "grid energy."
         )
         return joined(tag("p", caption), wide_table("Blocks", headings, rows), rest)
 
@@ -97,7 +101,7 @@ class BlockReport(MarketReport):
             begins = start_text(block.accepted_s, zone)
             price = fixed(block.paid_nano, block.energy_wh * MICRO_PER_CURRENCY, 4)
         elif block.regretted:
-            begins = "rejected, price was good enough"
+            begins = "rejected, although within its limit"
         return (
             member_name(block.participant_id, labels_of(self.result)),
             kwh_text(block.energy_wh),

@@ -98,7 +98,8 @@ def alone_costs_nano(data: Data, names: Sequence[str]) -> tuple[tuple[int, ...],
         for index in range(day.first, day.end):
             try:
                 plans = plan_alone(day.terms(index), day.bids(index))
-            except GridpactError:  # as where no clearing is found: storages rest
+            # As in a slot without a clearing, the storage stays idle.
+            except GridpactError:
                 plans = [NO_AGREEMENT] * len(names)
             result = slot_costs(day, index, names, plans, data.prices[index])
             for row, delivery in enumerate(result.deliveries):

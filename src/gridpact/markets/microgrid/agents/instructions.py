@@ -81,11 +81,12 @@ class GreenDemand(_Table, frozen=True, kw_only=True):
     percent: Annotated[int, Meta(ge=1, le=100)]
     """Share of the load."""
     premium: Cents
-    """Most that the member pays for it above the grid's price, in cents per kWh."""
+    """Maximum premium over the grid's price that the member pays for this share, in cents per kWh.
+    """
 
 
 class MicrogridInstructions(Instructions, frozen=True, kw_only=True):
-    """The instructions for the market `microgrid`."""
+    """A member's standing instructions for the market `microgrid`."""
 
     load_kw: _DailyPower | None = None
     """Load in kW from midnight to midnight, as 1, 24, 48 or 96 values, instead of a forecast."""

@@ -1,4 +1,4 @@
-"""The clearing of a simulated slot by validators: their turns, and its result on the ledger."""
+"""Clearing of a simulated slot by validators, which take turns as the solving leader."""
 
 from __future__ import annotations
 
@@ -44,15 +44,15 @@ class SolvedSlot(NamedTuple):
 
     proposal: Proposal | None = None
     solver: str = ""
-    """The party that signed the clearing that counts."""
+    """The party that signed the winning clearing."""
     refused: str = ""
     """Reason why there is no clearing."""
     passed_over: tuple[tuple[str, str], ...] = ()
-    """Each validator that had its turn in vain, with the reason."""
+    """Validators that failed to deliver the clearing in their turn, each with the reason."""
 
 
-class _Sent(NamedTuple):
-    """A clearing in a block."""
+class _Submission(NamedTuple):
+    """A proposed clearing as recorded in a block."""
 
     sender: str
     verdict: Verdict
@@ -113,7 +113,7 @@ def _read_latest(outbox: Outbox) -> Iterator[StoreView]:
         yield max(views, key=lambda view: view.store.height())
 
 
-def _list_clearings(view: StoreView, start_s: int, first_height: int) -> Iterator[_Sent]:
+def _list_clearings(view: StoreView, start_s: int, first_height: int) -> Iterator[_Submission]:
     for height in range(first_height, view.store.height() + 1):
         for row in view.store.transactions(height):
             envelope = decode(Envelope, row.envelope)
@@ -121,10 +121,10 @@ def _list_clearings(view: StoreView, start_s: int, first_height: int) -> Iterato
                 body = decode(ProposeClearing, envelope.public)
                 if body.slot_start_s == start_s:
                     certificate = open_payload(Certificate, row.sealed)
-                    yield _Sent(envelope.sender, Verdict(row.verdict), body, certificate)
+                    yield _Submission(envelope.sender, Verdict(row.verdict), body, certificate)
 
 
-def _read_result(view: StoreView, sent: list[_Sent], errors: dict[str, str]) -> SolvedSlot:
+def _read_result(view: StoreView, sent: list[_Submission], errors: dict[str, str]) -> SolvedSlot:
     """Return the best accepted clearing, and why the leaders before its sender failed."""
     from gridpact.markets.microgrid.solver.proposal import read_proposal
 

@@ -113,7 +113,10 @@ def _sum_profile_wh(values_kw: Sequence[float], start: datetime, length_s: int) 
 
 
 def _track_content_uwh(context: _Context, storage: Storage, start_s: int) -> int:
-    """Return the content after the member's latest bid of the past day, if it kept the schedule."""
+    """Return the storage content that follows from the member's latest bid of the last 24 hours.
+
+    This assumes that the storage followed the agreed schedule.
+    """
     view, market, member = context.view, context.market.market, context.member
     length_s = context.market.slot_length_s
     for at_s in range(start_s - length_s, start_s - SECONDS_PER_DAY, -length_s):

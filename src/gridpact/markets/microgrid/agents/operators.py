@@ -217,7 +217,7 @@ class MicrogridPlayers:
                     if result.refused
                 ),
                 *(
-                    f"{name} was passed over in the slot of {utc_text(slot.start_s)}: {reason}"
+                    f"{name} failed to solve the slot of {utc_text(slot.start_s)}: {reason}"
                     for slot, result in starts
                     for name, reason in result.passed_over
                 ),

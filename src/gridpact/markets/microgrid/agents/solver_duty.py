@@ -36,9 +36,9 @@ def propose_clearings(context: Context) -> Iterator[Step]:
 
 
 def propose_in_turn(context: Context) -> Iterator[Step]:
-    """As a validator, solve each closed slot whose earlier leaders have had their time in vain.
+    """As a validator, solve each closed slot that the earlier leaders failed to solve in time.
 
-    A wrong clearing leaves nothing in the state, so the next leader treats it like a missing one.
+    A rejected clearing leaves no trace in the state, so the next leader treats it as missing.
     """
     for plan, start_s in _list_closed(context):
         gate_s, party = plan.compute_gate_s(start_s), context.party

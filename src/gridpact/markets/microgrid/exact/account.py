@@ -21,11 +21,11 @@ class Solution:
     """A feasible plan of a window and the duals of its lower bound, as integers."""
 
     plan: IntArray
-    """(columns, M, T)"""
+    """Values of all variables, shape (columns, microgrids, periods)."""
     duals: IntArray
-    """(rows, M, T)"""
+    """Dual values of the equations, shape (rows, microgrids, periods)."""
     balance: IntArray
-    """(T,)"""
+    """Dual value of each period's trade balance, shape (periods,)."""
 
 
 @dataclass(frozen=True, slots=True)

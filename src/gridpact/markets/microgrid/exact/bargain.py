@@ -1,6 +1,6 @@
 """Sharing of the gains from trade: surplus, transfers and pairwise flows.
 
-Costs are pico here and transfers nano, positive when the microgrid receives.
+Costs are in pico-currency. Transfers are in nano-currency, and positive when received.
 """
 
 from __future__ import annotations
@@ -58,15 +58,14 @@ def savings_pico(before: Sequence[int], after: Sequence[int]) -> list[int]:
 def transfers_nano(savings: Sequence[int], weights: Sequence[int]) -> list[int]:
     """Compute the transfers that leave each microgrid its weight's share of the surplus.
 
-    With surplus S, the sum of all savings, microgrid i receives w_i S / sum w - saving_i. That is
-    rounded down to nano, and the few nano that are then missing go one each to the largest
-    remainders, equal remainders in the order given: the transfers sum to exactly 0 and each is
-    less than a nano from the rule. The rule is the same when S < 0, as it may be for a single
-    period: then all lose in proportion.
+    With surplus S, the sum of all savings, microgrid i receives w_i S / sum w - saving_i. Transfers
+    are rounded to nano by the largest-remainder method, with ties in the given order. They sum to
+    exactly 0, and each is within one nano of its exact value. If S < 0, as it may be for a single
+    period, all microgrids share the loss by the same rule.
 
     Args:
-        savings: pico, of each microgrid.
-        weights: of each, >= 0, not all 0.
+        savings: each microgrid's savings in pico-currency.
+        weights: each microgrid's bargaining weight; non-negative and not all 0.
 
     >>> transfers_nano([3_000_000, 1_000_000, -1_000_000], [1, 1, 1])
     [-2000, 0, 2000]
@@ -92,10 +91,9 @@ def transfers_nano(savings: Sequence[int], weights: Sequence[int]) -> list[int]:
 def flows_wh(sales: Sequence[int], purchases: Sequence[int]) -> list[list[int]]:
     """Return one period's pro-rata flows from each microgrid (row) to each (column).
 
-    The real-valued rule is sale x purchase / total. Sellers, the largest first, split what they
-    sell by largest remainder over what buyers still lack, so every row and column is exact. It
-    depends on energies alone; microgrids that sell or purchase the same take turns in the order
-    given, because whole Wh cannot always be split evenly.
+    The real-valued rule is sale x purchase / total. Starting with the largest seller, each sale is
+    split over the buyers' remaining purchases by largest remainder, so all row and column sums are
+    exact. Ties between equal energies are broken in the given order.
 
     >>> flows_wh([30, 10, 0], [0, 0, 40])
     [[0, 0, 30], [0, 0, 10], [0, 0, 0]]

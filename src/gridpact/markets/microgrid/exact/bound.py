@@ -4,8 +4,8 @@ For integers y, one for each equation, no plan within its limits costs less than
 
     g(y) = b'y + sum over columns of min over [least, most] of 1/2 q x^2 + (c - A'y) x
 
-whatever y is; good duals make it nearly the cost of the best plan. Each minimum is over real x and
-floored to whole pico, so the sum is an integer and still a bound.
+This holds for any y, and good duals bring the bound close to the optimal cost. Each minimum is over
+real x and floored to whole pico, so the sum is an integer and still a bound.
 """
 
 from __future__ import annotations
@@ -34,13 +34,15 @@ def dual_limit(window: Window) -> int:
 def lower_bounds_pico(window: Window, duals: IntArray, balance: IntArray) -> list[int]:
     """Return each microgrid's part of g(y); their sum bounds the joint problem.
 
-    In a window without trade the balances play no part, and each is the bound of its microgrid.
+    In a window without trade, the balance duals are irrelevant and each part bounds the cost of its
+    own microgrid.
 
     Args:
         window: M microgrids, T periods.
-        duals: (rows, M, T) in pico per Wh; those of STORED per Wh of content.
-        balance: (T,), of sales = purchases; neither is beyond `dual_limit`, which keeps every
-            product below 2^63.
+        duals: duals of the equations in pico per Wh, shape (rows, M, T). Those of STORED are per Wh
+            of storage content.
+        balance: duals of the trade balances, shape (T,). All duals must be within `dual_limit`,
+            which keeps every product below 2^63.
     """
     green, power, stored = duals[Row.GREEN], duals[Row.POWER], duals[Row.STORED]
     upper = window.upper
@@ -75,10 +77,11 @@ def lower_bounds_pico(window: Window, duals: IntArray, balance: IntArray) -> lis
 
 
 def _step_minimum(first: IntArray, pico: IntArray, used: IntArray) -> IntArray:
-    """Return the bound's correction per Wh of a lower step that was priced as the first step.
+    """Return the amount per Wh by which a lower step of green demand changes the bound.
 
-    Both its shortage cost and the saving from serving it are smaller. Neither difference exceeds
-    the shortage costs.
+    The bound first values all green demand at the first step's shortage cost. A lower step costs
+    less when it is unmet and saves less when it is served, and this corrects for both. Neither
+    difference exceeds the shortage costs.
     """
     minimum: IntArray = np.minimum(0, -pico - used) - np.minimum(0, -first - used) - (first - pico)
     return minimum

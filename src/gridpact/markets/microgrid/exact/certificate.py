@@ -140,7 +140,7 @@ def plan_of(certificate: Certificate, microgrids: int, periods: int) -> IntArray
     """Return the plan of a certificate that passes `verify`: (columns, M, T)."""
     plan = unpack(certificate.plan, (len(Column), microgrids, periods))
     if plan is None:
-        raise InvariantError("a plan that was verified cannot be read")
+        raise InvariantError("a verified certificate has a plan that cannot be decoded")
     return plan
 
 
@@ -151,7 +151,7 @@ def _rules_hold(count: int, weights: Sequence[int], gap_ppb: int) -> bool:
 
 
 def solutions_of(window: Window, certificate: Certificate) -> tuple[Solution, Solution] | None:
-    """Return the joint plan and those without trade; None where counts or bytes are wrong."""
+    """Decode the joint and the stand-alone solution; return None if either is malformed."""
     shape = (window.microgrids, window.periods)
     plan = unpack(certificate.plan, (len(Column), *shape))
     duals = unpack(certificate.duals, (len(Row), *shape))
@@ -196,7 +196,7 @@ def _bargain_fault(
     *,
     trades: bool,
 ) -> ClearingVerdict:
-    """Check surplus and transfers."""
+    """Check that the surplus is valid and that the transfers follow the bargaining rule."""
     bargain = bargain_of(alone, account, weights)
     if bargain.surplus_pico < 0:
         return ClearingVerdict.SURPLUS_NEGATIVE

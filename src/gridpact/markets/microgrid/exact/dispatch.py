@@ -42,7 +42,7 @@ class DispatchProblem:
     quadratic: int
     shortage: int
     steps: tuple[tuple[int, int], ...]
-    """Lower steps of the demand, as (Wh, loss); falling losses, all below `shortage`."""
+    """Lower steps of the green demand as (Wh, shortage cost), by falling cost, below `shortage`."""
 
     @property
     def most(self) -> int:

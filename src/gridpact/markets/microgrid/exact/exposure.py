@@ -29,7 +29,8 @@ def bid_fits(terms: MicrogridTerms, bid: MicrogridBid, price_max_micro_per_kwh: 
     ):
         return False
     if any(step.shortage_micro_per_kwh >= bid.shortage_micro_per_kwh for step in lower_steps(bid)):
-        return False  # which the dearest loss would hide from `check`
+        # `check` would miss this below, where the shortage cost is replaced by the maximum.
+        return False
     worst_case = msgspec.structs.replace(bid, shortage_micro_per_kwh=price_max_micro_per_kwh)
     return not check(terms, [worst_case])
 

@@ -58,9 +58,10 @@ def _content_gain(window: Window, plan: IntArray) -> IntArray:
 
 
 def cost_terms(window: Window, plan: IntArray) -> IntArray:
-    """(7, M, T) in pico: shortage, turbine, grid, export, fees of sale and purchase, missing.
+    """Return a plan's cost terms in pico-currency, shape (7, M, T).
 
-    Each is at most 2^59 in size for a plan within its limits.
+    The terms are green shortage, turbine, grid import, export, sales fee, purchase fee and missing
+    final storage content. Each is at most 2^59 in magnitude for a plan within its limits.
 
     Source: [AEPS22], eqs. (1)-(6).
     """
@@ -83,9 +84,9 @@ def cost_terms(window: Window, plan: IntArray) -> IntArray:
 
 
 def exact_sums(terms: IntArray) -> list[int]:
-    """Sum over all but the middle axis, (any, M, any), without overflow for any int64 terms.
+    """Sum an int64 array of shape (any, M, any) by microgrid, without overflow.
 
-    Upper and lower 32 bits are summed apart, so up to 2^31 terms cannot wrap.
+    Upper and lower 32 bits are summed separately, so up to 2^31 terms cannot wrap.
     """
     high = (terms >> 32).sum(axis=(0, 2)).tolist()
     low = (terms & LOW_BITS).sum(axis=(0, 2)).tolist()

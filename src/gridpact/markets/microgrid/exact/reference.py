@@ -20,7 +20,7 @@ from gridpact.core.model.microgrids import (
 from gridpact.markets.microgrid.exact.array_codec import unpack
 
 Table = Sequence[Sequence[Sequence[int]]]
-"""Numbers by column or row, microgrid, period."""
+"""Integers indexed by variable or equation, then by microgrid, then by period."""
 
 UWH = 10**6
 """Micro-Wh in a Wh."""
@@ -74,7 +74,7 @@ def feasible_plain(bids: Sequence[MicrogridBid], plan: Table, *, trade: bool) ->
 
 
 def steps_plain(bid: MicrogridBid, period: int) -> list[tuple[int, int]]:
-    """Every step of a green demand, the first included, as (Wh, loss in pico per Wh)."""
+    """Return all steps of a period's green demand as (Wh, shortage cost in pico per Wh)."""
     lower = bid.lower_steps if isinstance(bid, SteppedBid) else []
     rest = [(step.energy_wh[period], 1000 * step.shortage_micro_per_kwh) for step in lower]
     first = bid.green_demand_wh[period] - sum(energy for energy, _ in rest)
@@ -111,7 +111,7 @@ def bound_plain(
     *,
     trade: bool,
 ) -> int:
-    """One microgrid's part of g(y) in pico; `duals` by row and period."""
+    """Return a microgrid's part of the lower bound g(y) in pico; `duals` are by row and period."""
     total = duals[Row.STORED][0] * bid.storage.content_start_uwh // UWH
     for period, load in enumerate(bid.load_wh):
         total += bid.renewable_wh[period] * duals[Row.GREEN][period]
@@ -136,9 +136,9 @@ def _slopes(
     balance: Sequence[int],
     period: int,
 ) -> dict[Column, int]:
-    """Slopes c - A'y of every column in 10^-6 pico per unit of the column; of TURBINE in pico.
+    """Return the reduced cost c - A'y of each variable, in 10^-6 pico per unit of the variable.
 
-    Without GREEN_DEMANDED, which has one for each step.
+    That of TURBINE is in pico. GREEN_DEMANDED is omitted, because it has one reduced cost per step.
     """
     green, power, stored = (duals[row][period] for row in Row)
     later = duals[Row.STORED][period + 1] if period + 1 < len(bid.load_wh) else 0
@@ -247,7 +247,10 @@ def _costs_plain(
 
 
 def _transfers_plain(savings: Sequence[int], weights: Sequence[int]) -> list[int]:
-    """Shares of the surplus less savings in nano, rounded so that they sum to zero."""
+    """Return each microgrid's transfer in nano: its share of the surplus minus its own savings.
+
+    The transfers are rounded so that they sum to zero.
+    """
     surplus, total_weight = sum(savings), sum(weights)
     exact = [
         Fraction(weight * surplus, 1000 * total_weight) - Fraction(saving, 1000)

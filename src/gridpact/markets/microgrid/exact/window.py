@@ -32,44 +32,44 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
 
 TERM_MAX = 2**59
-"""Largest price x energy in pico, hence of one term of a cost: 576,000 currency units."""
+"""Largest allowed cost term (price x energy) in pico; about 576,000 currency units."""
 DUAL_TERM_MAX = 2**61
 """Largest dual x energy in pico, four times the limit for prices.
 
 A price plus two duals, times an energy, stays below 2^63.
 """
 DUAL_MAX = 2**41
-"""Pico per Wh; 10^6 times the sum of two of them stays below 2^63."""
+"""Largest dual value in pico per Wh; 10^6 times the sum of two duals stays below 2^63."""
 SERIES = ("load_wh", "green_demand_wh", "renewable_wh")
 """Fields of a bid with one number for each period."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Window:
-    """Terms and bids of M microgrids and T periods; made by `window_of` only."""
+    """Terms and bids of M microgrids and T periods as arrays; create it with `window_of`."""
 
     load_wh: IntArray
-    """(M, T)"""
+    """Load of each microgrid and period, shape (M, T)."""
     green_demand_wh: IntArray
     renewable_wh: IntArray
     retail_pico: IntArray
-    """(T,), per Wh"""
+    """Retail price in pico per Wh, shape (T,)."""
     feed_in_pico: IntArray
     shortage_pico: IntArray
-    """Shape (M, 1): shortage cost, that of the first step if the green demand has several."""
+    """Shortage cost of the first step of green demand in pico per Wh, shape (M, 1)."""
     step_wh: IntArray
-    """(lower steps, M, T): parts of the green demand, none where every bid has one loss."""
+    """Energy of the lower steps of green demand, shape (steps, M, T); empty if no bid has any."""
     step_pico: IntArray
-    """(lower steps, M, 1): their losses, falling; 0 where a bid has fewer steps than others."""
+    """Shortage costs of the lower steps, shape (steps, M, 1); 0 for a step that a bid lacks."""
     turbine_linear_pico: IntArray
     turbine_quadratic_pico: IntArray
-    """(M, 1), per Wh^2"""
+    """Quadratic cost coefficient of each turbine in pico per Wh^2, shape (M, 1)."""
     efficiency_ppm: IntArray
-    """(M, 1): micro-Wh of content for each Wh charged."""
+    """Micro-Wh of storage content gained per Wh charged, shape (M, 1)."""
     content_start_uwh: IntArray
-    """(M,)"""
+    """Initial content of each storage, shape (M,)."""
     lower: IntArray
-    """(columns, M, T), 0 but for CONTENT."""
+    """Lower bound of each variable, shape (columns, M, T); 0 except for CONTENT."""
     upper: IntArray
     fee_pico: int
     end_pico: int
@@ -147,8 +147,8 @@ def _check_lengths(
     for name in series:
         count = len(getattr(value, name))
         if count != periods:
-            fact = f"has {count} periods, the window has {periods}"
-            problems.append(Problem(f"{where}.{name}", f"{fact}; give one number for each"))
+            fact = f"has {count} periods, but the window has {periods}"
+            problems.append(Problem(f"{where}.{name}", f"{fact}; give one number per period"))
 
 
 def _check_demand(where: str, bid: MicrogridBid, problems: list[Problem]) -> None:
@@ -167,7 +167,7 @@ def _check_storage(where: str, store: Storage, room_uwh: int, problems: list[Pro
         fact = f"{low} is above content_max_uwh {high}; swap or widen them"
         problems.append(Problem(f"{where}.content_min_uwh", fact))
     elif not low <= start <= high:
-        fact = f"{start} is not in {low}..{high}; keep it within the storage"
+        fact = f"{start} is outside the storage's limits, {low}..{high}; correct it or the limits"
         problems.append(Problem(f"{where}.content_start_uwh", fact))
     elif end > low and high - end < room_uwh:
         max_end = max(low, high - room_uwh)
@@ -190,7 +190,7 @@ def _check_magnitude(
     price = max(price, *map(_turbine_pico, bids))
     if price * energy > TERM_MAX:
         fact = f"maximum price {price} pico/Wh times maximum energy {energy} Wh is {price * energy}"
-        remedy = f"allowed: 0..{TERM_MAX}; state money in a larger unit or split a microgrid"
+        remedy = f"allowed: 0..{TERM_MAX}; use a larger currency unit, or split a microgrid"
         problems.append(Problem("bids", f"{fact}; {remedy}"))
 
 
@@ -250,7 +250,7 @@ def unbounded_window(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Win
 
 
 def _steps(bids: Sequence[MicrogridBid], periods: int) -> tuple[IntArray, IntArray]:
-    """Energies and losses of all lower steps."""
+    """Return the energies and shortage costs of the lower steps of all bids, as arrays."""
     steps = [lower_steps(bid) for bid in bids]
     max_steps = max(map(len, steps))
     step_wh = np.zeros((max_steps, len(bids), periods), np.int64)
@@ -298,7 +298,7 @@ def _array(values: Sequence[object]) -> IntArray:
 
 
 def without_trade(window: Window) -> Window:
-    """Return the same window with nothing to sell and nothing to purchase."""
+    """Return the window with the limits on sales and purchases set to zero."""
     upper = window.upper.copy()
     upper[[Column.SELL, Column.PURCHASE]] = 0
     fields = {name: getattr(window, name) for name in Window.__slots__}

@@ -26,7 +26,10 @@ def read_community_rules(market: Market, table: TableReader) -> Market:
     weights = []
     for member in sorted(listed.names()):
         if not re.fullmatch("m[1-9][0-9]{0,8}", member):
-            listed.problem(member, "is not a member's id; the member table's first row is m1")
+            listed.problem(
+                member,
+                "is not a member id; members are numbered m1, m2 and so on, as in the member table",
+            )
         weights.append(BargainWeight(member, listed.integer(member, 1, _WEIGHT_MAX)))
     price_max = table.integer(
         "price_max_micro_per_kwh", 1, _PRICE_MAX, default=rules.price_max_micro_per_kwh

@@ -50,9 +50,9 @@ def microgrid_scenario(source: Path | None, days: int = 1) -> Scenario:
 
     Args:
         source: the name of a built-in one, a JSON file like that of `aeps22`, or None for `aeps22`.
-        days: how many are wanted; a file of a window has one, however long it is.
+        days: number of days to simulate. A window file counts as one day, regardless of its length.
     Raises:
-        InputError: the file cannot be read, or all that is wrong in it.
+        InputError: the file cannot be read, or is invalid; all problems are listed.
     """
     if source is None or str(source) == "aeps22":
         return _of_window(standin_window(), "aeps22", days, ())
@@ -147,13 +147,13 @@ def _members(names: list[str], sites: list[Site]) -> tuple[Member, ...]:
 
 
 def rural_quarters(days: int = 1) -> Scenario:
-    """Group the homes of the built-in scenario into four microgrids, a quarter of the list each.
+    """Group the households of the built-in scenario into four microgrids of similar size.
 
-    Loads and generation are those of SimBench; storage and green demand are ours: half the load
-    should be green, a storage holds two hours of the first day's mean load, there is no turbine.
+    Loads and generation come from SimBench. Ours: green demand is half of the load, each storage
+    holds two hours of the first day's mean load, and there are no turbines.
 
     Raises:
-        InputError: so many days are not in the profiles.
+        InputError: the profiles have fewer days than requested.
     """
     homes = replace(builtin_scenario(), days=days)
     profiles = load_profiles(homes)
@@ -186,7 +186,7 @@ def rural_quarters(days: int = 1) -> Scenario:
 
 
 def _quarters(energy_wh: IntArray, per_hour: int) -> IntArray:
-    """Hourly sums of each quarter of the members."""
+    """Sum the members' profiles by hour and by microgrid."""
     members, slots = energy_wh.shape
     hourly = energy_wh.reshape(members, slots // per_hour, per_hour).sum(axis=2)
     groups = np.array_split(np.arange(members), QUARTERS)

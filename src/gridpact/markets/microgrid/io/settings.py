@@ -27,7 +27,10 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.toml_table import TableReader
 
 SQUARE_MAX = 2**13
-"""Micro-currency per kW^2 and hour, so that slots of half a minute still fit a bid."""
+"""Largest quadratic cost coefficient of a turbine, in micro-currency per kW^2 and hour.
+
+With this limit, the cost still fits into a bid for slots as short as half a minute.
+"""
 OF_HOMES = ("forecast", "planning", "quoting", "season_days", "shade_max_percent")
 DEFAULTS = Bargaining()
 
@@ -40,7 +43,7 @@ class MicrogridSettings(SettingsReader):
     def market(self, market: TableReader, agents: TableReader) -> Bargaining:
         """Read the bargaining prices and the forecast errors."""
         market.refuse(OF_ORDERS, "microgrids bid costs and limits, not orders")
-        agents.refuse(OF_HOMES, "microgrids forecast and plan by rules of their own")
+        agents.refuse(OF_HOMES, "microgrids have their own forecasting and planning rules")
         return Bargaining(
             end_micro_per_kwh=market.integer(
                 "end_micro_per_kwh", 0, QUANTITY_MAX, default=DEFAULTS.end_micro_per_kwh
@@ -58,7 +61,7 @@ class MicrogridSettings(SettingsReader):
 
     def member(self, row: TableReader, slot_length_s: int) -> Site:
         """Read [participant.microgrid]."""
-        row.refuse(OF_HOMES, "microgrids forecast and plan by rules of their own")
+        row.refuse(OF_HOMES, "microgrids have their own forecasting and planning rules")
         table = row.table("microgrid")
         site = Site(
             green_permille=table.integer("green_permille", 0, PERMILLE, default=0),
@@ -112,16 +115,16 @@ class MicrogridSettings(SettingsReader):
                 errors.append(
                     Problem(
                         f"participant {member.participant_id}: microgrid",
-                        f"states {highest_price} micro-currency per kWh as loss or cost of "
-                        f"the turbine; allowed: up to {price_max}; "
-                        "raise market.price_max_micro_per_kwh",
+                        f"its shortage cost or marginal turbine cost is {highest_price} "
+                        f"micro-currency per kWh; allowed: up to {price_max}; raise "
+                        "market.price_max_micro_per_kwh",
                     )
                 )
         return errors
 
 
 def _lower_steps(table: TableReader, site: Site) -> tuple[SiteStep, ...]:
-    """Read [[participant.microgrid.lower_step]]: parts of the green demand with smaller losses."""
+    """Read [[participant.microgrid.lower_step]]: green demand with lower shortage costs."""
     rows = table.tables("lower_step")
     if len(rows) >= STEPS_MAX:
         message = f"has {len(rows)} steps; allowed: up to {STEPS_MAX - 1}; merge the lowest steps"
@@ -136,12 +139,17 @@ def _lower_steps(table: TableReader, site: Site) -> tuple[SiteStep, ...]:
         row.finish()
         if row.sound and step.shortage_micro_per_kwh >= before:
             message = (
-                f"{step.shortage_micro_per_kwh} is not below that of the step before, {before}"
+                f"{step.shortage_micro_per_kwh} is not below the previous step's shortage cost, "
+                f"{before}"
             )
-            row.problem("shortage_micro_per_kwh", f"{message}; list the steps by decreasing loss")
+            row.problem(
+                "shortage_micro_per_kwh", f"{message}; list the steps by decreasing shortage cost"
+            )
         if row.sound and step.green_permille > left:
             message = f"{step.green_permille} exceeds the remaining green demand, {left}"
-            row.problem("green_permille", f"{message}; lower it, or raise that of the microgrid")
+            row.problem(
+                "green_permille", f"{message}; lower it, or raise the microgrid's green_permille"
+            )
         before, left = step.shortage_micro_per_kwh, left - step.green_permille
         steps.append(step)
     return tuple(steps)

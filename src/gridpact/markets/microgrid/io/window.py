@@ -51,7 +51,7 @@ def load_microgrids(path: Path) -> MicrogridWindow:
     inside the storage, which is converted to deliverable energy at the output.
 
     Raises:
-        InputError: the file cannot be read, or all its problems.
+        InputError: the file cannot be read, or is invalid; all problems are listed.
     """
     try:
         document = json.loads(
@@ -151,7 +151,9 @@ class _Reader:
         }
         low, high = content["e_min_kwh"], content["e_max_kwh"]
         if not (low <= content["e_start_kwh"] <= high and content["e_end_min_kwh"] <= high):
-            message = f"start and end are not within e_min_kwh..e_max_kwh, {low}..{high} uWh"
+            message = (
+                f"the initial or final content is outside e_min_kwh..e_max_kwh, {low}..{high} uWh"
+            )
             self.note(
                 f"{where}.storage", f"{message} at the output; correct one of these four values"
             )
@@ -216,9 +218,12 @@ class _Reader:
                     f"{message}; the steps together must not exceed it, so lower one",
                 )
             if loss >= loss_before:
-                allowed = f"{Decimal(loss_before) / MICRO_PER_CURRENCY}, that of the step before"
+                allowed = (
+                    "the previous step's shortage cost, "
+                    f"{Decimal(loss_before) / MICRO_PER_CURRENCY}"
+                )
                 message = f"{step.get(LOSS)} is not below {allowed}"
-                self.note(f"{at}.{LOSS}", f"{message}; list the steps by decreasing loss")
+                self.note(f"{at}.{LOSS}", f"{message}; list the steps by decreasing shortage cost")
             steps.append(GreenStep(energy, loss))
             loss_before = loss
         return steps

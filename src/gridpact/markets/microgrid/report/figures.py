@@ -50,7 +50,7 @@ class Drawing:
         return self.result.scenario.currency
 
     def largest(self, amounts: Sequence[int], count: int = DRAWN_MAX) -> list[int]:
-        """Choose the microgrids with the largest amounts, in their order."""
+        """Return the indexes of the microgrids with the largest amounts, in ascending order."""
         return sorted(sorted(range(len(amounts)), key=lambda i: (-amounts[i], i))[:count])
 
     def stack(self, read: Callable[[MicrogridSlot], Sequence[int]]) -> list[Part]:
@@ -121,7 +121,7 @@ def position_figure(drawing: Drawing) -> Figure:
     ]
     return Figure(
         name="positions",
-        label="What each microgrid sells to the others and buys from them over time",
+        label="Net sales of each microgrid over time",
         data=[_steps(drawing, part) for part in parts],
         layout=drawing.layout("kWh"),
         csv=drawing.csv({"sold_wh": lambda index, i: net_sold_wh(slots[index], i)}),
@@ -140,7 +140,7 @@ def storage_figure(drawing: Drawing) -> Figure:
     layout["legend"]["traceorder"] = "normal"
     return Figure(
         name="storage",
-        label="What the storage of each microgrid holds after each slot",
+        label="Storage content of each microgrid after each slot",
         data=data,
         layout=layout,
         csv=drawing.csv({"content_uwh": lambda index, i: slots[index].content_uwh[i]}),
@@ -160,7 +160,7 @@ def penalty_figure(drawing: Drawing) -> Figure:
     layout["legend"]["traceorder"] = "normal"
     return Figure(
         name="penalties",
-        label="What microgrids paid for energy sold and not delivered, over time",
+        label="Compensation paid for undelivered energy over time",
         data=data,
         layout=layout,
         csv=drawing.csv({"penalty_nano": lambda index, i: slots[index].penalty_nano[i]}),
@@ -180,7 +180,7 @@ def cost_figure(drawing: Drawing) -> Figure:
         data.append(steps(timeline, name, values, colour, hover))
     return Figure(
         name="costs",
-        label="Costs of all microgrids together over time, with and without trade",
+        label="Total cost of all microgrids over time, with and without trade",
         data=data,
         layout=drawing.layout(drawing.currency, per_step=True),
         csv=drawing.csv(
@@ -199,7 +199,7 @@ def _steps(
     per_kwh: int = WH_PER_KWH,
     join: Callable[[list[int]], int] = sum,
 ) -> Spec:
-    """One line of steps, in kWh."""
+    """Return one series as a step line in kWh."""
     energies = [value / per_kwh for value in drawing.by_step(part.values, join)]
     return steps(drawing.timeline, part.name, energies, part.colour, "%{y:,.1f} kWh")
 

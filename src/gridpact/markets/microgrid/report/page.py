@@ -84,9 +84,9 @@ class MicrogridReport(MarketReport):
     def bills_text(self) -> str:
         """Explain why the bills alone do not show the gain from trade."""
         return (
-            "A bill has what passes the meter. Fuel of the turbine and green demand that was not "
-            "met are not on it, so a bill may be higher than at the tariffs alone although trade "
-            "saved its microgrid money."
+            "A bill covers only metered energy. It omits turbine fuel and the cost of unmet green "
+            "demand, so it can be higher than at the grid tariffs even though trading saved the "
+            "microgrid money."
         )
 
     def comparison(self, account: Account, digits: int) -> str:
@@ -97,8 +97,8 @@ class MicrogridReport(MarketReport):
             verb = "cost" if change < 0 else "saved"
             brought = f"{verb} you {money_with_code(abs(gain_nano), self.currency)}"
         return (
-            f"Trade {brought} against your own plan without it. "
-            "Your turbine and green demand that was not met are counted too."
+            f"Trade {brought} compared with your own plan without trade. This includes the costs "
+            "of your turbine and of unmet green demand."
         )
 
     def own_energy(self, account: Account) -> str:
@@ -119,19 +119,19 @@ class MicrogridReport(MarketReport):
         """Describe the rolling clearing and the baseline of the savings."""
         return (
             f"{counted(len(self.names), 'microgrid')}, {counted(len(self.result.slots), 'slot')} "
-            f"{lengths_text(self.result)}. Every slot clears the rest of the day from newer "
-            "forecasts; only its own part counts. What it saved is against the same days without "
-            "trade, from the same forecasts."
+            f"{lengths_text(self.result)}. Before each slot, the rest of the day is cleared again "
+            "with updated forecasts, and only that slot is executed. Savings are relative to the "
+            "same days without trade, planned from the same forecasts."
         )
 
     def amounts(self) -> Sequence[tuple[str, str, str]]:
         """Return the key figures: cost, delivery, compensation and cleared slots."""
         sums, sold_wh = self.together, self.totals.traded_wh
         less = "more" if sums.gain_nano < 0 else "less"
-        later = f"in {count_text(self._with_loss)} the gain lies in later slots"
+        later = f"{count_text(self._with_loss)} with a loss that pays off in later slots"
         return (
             (
-                "Cost of all together",
+                "Total cost",
                 money_with_code(sums.cost_nano, self.currency),
                 f"{money_with_code(abs(sums.gain_nano), self.currency)} {less} than without trade",
             ),
@@ -143,7 +143,7 @@ class MicrogridReport(MarketReport):
             (
                 "Compensation",
                 money_with_code(sums.penalty_nano, self.currency),
-                "paid for what did not come",
+                "paid for undelivered energy",
             ),
             (
                 "Slots cleared",
@@ -180,7 +180,7 @@ class MicrogridReport(MarketReport):
         """Return the volume, tariffs and cleared slots, and note the rows `table` omits."""
         totals, shown = self.totals, len(select_table_rows(self.sums))
         slots = f"{count_text(self._cleared_count)} of {counted(len(self.outcome.slots), 'slot')}"
-        losses = f"; in {count_text(self._with_loss)} the gain lies in later slots"
+        losses = f"; {count_text(self._with_loss)} with a loss that pays off in later slots"
         facts = {
             "Traded": f"{kwh_text(totals.traded_wh)} kWh, "
             f"{percent_text(totals.traded_wh, totals.load_wh)} of consumption",
@@ -194,8 +194,9 @@ class MicrogridReport(MarketReport):
             return facts
         lost = len(sides_of(sums.gain_nano for sums in self.sums).lost)
         note = (
-            f"{count_text(lost)} of {count_text(len(self.names))} lost by trade; above are the "
-            f"largest gains{' and losses' if lost else ''}, report.html and run.json have all"
+            f"{count_text(lost)} of {count_text(len(self.names))} lost money by trading. The "
+            f"table shows the largest gains{' and losses' if lost else ''}; report.html and "
+            "run.json list all"
         )
         return {"Microgrids": note} | facts
 
@@ -204,22 +205,26 @@ class MicrogridReport(MarketReport):
         drawing = Drawing(self.result, self.outcome, timeline)
         many = len(self.names) > DRAWN_MAX
         some = f" {timeline.note}" if timeline.note else ""
-        some += f" Drawn are the {DRAWN_MAX} that trade most; the CSV has all." if many else ""
+        some += (
+            f" The plot shows the {DRAWN_MAX} largest traders; the CSV has all of them."
+            if many
+            else ""
+        )
         return [
             Section("microgrids", "Microgrids", self._sums_table()),
             self._plot_section(
                 "trade",
-                "Who sold, who bought",
-                "Above zero a microgrid sells to the others, below it buys, as agreed. Who serves "
-                "whom and at which price is not determined: only what each receives for the slot "
-                f"is.{some}",
+                "Sales and purchases",
+                "Agreed sales are above zero and purchases below. The bargain fixes each "
+                "microgrid's net payment for a slot, but not the flows or prices between "
+                f"pairs.{some}",
                 position_figure(drawing),
             ),
             self._plot_section(
                 "costs",
                 "Costs",
-                "All microgrids together, as it was and on the same days without trade. Storage "
-                "moves gains between slots: one may cost more with trade than without.",
+                "Total cost of all microgrids, with trade and on the same days without it. "
+                "Storage shifts gains between slots, so a single slot can cost more with trade.",
                 cost_figure(drawing),
             ),
         ]
@@ -232,8 +237,8 @@ class MicrogridReport(MarketReport):
             self._plot_section(
                 "storage",
                 "Storage",
-                "What the storages hold after each slot, one on top of the other, counted at their "
-                "output; green energy only.",
+                "Stacked storage contents after each slot, measured as deliverable energy. Only "
+                "green energy is stored.",
                 storage_figure(drawing),
             ),
             *self._solvers(),
@@ -242,11 +247,15 @@ class MicrogridReport(MarketReport):
     def words(self) -> dict[str, str]:
         """Return the glossary entries on the proof and the baseline."""
         return {
-            "Proof": "Every clearing carries duals that bound its cost; replicas check integers "
-            "and solve nothing.",
-            "Without the market": "The same readings, storages and turbines, all energy sold at "
-            "the feed-in tariff and bought at the retail tariff; without trade each would have "
-            "planned better than that.",
+            "Proof": (
+                "Every clearing includes dual values that prove it to be nearly optimal. Replicas "
+                "verify them in integer arithmetic, without a solver."
+            ),
+            "Without the market": (
+                "The same readings, storage and turbine use, with all energy sold at the feed-in "
+                "tariff and bought at the retail tariff. This overstates the cost, because a "
+                "microgrid would plan differently without trade."
+            ),
         }
 
     def summary(self) -> dict[str, object]:
@@ -301,12 +310,12 @@ class MicrogridReport(MarketReport):
             )
         ]
         caption = (
-            "Sold and bought is what arrived. A transfer pays for all trade of a slot, whatever "
-            "comes; penalties compensate buyers for what did not. Cost is after everything: grid, "
-            "turbine, fees, green demand that was not met, transfers, penalties. Gain is how much "
-            "less that is than without trade."
+            "Sold and Bought are delivered energy. Transfers pay for the agreed energy, and "
+            "penalties compensate buyers for any part that was not delivered. Cost includes the "
+            "grid, the turbine, fees, unmet green demand, transfers and penalties. Gain is the "
+            "cost without trade minus this cost."
         )
-        table = wide_table("Sums by microgrid", headings, rows[:-1], rows[-1])
+        table = wide_table("Totals by microgrid", headings, rows[:-1], rows[-1])
         columns = [field.name for field in fields(Sums)]
         csv = csv_text(
             ["microgrid", *columns],
@@ -334,7 +343,7 @@ class MicrogridReport(MarketReport):
             "verify its proof. If it proposes a wrong result or none, the next one takes over."
         )
         table = wide_table("Solver of each slot", headings, rows)
-        return [Section("solvers", "Who solved", joined(tag("p", caption), table))]
+        return [Section("solvers", "Solvers", joined(tag("p", caption), table))]
 
     def _penalties(self, drawing: Drawing) -> Section:
         missing_wh = self.together.missing_wh
@@ -342,8 +351,8 @@ class MicrogridReport(MarketReport):
             note = tag("p", "Everything that was sold was delivered.")
             return Section("penalties", "Penalties", note)
         caption = (
-            f"{kwh_text(missing_wh)} kWh were sold and did not come. The seller pays the retail "
-            "price and the buyer's loss of green energy for each kWh."
+            f"{kwh_text(missing_wh)} kWh were sold but not delivered. For each kWh, the seller "
+            "pays the retail price plus the buyer's cost of lacking green energy."
         )
         return self._plot_section("penalties", "Penalties", caption, penalty_figure(drawing))
 

@@ -28,7 +28,7 @@ class Sums:
     penalty_nano: int
     """Compensation paid for undelivered energy."""
     transfer_nano: int
-    """+ received."""
+    """Net transfers from the other microgrids; positive if received."""
     cost_nano: int
     """Realised cost, including transfers and penalties."""
     alone_cost_nano: int

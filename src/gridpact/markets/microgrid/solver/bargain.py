@@ -40,12 +40,14 @@ class MicrogridClearing:
     together: Solution
     """Joint solution; equal to `alone` if trade gains nothing."""
     weights: FloatArray
-    """Shape (M,), sum 1: shares of the surplus."""
+    """Each microgrid's share of the surplus, shape (M,); the shares sum to 1."""
     surplus: float
     """Total savings from trade; 0 if they are within the solvers' tolerance."""
     transfers: FloatArray
-    """Shape (M, T), + received from the others. Each period sums to 0; over the window they leave
-    each microgrid with its share of the surplus."""
+    """Payments between the microgrids, shape (M, T); positive if received.
+
+    They sum to 0 in each period, and leave each microgrid with its share of the window's surplus.
+    """
     prices_middle: FloatArray
     """Shape (T,): midpoint of feed-in and retail, to which pair prices are fitted."""
 
@@ -63,29 +65,29 @@ class MicrogridClearing:
 
     @property
     def gains(self) -> FloatArray:
-        """Shape (M,): weight x surplus."""
+        """Each microgrid's gain from trade (its weight times the surplus), shape (M,)."""
         return self.disagreement_costs - self.net_costs
 
     @property
     def period_surpluses(self) -> FloatArray:
         """Shape (T,): savings from trade in each period.
 
-        A storage moves benefit between periods, so a part can be negative, and then all lose by
-        their weights in that period.
+        Storage shifts savings between periods, so a value can be negative. All microgrids then
+        share that period's loss by their weights.
         """
         saved: FloatArray = (self.alone.costs - self.together.costs).sum(axis=0)
         return saved
 
     @property
     def paid_without_trade(self) -> NDArray[np.bool_]:
-        """Shape (M, T): whether a transfer has no trade, so no price per kWh can carry it."""
+        """Whether a microgrid has a transfer in a period without trading, shape (M, T)."""
         idle = np.abs(self.together.net_sales_kwh) <= IDLE_KWH
         limit = 1e-9 * max(float(np.abs(self.transfers).max()), 1e-9)
         flags: NDArray[np.bool_] = idle & (np.abs(self.transfers) > limit)
         return flags
 
     def flows_kwh(self, period: int) -> FloatArray:
-        """Shape (M, M): sold by row to column, in proportion to sales and purchases."""
+        """Pro-rata energy flows from each seller (row) to each buyer (column), shape (M, M)."""
         return proportional_flows(self.together.net_sales_kwh[:, period])
 
     def pair_prices(self, period: int) -> tuple[FloatArray, FloatArray]:
@@ -107,10 +109,10 @@ def clear_microgrids(
     """Clear a window: find the least-cost plan and the transfers between the microgrids.
 
     Args:
-        weights: bargaining power, one positive number for each; equal when left out.
+        weights: bargaining power, one positive number for each; equal by default.
 
     Raises:
-        InputError: everything that is wrong with terms, bids and weights.
+        InputError: the terms, bids or weights are invalid; all problems are listed.
         SolveError: no solver reaches the tolerances.
 
     Source: [AEPS22], eqs. (13)-(18). Ours: the closed form of (18); weights; transfers of periods
@@ -143,10 +145,10 @@ def clear_microgrids(
 
 
 def _shares(weights: Sequence[float] | None, microgrids: int) -> FloatArray:
-    """Weights with sum 1.
+    """Normalise the weights so that they sum to 1.
 
     Raises:
-        InputError: not one positive number for each microgrid.
+        InputError: there is not exactly one positive weight per microgrid.
     """
     if weights is None:
         return np.full(microgrids, 1.0 / max(microgrids, 1))

@@ -38,19 +38,18 @@ class Programme:
     """A convex quadratic programme with diagonal Q. Source: [AEPS22], eqs. (1)-(12), (14)-(17)."""
 
     cost: FloatArray
-    """Shape (M, T, 12): c, in currency per kWh."""
+    """Linear cost coefficients c in currency per kWh, shape (M, T, 12)."""
     curvature: FloatArray
     """Shape (M, T, 12): the diagonal of Q, in currency per kWh^2; >= 0."""
     lower: FloatArray
     upper: FloatArray
-    """Shape (M, T, 12), kWh."""
+    """Upper bounds of the variables in kWh, shape (M, T, 12)."""
     constants: FloatArray
     """Shape (M, T, 3): right-hand sides of the equations, kWh."""
     kept: FloatArray
     """Shape (M,): round-trip efficiency of each storage."""
     shortage: FloatArray
-    """Shape (M, T): cost, in currency, of leaving all green demand unmet; the plan's cost counts
-    from here."""
+    """Constant cost term in currency, shape (M, T): the cost of leaving all green demand unmet."""
 
     @property
     def microgrids(self) -> int:
@@ -64,7 +63,7 @@ class Programme:
 
     @property
     def matrix(self) -> Any:
-        """A, scipy CSC: M T 3 rows of equations, then T balances of trade."""
+        """Constraint matrix A in scipy CSC format: M x T x 3 equations, then T trade balances."""
         return _matrix(tuple(self.kept.tolist()), self.periods, self.cost.shape[2])
 
     @property
@@ -140,10 +139,10 @@ def _cell(kept: float, columns: int) -> Any:
 
 
 def programme_of(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Programme:
-    """Write the joint programme of a window, in which all may trade with all.
+    """Build the joint programme of a window, in which all microgrids may trade with each other.
 
     Raises:
-        InputError: everything that is out of range or contradicts itself in terms and bids.
+        InputError: the terms or bids are out of range or inconsistent.
     """
     if problems := check_consistency(terms, bids):
         raise InputError(problems)
@@ -151,7 +150,7 @@ def programme_of(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> Program
 
 
 def programme_in(window: Window) -> Programme:
-    """Write the joint programme of a window; its limits are those of the exact checks."""
+    """Build the joint programme from a `Window`, with the same bounds as the exact checks."""
     per_kwh = np.full(len(Column), WH_PER_KWH)
     per_kwh[Column.CONTENT] = UWH_PER_KWH
     upper_wh = window.upper.copy()

@@ -33,18 +33,21 @@ def proportional_flows(net_sales_kwh: FloatArray) -> FloatArray:
 def pair_prices(
     flows_kwh: FloatArray, transfers: FloatArray, middle: float
 ) -> tuple[FloatArray, FloatArray]:
-    """Prices, shape (M, M), in currency per kWh, NaN where nothing flows; side payments, (M,).
+    """Return pairwise prices and side payments that add up to the given transfers.
 
-    Of all prices that pay the transfers those with the least sum of flow x (price - middle)^2:
-    middle + theta of the seller - theta of the buyer, where the Laplacian of the flows times theta
-    is what the middle price leaves unpaid. A group of traders whose transfers do not sum to 0
-    has no such prices; then prices pay as near as they can, and who does not trade at all is paid
-    on the side. Side payment = transfer less what the prices bring.
+    Prices have the shape (M, M), are in currency per kWh, and are NaN where nothing flows. Side
+    payments have the shape (M,).
+
+    The prices minimise the sum of flow x (price - middle)^2. Each is middle + theta[seller] minus
+    theta[buyer], where L theta is the amount that the middle price leaves unpaid and L is the
+    Laplacian of the flows. If the transfers of a connected group do not sum to 0, no prices match
+    them exactly, and the difference is a side payment. So is the whole transfer of a microgrid that
+    does not trade.
 
     Args:
         flows_kwh: shape (M, M), >= 0, from row to column; nobody both sells and purchases.
         transfers: shape (M,), currency, + received.
-        middle: currency per kWh.
+        middle: the reference price, in currency per kWh.
 
     Ours: [AEPS22] does not say which of its many prices (18) means.
     """

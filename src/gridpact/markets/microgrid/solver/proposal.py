@@ -56,9 +56,9 @@ def propose(
     """Solve a window with and without trade, and prove the result in integers.
 
     Raises:
-        InputError: everything that is wrong with terms and bids.
+        InputError: the terms or bids are invalid; all problems are listed.
         SolveError: no solver reaches the tolerances.
-        RepairError: whole units do not fit the plan found.
+        RepairError: the solver's plan cannot be rounded to a feasible plan in whole Wh.
     """
     window = window_of(terms, bids)
     programme = programme_in(window)
@@ -103,7 +103,7 @@ def plan_alone(terms: MicrogridTerms, bids: Sequence[MicrogridBid]) -> list[Agre
 
 def _to_integer_solution(window: Window, solved: Solved) -> Solution:
     plan = np.moveaxis(solved.plan_kwh, -1, 0) * WH_PER_KWH
-    # A plan on the ledger has one column for all steps of the demand: the order serves the first.
+    # A plan on the ledger has one column for all steps of green demand, so add them up.
     plan[Column.GREEN_DEMANDED] += plan[len(Column) :].sum(axis=0)
     plan = plan[: len(Column)]
     plan[Column.CONTENT] *= UWH_PER_KWH / WH_PER_KWH

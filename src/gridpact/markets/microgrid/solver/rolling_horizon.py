@@ -38,7 +38,10 @@ class RollingDay:
     costs: FloatArray
     """Shape (M, T): costs of the executed periods, before transfers."""
     transfers: FloatArray
-    """Shape (M, T): by the first period of each clearing. Source: [AEPS22], after eq. (18)."""
+    """Transfers by the paper's rule, shape (M, T): each clearing shares its first period's surplus.
+
+    Source: [AEPS22], after eq. (18).
+    """
     worth_transfers: FloatArray
     """Shape (M, T): transfers from the remaining value of trade before and after each period.
 
@@ -47,7 +50,7 @@ class RollingDay:
     surpluses: FloatArray
     """Shape (T,): first-period surplus of each clearing; negative if trade stores for later."""
     net_sales_kwh: FloatArray
-    """Shape (M, T)."""
+    """Net energy sold to the other microgrids, shape (M, T); negative for purchases."""
 
 
 def roll(
@@ -57,7 +60,7 @@ def roll(
 
     Raises:
         InputError: as `clear_microgrids`.
-        SolveError: the same.
+        SolveError: no solver reaches the tolerances.
 
     Source: [AEPS22], section 1.2: the window shrinks from 24 h to 1 h.
     """

@@ -52,26 +52,33 @@ class Solution:
     """Termination status as reported by the solver."""
     iterations: int
     plan_kwh: FloatArray
-    """Shape (M, T, 12) and a column for each lower step, as in `Programme`; within all bounds."""
+    """Values of the variables, within their bounds, in the shape of `Programme.cost`."""
     duals: FloatArray
-    """Shape (M, T, 3), in the order of `Row`: y of cost + y'(b - A x), in currency per kWh; that of
-    STORED per kWh of content."""
+    """Dual values y of the equations in currency per kWh, shape (M, T, 3), ordered as in `Row`.
+
+    The Lagrangian is cost + y'(b - A x). The dual of STORED is per kWh of storage content.
+    """
     balance_duals: FloatArray
-    """Shape (T,): of sales - purchases = 0, in currency per kWh."""
+    """Dual value of each period's trade balance in currency per kWh, shape (T,)."""
     costs: FloatArray
     """Shape (M, T): each microgrid's cost before transfers, in currency."""
     bounds: FloatArray
-    """Shape (M,), currency: parts of the lower bound g(y); their sum bounds the cost of any plan of
-    all, and without trade each bounds that of its microgrid."""
+    """Each microgrid's part of the lower bound g(y) in currency, shape (M,).
+
+    Their sum bounds the total cost. Without trade, each part bounds its own microgrid's cost.
+    """
     turnovers: FloatArray
-    """Shape (M,), currency."""
+    """Each microgrid's sum of absolute costs and revenues in currency, shape (M,)."""
     missing_kwh: float
-    """Primal residual: largest size of b - A x."""
+    """Primal residual: the largest absolute entry of b - A x."""
     dual_residual: float
-    """Largest reduced cost, in currency per kWh, of a column that is neither at the bound to which
-    it pulls nor near it: the distance counts as a price, in units of the largest energy."""
+    """Largest violation of complementary slackness, in currency per kWh.
+
+    For each variable, this is the smaller of its absolute reduced cost and its distance from the
+    bound that the reduced cost favours. The distance is scaled by highest price / largest energy.
+    """
     gap: float
-    """Cost less lower bound, relative to the turnover."""
+    """Relative duality gap: the cost minus the lower bound, divided by the turnover."""
 
     @property
     def cost(self) -> float:
@@ -85,7 +92,7 @@ class Solution:
 
     @property
     def net_sales_kwh(self) -> FloatArray:
-        """Shape (M, T): + sold to the others, - purchased from them."""
+        """Net energy sold to the other microgrids, shape (M, T); negative for purchases."""
         net: FloatArray = self.plan_kwh[..., Column.SELL] - self.plan_kwh[..., Column.PURCHASE]
         return net
 
@@ -97,7 +104,7 @@ def columns_of(programme: Programme, duals: FloatArray, balance: FloatArray) -> 
 
 
 def rows_of(programme: Programme, plan: FloatArray) -> tuple[FloatArray, FloatArray]:
-    """Compute A x: shape (M, T, 3) of the equations and (T,) of the balances."""
+    """Compute A x for the equations, shape (M, T, 3), and for the trade balances, shape (T,)."""
     rows: FloatArray = programme.matrix @ plan.ravel()
     count = programme.constants.size
     return rows[:count].reshape(programme.constants.shape), rows[count:]
@@ -142,7 +149,10 @@ def evaluate_solution(
 
 
 def _bounds(programme: Programme, reduced: FloatArray, duals: FloatArray) -> FloatArray:
-    """Shape (M,): b'y + sum over columns of the least 1/2 q x^2 + (c - A'y) x within bounds."""
+    """Return each microgrid's part of the Lagrangian lower bound, shape (M,).
+
+    It is b'y plus, for each variable, the minimum of 1/2 q x^2 + (c - A'y) x within its bounds.
+    """
     with np.errstate(divide="ignore", invalid="ignore"):
         lowest = np.where(programme.curvature > 0, -reduced / programme.curvature, 0.0)
     ends = np.where(reduced > 0, programme.lower, programme.upper)
@@ -171,7 +181,7 @@ def scales_each(programme: Programme) -> tuple[FloatArray, FloatArray]:
 
 
 def scales(programme: Programme) -> tuple[float, float]:
-    """Return the largest of `scales_each`."""
+    """Return the highest price (currency per kWh) and largest energy (kWh) of all microgrids."""
     prices, energies = scales_each(programme)
     return float(prices.max()), float(energies.max())
 
@@ -183,7 +193,7 @@ def is_good(programme: Programme, solution: Solution, gap: float = GAP_MAX) -> b
 
 
 def good_each(programme: Programme, solution: Solution) -> NDArray[np.bool_]:
-    """Shape (M,): `is_good` for each microgrid by itself, in a programme without trade."""
+    """Return whether each microgrid of a programme without trade meets the tolerances."""
     rows, _ = rows_of(programme, solution.plan_kwh)
     missing = np.abs(programme.constants - rows).max(axis=(1, 2))
     prices, energies = scales_each(programme)

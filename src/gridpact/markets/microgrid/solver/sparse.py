@@ -28,17 +28,17 @@ RESIDUAL = 1e-10
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Form:
-    """min 1/2 x'Qx + c'x with A x = b and lower <= x <= upper, scaled."""
+    """A scaled QP in standard form: min 1/2 x'Qx + c'x with A x = b and lower <= x <= upper."""
 
     curvature: FloatArray
     cost: FloatArray
     lower: FloatArray
     upper: FloatArray
-    """Shape (n,) each."""
+    """Upper bounds of the variables. Like the vectors above, it has the shape (n,)."""
     matrix: Any
-    """A, scipy CSC, shape (m, n)."""
+    """Constraint matrix A in scipy CSC format, shape (m, n)."""
     constants: FloatArray
-    """Shape (m,): b."""
+    """Right-hand sides b of the equations, shape (m,)."""
     price: float
     energy_kwh: float
     """Energy scale in kWh; `price` is the price scale."""
@@ -51,9 +51,9 @@ class Point:
     status: str
     iterations: int
     columns_kwh: FloatArray
-    """Shape (n,)."""
+    """Primal values of the variables, shape (n,)."""
     duals: FloatArray
-    """Shape (m,)."""
+    """Dual values of the equations, shape (m,)."""
 
 
 def form_of(programme: Programme) -> Form:

@@ -201,7 +201,7 @@ class RequestPlayers(HomePlayers):
         for row, (expected, sold) in enumerate(zip(self._expected_wh, self._sold_wh, strict=True)):
             if expected > 0 and self._config.spill:
                 lost_wh[row] += expected - sold
-            elif expected > 0:  # A battery keeps what nobody bought, as far as it can.
+            elif expected > 0:  # Unsold energy stays in the battery, up to its capacity.
                 matched_wh[row] = sold
         positions = Positions(self._expected_wh, matched_wh, lost_wh)
         return self._population.deliver(index, self._expected_wh, positions)

@@ -30,7 +30,7 @@ from gridpact.operations.duty import Context, Request
 
 
 class RequestInstructions(PriceLimits, frozen=True, kw_only=True):
-    """The instructions for energy requests."""
+    """A member's standing instructions for the market `requests`."""
 
     markup_percent: Annotated[float, Meta(ge=-100, le=100)] = 0
     """Difference of your offers from the suggested price, in percent. Cheaper offers sell first."""

@@ -24,7 +24,7 @@ class RequestSettings(SettingsReader):
     def market(self, market: TableReader, agents: TableReader) -> RequestConfig:
         """Read the parameters of the suggested price and of the agents."""
         market.refuse(OF_ORDERS, "members request energy and place no orders")
-        agents.refuse(OF_QUOTES, "members offer around the suggested price")
+        agents.refuse(OF_QUOTES, "members price their offers around the suggested price")
         return RequestConfig(
             rules=read_rules(market),
             offer_spread_permille=market.integer(

@@ -40,7 +40,7 @@ class RequestReport(MarketReport):
     """Report with the costs of consumers and generators, and the gates' suggested prices."""
 
     placed = "request, offer"
-    why_worse = "readings came later than the day was settled"
+    why_worse = "readings arrived after the day was settled"
 
     def __init__(self, result: RunResult) -> None:
         super().__init__(result)
@@ -65,9 +65,11 @@ class RequestReport(MarketReport):
         requested_wh = sum(gate.requested_wh for gate in self.gates)
         accepted_wh = sum(gate.accepted_wh for gate in self.gates)
         return super().facts() | {
-            "Requested": f"{kwh_text(requested_wh)} kWh at {counted(len(self.gates), 'gate')}; "
-            f"neighbours agreed to serve {percent_text(accepted_wh, requested_wh)}. The rest, and "
-            "what meters did not confirm, is with the grid",
+            "Requested": (
+                f"{kwh_text(requested_wh)} kWh at {counted(len(self.gates), 'gate')}; neighbours "
+                f"agreed to supply {percent_text(accepted_wh, requested_wh)}. The grid supplied "
+                "the rest, including trades that the meters did not confirm"
+            ),
             "Grid peak": f"{kwh_text(_import_w(self.peak))} kW, "
             f"{slot_text(self.peak.slot, zone_of(self.result.scenario.time_zone))}",
         }
@@ -84,8 +86,10 @@ class RequestReport(MarketReport):
         return super().words() | {
             "Gate": "Members request energy until a gate closes, then others offer it until the "
             "next phase. The cheapest offers are accepted first.",
-            "Suggested price": "Where offers begin: the mean of recent trades, moved by scarcity "
-            "if the market says so.",
+            "Suggested price": (
+                "Reference price for offers: the mean of recent trades, optionally adjusted for "
+                "scarcity."
+            ),
         }
 
     def summary(self) -> dict[str, object]:
@@ -111,7 +115,7 @@ class RequestReport(MarketReport):
             Heading("Members", holds="words"),
             Heading("Number"),
             Heading("Cost without the market", self.currency),
-            Heading("with it", self.currency),
+            Heading("Cost with the market", self.currency),
             Heading("", "%"),
         )
         costs_nano = [
@@ -119,9 +123,7 @@ class RequestReport(MarketReport):
         ]
         digits = money_digits(costs_nano)
         rows = [self._group(name, accounts, digits) for name, accounts in self.groups.items()]
-        caption = (
-            "What all members of a group pay together, less what they get, for the same readings."
-        )
+        caption = "Net cost of each group (payments minus income), for the same meter readings."
         return joined(tag("p", caption), wide_table("Costs by group", headings, rows))
 
     def _group(self, name: str, accounts: Sequence[Account], digits: int) -> tuple[str, ...]:
@@ -137,7 +139,7 @@ class RequestReport(MarketReport):
 
     def _table(self) -> Html:
         if not self.gates:
-            return tag("p", "Nobody requested anything.")
+            return tag("p", "No member requested energy.")
         headings = (
             Heading("Slot", holds="time"),
             Heading("Requests"),
@@ -161,8 +163,8 @@ class RequestReport(MarketReport):
             )
             for gate in shown[:GATES_SHOWN]
         ]
-        rest = rest_note(GATES_SHOWN, len(shown), "run.json has all")
+        rest = rest_note(GATES_SHOWN, len(shown), "run.json has all of them")
         caption = (
-            "Gates at which somebody offered." if shown[0].offers else "Nobody offered anything."
+            "Gates with at least one offer." if shown[0].offers else "No member offered energy."
         )
         return joined(tag("p", caption), wide_table("Gates", headings, rows), rest)

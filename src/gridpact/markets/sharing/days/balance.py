@@ -30,5 +30,7 @@ def unbalanced_days(state: State, keys: Iterable[str]) -> list[str]:
         got_wh = sum(point.allocated_wh for point in points)
         sold_wh = sum(point.sold_wh for point in points)
         if not got_wh == sold_wh == sum(day.shared_wh):
-            violations.append(f"{key}: members got {got_wh} Wh of each other and gave {sold_wh}")
+            violations.append(
+                f"{key}: members received {got_wh} Wh of shared energy and supplied {sold_wh} Wh"
+            )
     return violations

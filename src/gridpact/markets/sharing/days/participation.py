@@ -20,10 +20,10 @@ from gridpact.markets.sharing.rules import (
 
 
 def get_sharing_key(genesis: Genesis, market: Market) -> SharingKey:
-    """Return the key that divides a market's shared days.
+    """Return the sharing key that applies to the days that a market settles by sharing.
 
-    A real market keeps the key of the community that moved to it. Otherwise it shares pro rata,
-    as it does with the energy that no trade covers.
+    A trading market that succeeded a sharing community keeps that community's key. Any other
+    trading market shares pro rata, as it does with untraded energy.
     """
     if isinstance(market.rules, SharingRules):
         return market.rules.key

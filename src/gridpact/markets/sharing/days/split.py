@@ -28,7 +28,7 @@ class Split(NamedTuple):
     points: dict[str, PointDay]
     """Totals of the participating metering points."""
     taken_wh: list[int]
-    """Their total consumption in each interval."""
+    """Total consumption of the participating metering points in each interval."""
     given_wh: list[int]
     shared_wh: list[int]
     """The energy that members shared in each interval."""

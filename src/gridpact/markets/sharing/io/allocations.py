@@ -63,7 +63,7 @@ class Difference(NamedTuple):
     what: str
     """`allocated` or `surplus`."""
     ours_wh: int | None
-    """None where there is no row."""
+    """Energy in our allocation; None if our file has no row for this meter and interval."""
     theirs_wh: int | None
 
 
@@ -86,7 +86,7 @@ def read_metered(path: Path, zone: tzinfo) -> Energies:
         missing = np.flatnonzero(~present[rows[0] : rows[-1] + 1])
         if len(missing):
             label = energies.labels[int(rows[0] + missing[0])]
-            message = f"{name} has no row for {label}, and {len(missing)} are missing in all"
+            message = f"{name} has no row for {label} (missing rows: {len(missing)})"
             problems.append(Problem(path.name, f"{message}; add them"))
     if problems:
         raise InputError(problems)
@@ -94,7 +94,7 @@ def read_metered(path: Path, zone: tzinfo) -> Energies:
 
 
 def shares_over_time(metered: Energies) -> list[Share]:
-    """Return the shares that the file of energies gives interval by interval."""
+    """Return the time-dependent shares from the optional share column of a meter file."""
     shares_ppm = metered.amounts.get(SHARE)
     if shares_ppm is None:
         return []
@@ -108,7 +108,7 @@ def shares_over_time(metered: Energies) -> list[Share]:
 
 
 def by_hour(metered: Energies) -> Energies:
-    """Return sums of whole hours, named by their first interval."""
+    """Sum the readings by hour; each hour keeps the label of its first interval."""
     hours = metered.starts_s // SECONDS_PER_HOUR
     _, first = np.unique(hours, return_index=True)
     return replace(

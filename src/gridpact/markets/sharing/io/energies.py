@@ -50,7 +50,7 @@ class Energies:
 
     file: str
     starts_s: IntArray
-    """Shape (T,), in time order."""
+    """Start of each interval in Unix seconds, ascending, shape (T,)."""
     labels: list[str]
     """The start times as written in the file."""
     meters: list[str]
@@ -101,15 +101,15 @@ def read_energies(
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Rows:
-    """N rows of a file, in its order."""
+    """The N parsed rows of a file as arrays, in file order."""
 
     lines: IntArray
     times: IntArray
     meters: IntArray
-    """Index into `names`."""
+    """Meter of each row, as an index into `names`."""
     names: list[str]
     amounts: dict[str, IntArray]
-    """-1 for an empty field."""
+    """Parsed values of each quantity by row; -1 for an empty field."""
 
 
 class _Reader:

@@ -34,7 +34,7 @@ class SharingSettings(SettingsReader):
         if key not in WITH_SHARES:
             market.refuse(("shares",), f"key {key.name.lower()} does not use shares")
         if key is not SharingKey.PRIORITY:
-            market.refuse(("priority",), "only key priority serves some members first")
+            market.refuse(("priority",), 'priorities apply only with key = "priority"')
         shares = market.table("shares")
         percents, priorities = market.table("participation_percent"), market.table("priority")
         return Agreement(
@@ -71,7 +71,7 @@ class SharingSettings(SettingsReader):
         if agreement.key in WITH_SHARES and not (agreement.shares_ppm or agreement.pairs_ppm):
             key = next(name for name, key in KEYS.items() if key is agreement.key)
             message = (
-                f"is missing, and key {key} splits by shares; add [market.shares] with percent"
+                f"is missing, but key {key} needs shares; add [market.shares] with the percentage"
             )
             errors.append(Problem("market.shares", f"{message} of each participant"))
         if not errors:
@@ -80,7 +80,7 @@ class SharingSettings(SettingsReader):
 
 
 def _shares_ppm(table: TableReader) -> dict[str, int]:
-    """Read shares in percent, to a ten-thousandth."""
+    """Read shares that are given in percent with up to four decimals, and return them in ppm."""
     return {
         name: round(PPM_PER_PERCENT * table.real(name, 0, WHOLE_PERCENT, default=0))
         for name in table.names()

@@ -54,7 +54,7 @@ def pairs_figure(names: Sequence[str], given_wh: FloatArray) -> Figure:
     ]
     return Figure(
         name="shared-pairs",
-        label="Energy that each member gave to each other",
+        label="Energy shared between each pair of members",
         data=[heat],
         layout=layout,
         csv=csv_text(["from", "to", "energy_kwh"], csv_rows),

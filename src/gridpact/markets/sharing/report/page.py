@@ -36,10 +36,12 @@ if TYPE_CHECKING:
 
 
 _SPLIT = {
-    SharingKey.DYNAMIC: "in proportion to what each takes",
+    SharingKey.DYNAMIC: "in proportion to each member's consumption",
     SharingKey.STATIC: "by fixed shares",
-    SharingKey.STATIC_THEN_DYNAMIC: "by fixed shares, and what is left by what each still needs",
-    SharingKey.PRIORITY: "group after group, in each in proportion to what members take",
+    SharingKey.STATIC_THEN_DYNAMIC: (
+        "by fixed shares, and the remainder in proportion to unmet consumption"
+    ),
+    SharingKey.PRIORITY: "by priority group, and in proportion to consumption within each group",
     SharingKey.PAIRS: "by fixed shares of each plant",
 }
 
@@ -47,8 +49,8 @@ _SPLIT = {
 class SharingReport(MarketReport):
     """Report with the energy shared between members, and each member's gain."""
 
-    rules = "what members feed in is allocated to what members take, by a key"
-    why_worse = "corrections came later than the prices they were paid at"
+    rules = "members' feed-in is allocated to their consumption by a sharing key"
+    why_worse = "late corrections were settled at different prices"
     fee_payer = "the buyer pays it"
     charged = frozenset({LineKind.PURCHASE})
 
@@ -67,15 +69,15 @@ class SharingReport(MarketReport):
             return joined("Members shared ", tag("b", "nothing"), ".")
         energy = tag("b", f"{kwh_text(shared_wh)}{NO_BREAK}kWh")
         gain = tag("b", money_with_code(self.everybody.difference_nano, self.currency))
-        return joined("Members shared ", energy, ", which brought them ", gain, ".")
+        return joined("Members shared ", energy, ", which saved them ", gain, ".")
 
     def lead(self) -> str:
         """Describe the baseline of the gain, and the allocation key."""
         return (
             "Compared with the feed-in and retail tariffs alone, for the same meter readings. "
             f"{counted(len(self.result.scenario.members), 'member')}, "
-            f"{counted(len(self.result.slots), 'slot')} "
-            f"of {duration_text(self.result.scenario.slot_length_s)}. What some feed in is split "
+            f"{counted(len(self.result.slots), 'slot')} of "
+            f"{duration_text(self.result.scenario.slot_length_s)}. The feed-in is split "
             f"{_SPLIT[agreement_of(self.result.scenario).key]}."
         )
 
@@ -85,10 +87,15 @@ class SharingReport(MarketReport):
         feed_in = range_text(self.totals.feed_in_micro_per_kwh)
         retail = range_text(self.totals.retail_micro_per_kwh)
         if agreement_of(self.result.scenario).price_micro_per_kwh != MIDDLE:
-            return f"as the community agreed; the grid pays {feed_in} and asks {retail}"
+            return (
+                f"as the community agreed; the feed-in tariff is {feed_in} and the retail tariff "
+                f"{retail}"
+            )
         _, highest = fees = self.totals.network_fee_micro_per_kwh
         less = f" less {range_text(fees)} network fee" if highest else ""
-        return f"the middle between what the grid pays, {feed_in}, and what it asks, {retail}{less}"
+        return (
+            f"the midpoint of the feed-in tariff, {feed_in}, and the retail tariff, {retail}{less}"
+        )
 
     def amounts(self) -> Sequence[tuple[str, str, str]]:
         """Return the key figures: shares of consumption and feed-in, gain and mean price."""
@@ -98,14 +105,14 @@ class SharingReport(MarketReport):
         losers = count_text(worse) if worse else "nobody"
         return (
             (
-                "Taken from members",
+                "Supplied by members",
                 percent_text(all_.bought_wh, all_.bought_wh + all_.grid_import_wh),
-                f"{kwh_text(all_.bought_wh)} kWh of what meters took",
+                f"{kwh_text(all_.bought_wh)} kWh of the metered consumption",
             ),
             (
-                "Given to members",
+                "Shared with members",
                 percent_text(all_.sold_wh, all_.sold_wh + all_.grid_export_wh),
-                "of what meters fed in",
+                "of the metered feed-in",
             ),
             (
                 "All members together",
@@ -124,7 +131,9 @@ class SharingReport(MarketReport):
         all_ = self.everybody
         share = percent_text(all_.bought_wh, all_.bought_wh + all_.grid_import_wh)
         slots = counted(self.outcome.slots, "slot")
-        text = f"{kwh_text(all_.bought_wh)} kWh shared in {slots}, {share} of what meters took"
+        text = (
+            f"{kwh_text(all_.bought_wh)} kWh shared in {slots}, {share} of the metered consumption"
+        )
         totals = self.totals
         price = mean_price_text(totals.turnover_nano, totals.traded_wh, self.currency)
         return super().facts() | {"Traded": text, "Mean price": f"{price}; {self.price_rule}"}
@@ -140,16 +149,18 @@ class SharingReport(MarketReport):
 
     def details(self, timeline: Timeline) -> list[Section]:
         """Return the sections on totals by member and by pair."""
-        return [Section("shared", "What each member shared", self._sums()), self._pairs()]
+        return [Section("shared", "Shared energy by member", self._sums()), self._pairs()]
 
     def words(self) -> dict[str, str]:
         """Return the glossary entries on the baseline and on shared energy."""
         return {
             "Without the market": "The same readings, all energy sold at the feed-in tariff and "
             "bought at the retail tariff.",
-            "Shared": "Fed in and taken by members in the same slot, as far as the key allocates "
-            "it. A home that did both in one slot may get some of its own energy. The rest is with "
-            "the grid.",
+            "Shared": (
+                "Energy that members fed in and consumed in the same slot, as allocated by the "
+                "sharing key. A household that did both may be allocated some of its own energy. "
+                "The rest is exchanged with the grid."
+            ),
         }
 
     def summary(self) -> dict[str, object]:
@@ -169,19 +180,21 @@ class SharingReport(MarketReport):
     def _sums(self) -> Html:
         headings = (
             Heading("Member", holds="words"),
-            Heading("Taken", "kWh"),
-            Heading("of it from members", "kWh"),
+            Heading("Consumed", "kWh"),
+            Heading("From members", "kWh"),
             Heading("", "%"),
             Heading("Fed in", "kWh"),
-            Heading("of it to members", "kWh"),
+            Heading("To members", "kWh"),
             Heading("", "%"),
             Heading("Gain", self.currency),
         )
         accounts = [*self.accounts.values(), self.everybody]
         digits = money_digits(account.difference_nano for account in accounts)
         rows = [self._row(account, digits) for account in accounts]
-        caption = "The gain is against the same readings at the feed-in and retail tariffs."
-        return joined(tag("p", caption), wide_table("What each member shared", headings, rows))
+        caption = (
+            "The gain is relative to the same readings billed at the feed-in and retail tariffs."
+        )
+        return joined(tag("p", caption), wide_table("Shared energy by member", headings, rows))
 
     def _row(self, account: Account, digits: int) -> tuple[str, ...]:
         taken_wh = account.bought_wh + account.grid_import_wh
@@ -198,9 +211,9 @@ class SharingReport(MarketReport):
         )
 
     def _pairs(self) -> Section:
-        name, title = "pairs", "Who gave to whom"
+        name, title = "pairs", "Shared energy by pair of members"
         if not self.outcome.given_wh.any():
-            return Section(name, title, tag("p", "Nobody shared anything."))
+            return Section(name, title, tag("p", "No energy was shared."))
         names = [member.participant_id for member in self.result.scenario.members]
         figure = pairs_figure(names, self.outcome.given_wh)
         caption = (

@@ -205,11 +205,21 @@ def test_contracts_that_follow_each_other_say_how_long_they_are(tmp_path: Path) 
 @pytest.mark.parametrize(
     ("start", "meters", "options", "told"),
     [
-        ("12:00", quarters(1, 1, 1, 1), (), "may last 15 minutes, as readings do, or 60"),
+        ("12:00", quarters(1, 1, 1, 1), (), "could be 15 minutes, like the readings, or 60"),
         ("12:00", quarters(1, 1, 1), ("--contract-minutes", 60), "sol lacks readings for part"),
         ("12:00", quarters(1, 1, 1, 1), ("--contract-minutes", 20), "20 is not a multiple of"),
-        ("12:10", quarters(1, 1, 1, 1), (), "starts at 2024-06-01 12:10, inside a reading of 15"),
-        ("12:15", quarters(4) + quarters(4, hour=13), (), "inside a reading of 60 minutes"),
+        (
+            "12:10",
+            quarters(1, 1, 1, 1),
+            (),
+            "12:10, in the middle of a reading of 15",
+        ),
+        (
+            "12:15",
+            quarters(4) + quarters(4, hour=13),
+            (),
+            "middle of a reading of 60 minutes",
+        ),
     ],
 )
 def test_lengths_that_do_not_fit_are_refused(
@@ -320,7 +330,7 @@ def test_two_days_are_traded_by_members_whose_votes_follow_their_conduct(tmp_pat
     assert any(row["missing_wh"] for row in members)
     assert report["weights"]
     page = (out / "report.html").read_text("utf-8")
-    assert "Who kept contracts, and who paid" in page
+    assert "Defaults and penalties" in page
     assert "Offers and their outcomes" in page
     assert call("audit", out / "ledger").code == 0
     check_corrected_bill_proof(out, tmp_path)

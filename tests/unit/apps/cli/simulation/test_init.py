@@ -220,7 +220,9 @@ def test_a_scenario_from_meter_files_runs(tmp_path: Path) -> None:
     done = call("run", path.parent, "--days", 1, "--out", tmp_path / "out")
     assert done.code == 0, done.err
     said = " ".join(done.out.split())
-    assert "0.1750 EUR/kWh; the middle between what the grid pays, 0.08, and what it asks, " in said
+    assert (
+        "0.1750 EUR/kWh; the midpoint of the feed-in tariff, 0.08, and the retail tariff, " in said
+    )
     assert "0.32 less 0.05 network fee" in said
     assert "0.05 EUR/kWh; the buyer pays it" in done.out
 
