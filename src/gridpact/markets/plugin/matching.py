@@ -96,7 +96,7 @@ def _match(
         if not takes_book(rule):
             return validate_matching(call(_copy(bids), _copy(offers), tie), bids, offers)
         pairs = match_quotes(bids, offers, tie)
-        # Skip the rule if a side is empty, so that rules need not handle that case.
+        # Without trades there is nothing to price, so a rule never sees an empty side.
         if not len(pairs.trades):
             return pairs
         result = call(_build_book(_copy(bids), _copy(offers), tie, pairs))
