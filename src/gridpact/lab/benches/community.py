@@ -62,7 +62,7 @@ def bench_community(days: int = 31) -> dict[str, Figures]:
             day = START + timedelta(days=number)
             tomorrow = day + timedelta(days=1)
             paths.append(files / f"{day:%Y-%m-%d}.csv")
-            _write_day(paths[-1], day, net_wh[:, first:end])
+            write_day(paths[-1], day, net_wh[:, first:end])
             if tomorrow.day == 1 or number == days - 1:
                 if before_last := paths[:-1]:
                     run("import", *before_last)
@@ -101,7 +101,7 @@ def write_members(path: Path, homes: int) -> None:
         csv.writer(file, delimiter=";").writerows([("name", "metering point", "direction"), *rows])
 
 
-def _write_day(path: Path, day: datetime, net_wh: IntArray) -> None:
+def write_day(path: Path, day: datetime, net_wh: IntArray) -> None:
     """Write one day of meter readings, in which a household either imports or exports."""
     points = [_point(home, direction) for home in range(1, len(net_wh) + 1) for direction in (0, 1)]
     with path.open("w", newline="", encoding="utf-8") as file:

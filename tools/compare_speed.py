@@ -1,0 +1,188 @@
+"""Time this checkout beside an earlier commit, and beside the market simulator ASSUME.
+
+Both sides run alternately in fresh processes, so that a change of the machine's speed affects them
+alike. The table shows the median of the rounds, and the range of the ratio over the rounds.
+
+Usage: python tools/compare_speed.py [--commit 583b1d35] [--rounds 3] [CASE ...]
+"""
+
+from __future__ import annotations
+
+import argparse
+import dataclasses
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from datetime import timedelta
+from functools import partial
+from pathlib import Path
+from statistics import median
+from typing import NamedTuple
+
+from gridpact.lab.benches.community import START, write_day, write_members
+from gridpact.lab.benches.day import processor_s, through_the_year
+from gridpact.lab.invoice_sender import fill_in_sender
+from gridpact.simulation.scenario import builtin_scenario, load_profiles
+
+ROOT = Path(__file__).resolve().parent.parent
+ASSUME = ROOT / ".venv/assume/bin/python"
+"""The interpreter of ASSUME's environment, which `make compare-speed` creates."""
+
+# The two programs below run on both commits, so they import only names that 0.1 had.
+STUDY = """
+import dataclasses, sys, time
+from gridpact.day import run_scenario
+from gridpact.inputs import builtin_scenario
+import structlog
+structlog.configure(logger_factory=structlog.ReturnLoggerFactory())
+village = builtin_scenario()
+added = [dataclasses.replace(village.members[-1], participant_id="z")] * (sys.argv[1] == "100")
+day = dataclasses.replace(village, network=None, carbon=None, members=(*village.members, *added))
+try:
+    from gridpact.simulation.study import run_study
+    work = lambda: run_study(day).sum_tables()
+except ImportError:
+    work = lambda: run_scenario(day, None, engine="memory")
+work()  # A sweep pays for imports and for reading the data files only once.
+started = time.process_time()
+work()
+print(time.process_time() - started)
+"""
+NETWORK = """
+from gridpact.lab.benches import network
+network._engines = lambda: ["pbft"]
+print(network.bench_network()["pbft, 4 validators"]["orders_per_s"])
+"""
+
+Figures = dict[str, float]
+"""The results of one measurement, by unit."""
+
+
+class Case(NamedTuple):
+    """The same work, measured on this checkout and on a baseline."""
+
+    ours: Callable[[], Figures]
+    baseline: Callable[[], Figures]
+
+
+def run_python(source: Path, *arguments: object, python: object = sys.executable) -> str:
+    """Run Python with the gridpact of a source folder, and return its output."""
+    command = [str(python), *map(str, arguments)]
+    environment = os.environ | {"PYTHONPATH": str(source), "TQDM_DISABLE": "1"}
+    return subprocess.check_output(command, env=environment, text=True)
+
+
+def time_command(source: Path, *arguments: object) -> Figures:
+    """Return the processor time of a gridpact command and its children, and the elapsed time."""
+    before_s, started = processor_s(), time.perf_counter()
+    run_python(source, "-m", "gridpact", *arguments)
+    return {"processor s": processor_s() - before_s, "elapsed s": time.perf_counter() - started}
+
+
+def time_run(source: Path) -> Figures:
+    """Trade the built-in day, with its ledger and reports."""
+    return time_command(source, "run", "--out", "day", "--replace")
+
+
+def time_study(source: Path, members: int = 99) -> Figures:
+    """Compute the totals of the built-in day without a grid."""
+    return {"processor s": float(run_python(source, "-c", STUDY, members))}
+
+
+def time_assume(operators: int) -> Figures:
+    """Trade the net energy of the 100 members of `time_study` in ASSUME."""
+    profiles = load_profiles(builtin_scenario())
+    net_wh = (profiles.pv_wh - profiles.load_wh)[:, profiles.history :].tolist()
+    Path("net.json").write_text(json.dumps([*net_wh, net_wh[-1]]), encoding="utf-8")
+    script = ROOT / "tools/assume_day.py"
+    result = json.loads(run_python(Path(), script, "net.json", operators, python=ASSUME))
+    if not result["traded_wh"]:  # ASSUME logs its errors and carries on.
+        sys.exit("ASSUME traded nothing, so its time is no baseline.")
+    return {"processor s": result["processor_s"]}
+
+
+def time_close(source: Path) -> Figures:
+    """Close January for the 99 members of the built-in village, with an invoice for each."""
+    imported = Path(f"imported-{source.parent.name}")
+    if not imported.exists():
+        import_month(source, imported)
+    shutil.rmtree("community", ignore_errors=True)
+    shutil.copytree(imported, "community")
+    return time_command(source, "community", "close", "community", "2025-01", "--date=2025-02-01")
+
+
+def import_month(source: Path, folder: Path) -> None:
+    """Found a community with the given version, and import 31 days of quarter hours."""
+    community = partial(run_python, source, "-m", "gridpact", "community")
+    village = dataclasses.replace(builtin_scenario(), time_zone="+01:00")
+    profiles = load_profiles(through_the_year(village, 31))
+    net_wh = profiles.load_wh - profiles.pv_wh
+    community("init", folder, "--name", "Village", "--unsealed", "--time-zone", "UTC")
+    fill_in_sender(folder / "community.toml")
+    write_members(Path("members.csv"), len(net_wh))
+    community("members", folder, "members.csv")
+    files = [Path(f"readings-{number:02}.csv") for number in range(len(profiles.days))]
+    for number, (first, end) in enumerate(profiles.days):
+        write_day(files[number], START + timedelta(days=number), net_wh[:, first:end])
+    community("import", folder, *files)
+
+
+def time_network(source: Path) -> Figures:
+    """Commit 20,000 signed orders on four PBFT validators."""
+    return {"orders/s": float(run_python(source, "-c", NETWORK).split()[-1])}
+
+
+def list_cases(ours: Path, earlier: Path) -> dict[str, Case]:
+    """Return all cases by name, given the two source folders."""
+    timers = {"run": time_run, "study": time_study, "close": time_close, "pbft": time_network}
+    cases = {name: Case(partial(f, ours), partial(f, earlier)) for name, f in timers.items()}
+    cases["assume"] = Case(partial(time_study, ours, 100), partial(time_assume, 100))
+    cases["assume-one-operator"] = Case(partial(time_study, ours, 100), partial(time_assume, 1))
+    return cases
+
+
+def print_comparison(name: str, case: Case, rounds: int) -> None:
+    """Measure both sides alternately, and print a row for each unit."""
+    pairs = [(case.ours(), case.baseline()) for _ in range(rounds)]
+    for unit in pairs[0][0]:
+        ours, baseline = ([pair[side][unit] for pair in pairs] for side in (0, 1))
+        gains = [theirs / own for own, theirs in zip(ours, baseline, strict=True)]
+        if unit.endswith("/s"):  # For a rate, more is better.
+            gains = [1 / gain for gain in gains]
+        print(
+            f"{name:<20}{unit:<12}{median(ours):>10.4g}{median(baseline):>10.4g}"
+            f"{median(gains):>8.2f}  {min(gains):.2f} to {max(gains):.2f}",
+            flush=True,
+        )
+
+
+def main() -> None:
+    """Unpack the earlier commit, and compare the chosen cases."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("cases", nargs="*", metavar="CASE", help="by default, all")
+    parser.add_argument("--commit", default="583b1d35")
+    parser.add_argument("--rounds", type=int, default=3)
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory() as folder:
+        os.chdir(folder)
+        sources = ROOT / "src", Path(folder) / options.commit / "src"
+        cases = list_cases(*sources)
+        if unknown := set(options.cases) - set(cases):
+            parser.error(f"unknown case {min(unknown)}; choose from {', '.join(cases)}")
+        archive = Path(folder) / "earlier.tar"
+        git = ["git", "-C", ROOT, "archive", "--output", archive, options.commit, "src"]
+        subprocess.run(git, check=True)
+        shutil.unpack_archive(archive, options.commit)
+        run_python(Path(), "-m", "compileall", "-q", *sources)
+        print(f"{'case':<20}{'unit':<12}{'ours':>10}{'baseline':>10}{'gain':>8}  range")
+        for name in options.cases or cases:
+            print_comparison(name, cases[name], options.rounds)
+
+
+if __name__ == "__main__":
+    main()
