@@ -18,7 +18,7 @@ from gridpact.core.text.translation import Energy, Message, list_languages
 from gridpact.energy.metering.detection.vocabulary import id_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping
     from pathlib import Path
 
     from gridpact.community.preview import Preview
@@ -35,7 +35,9 @@ def is_page(name: str) -> bool:
     return name in {*names, DIFFERENCES} or name.endswith(".pdf")
 
 
-def write_pages(preview: Preview, folder: Path) -> list[str]:
+def write_pages(
+    preview: Preview, folder: Path, progress: Callable[[int, int], None] = lambda *_: None
+) -> list[str]:
     """Write a PDF for each document, and a page and a table for all members.
 
     Returns:
@@ -43,7 +45,8 @@ def write_pages(preview: Preview, folder: Path) -> list[str]:
     """
     files: dict[str, bytes] = {}
     links: dict[str, str] = {}
-    for outcome in preview.outcomes:
+    for done, outcome in enumerate(preview.outcomes):
+        progress(done, len(preview.outcomes))
         for document in outcome.documents:
             kind = preview.translator.render(name_kind(document))
             stem = f"{id_of(outcome.member.name)}-{id_of(kind)}"

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, TypeVar
 
 import typer
 
+from gridpact.apps.cli.output import progress_bar
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
@@ -25,7 +27,8 @@ def read_with_questions(
 
     while True:
         try:
-            return read(settings)
+            with progress_bar("reading files"):
+                return read(settings)
         except AmbiguousFormatError as error:
             if not (sys.stdin.isatty() and sys.stderr.isatty()):
                 raise

@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from datetime import tzinfo
 
     from rich.console import Console
-    from rich.progress import Progress
 
     from gridpact.core.model import Scenario, SlotResult
 
@@ -135,17 +134,29 @@ def problem_lines(problems: Sequence[Problem]) -> list[str]:
 
 
 @contextmanager
-def progress_bar(label: str, *, quiet: bool) -> Iterator[Callable[[int, int], None]]:
-    """Show a bar on stderr when that is a terminal, else nothing."""
+def progress_bar(
+    label: str, *, quiet: bool = False, animated: bool = True
+) -> Iterator[Callable[[int, int], None]]:
+    """Show a bar on stderr if that is a terminal. Ask for input before or after it.
+
+    Args:
+        animated: False draws only on a report, so that no thread disturbs a measurement.
+
+    Yields:
+        A callback that takes (done, total). Until it is called, only the elapsed time is shown.
+    """
     if quiet or not sys.stderr.isatty():
         yield lambda *_: None
         return
     from rich.console import Console
 
-    bar = _bar(Console(stderr=True))
-    with bar:
+    from gridpact.apps.cli.progress import build_bar
+
+    with build_bar(Console(stderr=True), animated=animated) as bar:
         task = bar.add_task(label, total=None)
-        yield lambda done, total: bar.update(task, completed=done, total=total)
+        yield lambda done, total: bar.update(
+            task, completed=done, total=total, refresh=not animated
+        )
 
 
 @contextmanager
@@ -169,10 +180,11 @@ def trading_display(
     from rich.live import Live
     from rich.text import Text
 
+    from gridpact.apps.cli.progress import build_bar
     from gridpact.simulation.reports.terminal import slot_line
 
     shown = Console(stderr=True) if console is None else console
-    bar, below = _bar(shown), Text(style="dim", overflow="ellipsis", no_wrap=True)
+    bar, below = build_bar(shown), Text(style="dim", overflow="ellipsis", no_wrap=True)
     task = bar.add_task("trading", total=None)
 
     def show(done: int, total: int, slot: SlotResult) -> None:
@@ -181,19 +193,6 @@ def trading_display(
 
     with Live(Group(bar, below), console=shown, transient=True):
         yield show
-
-
-def _bar(console: Console) -> Progress:
-    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemainingColumn
-
-    return Progress(
-        "{task.description}",
-        BarColumn(),
-        MofNCompleteColumn(),
-        TimeRemainingColumn(),
-        console=console,
-        transient=True,
-    )
 
 
 def file_bytes(path: Path, largest: int) -> bytes:

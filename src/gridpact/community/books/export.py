@@ -38,7 +38,14 @@ _OWN_PATH = re.compile(
 )
 
 
-def export_year(office: Office, records: Records, year: int, out: Path, today: date) -> list[str]:
+def export_year(
+    office: Office,
+    records: Records,
+    year: int,
+    out: Path,
+    today: date,
+    progress: Callable[[int, int], None] = lambda *_: None,
+) -> list[str]:
     """Replace `out` with the year's books, and return the names of the files.
 
     Raises:
@@ -48,14 +55,14 @@ def export_year(office: Office, records: Records, year: int, out: Path, today: d
     if out.is_file() or not all(map(_OWN_PATH.fullmatch, paths)):
         text = Message("This folder contains other files, which would be lost. Choose a new one.")
         raise InputError([Problem(str(out), text)])
-    names = []
+    files = list_files(office, records, year, today)
     # Resolved, because the temporary folder is named after the target, and "." has no name.
     with written_aside(out.resolve()) as aside:
-        for name, render in list_files(office, records, year, today).items():
+        for done, (name, render) in enumerate(files.items(), start=1):
             make_folder((aside / name).parent)
             write_atomically(aside / name, render(), OWNER_ONLY)
-            names.append(name)
-    return names
+            progress(done, len(files))
+    return list(files)
 
 
 def list_files(

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import choose_numbered_folder, print_json, print_rows
+from gridpact.apps.cli.output import choose_numbered_folder, print_json, print_rows, progress_bar
 from gridpact.consensus.engines import REPLICA_ENGINES
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import NANO_PER_CURRENCY
@@ -102,20 +102,21 @@ def outsource(
             "snapshot"
         )
         raise InputError([Problem("FILE", message)])
-    run = outsource_on_ledger(
-        _build_network(series),
-        [command_of(behaviour) for behaviour in behaviours],
-        substations,
-        target,
-        JobTerms(
-            TraceMode.DOUBLE if mode == "double" else TraceMode.RESIDUAL,
-            fee * NANO_PER_CURRENCY,
-            centre_cost * NANO_PER_CURRENCY,
-            timeout_s,
-        ),
-        seed,
-        Hosts(engine, slaves=chains),
-    )
+    with progress_bar("outsourcing", quiet=as_json):
+        run = outsource_on_ledger(
+            _build_network(series),
+            [command_of(behaviour) for behaviour in behaviours],
+            substations,
+            target,
+            JobTerms(
+                TraceMode.DOUBLE if mode == "double" else TraceMode.RESIDUAL,
+                fee * NANO_PER_CURRENCY,
+                centre_cost * NANO_PER_CURRENCY,
+                timeout_s,
+            ),
+            seed,
+            Hosts(engine, slaves=chains),
+        )
     result = {**_encode_job(file, behaviours, run), "left_out": list(series.left_out)}
     if as_json:
         print_json(result)

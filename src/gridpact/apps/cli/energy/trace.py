@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import print_json, print_rows
+from gridpact.apps.cli.output import print_json, print_rows, progress_bar
 
 if TYPE_CHECKING:
     from gridpact.energy.carbon.io.flow_series import FlowSeries
@@ -87,9 +87,10 @@ def trace(
     factors = dict(parse_factor(text) for text in factor or [])
     options = parse_read_options(meters, injections, at, hours)
     import_intensity = None if imports is None else read_import_intensity(imports)
-    series = load_flow_series(file, options, Intensities(factors, import_intensity))
-    with ExitStack() as open_files:
-        result = _trace_to_outputs(file, series, out, plot, open_files)
+    with progress_bar("tracing", quiet=as_json):
+        series = load_flow_series(file, options, Intensities(factors, import_intensity))
+        with ExitStack() as open_files:
+            result = _trace_to_outputs(file, series, out, plot, open_files)
     result["left_out"] = list(series.left_out)
     if as_json:
         print_json(result)

@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import print_json
+from gridpact.apps.cli.output import print_json, progress_bar
 from gridpact.core.errors import InputError, Problem
 
 DAYS_MAX = 365
@@ -74,12 +74,15 @@ def bench(
     if problems:
         raise InputError(problems)
     results: dict[str, dict[str, object]] = {}
-    for bench_name in [n for n in BENCHES if n not in ONLY_BY_NAME] if name is None else [name]:
+    names = [n for n in BENCHES if n not in ONLY_BY_NAME] if name is None else [name]
+    for done, bench_name in enumerate(names):
         module, _, function = BENCHES[bench_name].partition(":")
         measure = getattr(import_module(module), function)
         options = {key: value for key, value in (("days", days), ("minutes", minutes)) if value}
-        for case, figures in measure(**options).items():
-            results[f"{bench_name} {case}"] = dict(figures)
+        with progress_bar(f"measuring {bench_name}", quiet=as_json, animated=False) as show:
+            show(done, len(names))
+            for case, figures in measure(**options).items():
+                results[f"{bench_name} {case}"] = dict(figures)
     if as_json:
         print_json(results)
         return

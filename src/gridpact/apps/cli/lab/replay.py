@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json
+from gridpact.apps.cli.output import EXIT_FAILED_CHECK, print_json, progress_bar
 
 if TYPE_CHECKING:
     from gridpact.lab.simulator.replay import Replay, TraceResult
@@ -32,7 +32,8 @@ def replay(
     from gridpact.lab.simulator.replay import replay as play_again
     from gridpact.lab.simulator.replay import trace_files
 
-    result = play_again([file for path in traces for file in trace_files(path)])
+    with progress_bar("replaying", quiet=as_json):
+        result = play_again([file for path in traces for file in trace_files(path)])
     if as_json:
         print_json(_encode_replay(result))
     else:

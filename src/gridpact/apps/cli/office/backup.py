@@ -11,6 +11,7 @@ import typer
 from gridpact.apps.cli.office.commands import Folder, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.output import progress_bar
 
 
 def backup(
@@ -37,7 +38,8 @@ def backup(
     from gridpact.community.backup import back_up, thin_out
 
     output = JsonOutput(command, as_json)
-    copy, height = back_up(folder, target, datetime.now().astimezone())
+    with progress_bar("backing up", quiet=as_json):
+        copy, height = back_up(folder, target, datetime.now().astimezone())
     typer.echo(f"{copy}: verified, with a ledger of {height} blocks")
     removed = list(thin_out(folder, target)) if thin else []
     for path in removed:
@@ -93,5 +95,6 @@ def rebuild(
     from gridpact.community.office import command_line
     from gridpact.community.periods.rebuild import rebuild_period
 
-    path = rebuild_period(folder, period, day.date())
+    with progress_bar("rebuilding"):
+        path = rebuild_period(folder, period, day.date())
     typer.echo(f"wrote {path}; `{command_line('close', folder, period)}` writes missing PDFs")

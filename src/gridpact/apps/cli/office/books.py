@@ -9,7 +9,7 @@ import typer
 
 from gridpact.apps.cli.office.commands import Folder, open_office
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import print_json
+from gridpact.apps.cli.output import print_json, progress_bar
 from gridpact.community import clock
 
 if TYPE_CHECKING:
@@ -48,7 +48,10 @@ def books(
     office = open_office(folder)
     records = read_records(office)
     result = compute_result(records, year)
-    files = export_year(office, records, year, out, clock.today(office)) if out else []
+    files = []
+    if out:
+        with progress_bar("exporting", quiet=as_json) as show:
+            files = export_year(office, records, year, out, clock.today(office), show)
     if as_json:
         producers = compute_producer_statements(records, year)
         print_records(records, **asdict(result), producers=producers, files=files)

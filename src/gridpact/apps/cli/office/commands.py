@@ -84,7 +84,8 @@ def members(
 
     output = JsonOutput(command, as_json)
     office = open_office(folder, command, may_lack_members=is_restored(folder))
-    update = update_of(office, table)
+    with progress_bar("checking members", quiet=as_json):
+        update = update_of(office, table)
     for word, names in (("joins", update.joined), ("changes", update.changed)):
         for name in names:
             typer.echo(f"{word}: {name}")
@@ -101,7 +102,9 @@ def members(
     if dry_run:
         typer.echo(DRY_RUN)
     else:
-        apply_update(office, update, open_key(office, passphrase_file))
+        key = open_key(office, passphrase_file)
+        with progress_bar("updating members", quiet=as_json):
+            apply_update(office, update, key)
         duties = list_member_warnings(office) if update.joined or update.changed else []
     for warning in duties:
         typer.echo(f"! {warning}")
@@ -174,8 +177,9 @@ def import_(
     elif not dry_run:
         if plan.comparison.outliers:
             _confirm_outliers()
-        with progress_bar("import", quiet=False) as show:
-            office.write(plan.tasks, open_key(office, passphrase_file), show)
+        key = open_key(office, passphrase_file)
+        with progress_bar("importing", quiet=as_json) as show:
+            office.write(plan.tasks, key, show)
     if not dry_run:
         for path in keep_findings(office, plan):
             undo = command_line("formats", folder, "--forget", path.stem)
@@ -247,8 +251,8 @@ def close(
         days = days_between(*office.settings.days_of(period))
         quality += map(str, describe_uncovered(office.entries, read_people(folder), days))
     before = {path.name for path in (folder / "documents" / period).glob("*.pdf")}
-    with progress_bar("documents", quiet=False) as show:
-        key, today = open_key(office, passphrase_file), clock.today(office)
+    key, today = open_key(office, passphrase_file), clock.today(office)
+    with progress_bar("writing documents", quiet=as_json) as show:
         pages = close_period(office, period, key, today, show, issue_date=day and day.date())
     for line in quality:
         typer.echo(f"! {line}")
@@ -361,8 +365,10 @@ def forget(
     from gridpact.core.text.amounts import counted
 
     office = open_office(folder, command)
-    erasure = forget_member(office, name, open_key(office, passphrase_file))
-    remove_forgotten(folder)
+    key = open_key(office, passphrase_file)
+    with progress_bar("erasing"):
+        erasure = forget_member(office, name, key)
+        remove_forgotten(folder)
     if (removed := erasure.removed) is not None:
         typer.echo(f"forgot {name}: {removed.documents} bill lines, {removed.payloads} records")
     else:

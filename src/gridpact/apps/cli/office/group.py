@@ -39,7 +39,7 @@ from gridpact.apps.cli.office.schedule import schedule
 from gridpact.apps.cli.office.send import send
 from gridpact.apps.cli.office.terms import terms
 from gridpact.apps.cli.options import Json
-from gridpact.apps.cli.output import print_json, zone_from
+from gridpact.apps.cli.output import print_json, progress_bar, zone_from
 from gridpact.apps.cli.simulation.init import profile_keys
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import written_aside
@@ -174,8 +174,8 @@ def try_(
         profile=profile,
     )
     result = read_with_questions(lambda keys: read(form=keys), profile_keys(settings or []))
-    with written_aside(out) as aside:
-        names = write_pages(result, aside)
+    with written_aside(out) as aside, progress_bar("writing pages", quiet=as_json) as show:
+        names = write_pages(result, aside, show)
     if as_json:
         print_json(_summary(result, out, names))
     else:

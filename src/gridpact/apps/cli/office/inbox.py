@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from contextlib import ExitStack
 from functools import cache
 from typing import TYPE_CHECKING, Annotated
 
@@ -11,6 +12,7 @@ import typer
 from gridpact.apps.cli.office.commands import Folder, Passphrase, open_key, open_office
 from gridpact.apps.cli.office.json_output import JsonOutput
 from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.output import progress_bar
 
 if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey
@@ -40,11 +42,18 @@ def inbox(
     output = JsonOutput(command, as_json)
     office = open_office(folder, command)
 
+    display = ExitStack()
+
     @cache
     def unlock() -> SigningKey:
-        return open_key(office, passphrase_file)
+        display.close()  # the bar would draw over the prompt
+        key = open_key(office, passphrase_file)
+        display.enter_context(progress_bar("importing", quiet=as_json))
+        return key
 
-    report = process_inbox(office, unlock, time.time(), min_age)
+    with display:
+        display.enter_context(progress_bar("reading files", quiet=as_json))
+        report = process_inbox(office, unlock, time.time(), min_age)
     for name, result in report.imported.items():
         days = counted(len(result.days), "day")
         progress = "complete" if office.is_trading else "settled"

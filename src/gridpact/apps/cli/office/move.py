@@ -19,6 +19,7 @@ from gridpact.apps.cli.office.commands import (
     open_office,
     unlock_office_key,
 )
+from gridpact.apps.cli.output import progress_bar
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.registry import MARKETS
 
@@ -205,7 +206,7 @@ def _begin(
     destination = _read_destination(command, office)
     if destination.founding.rehearsal_speed is not None and copy is None:
         require_copy(office)
-    with TemporaryDirectory() as scratch:
+    with TemporaryDirectory() as scratch, progress_bar("checking the move"):
         plan = plan_move(office, destination, Path(scratch))
     for line in _describe(office, destination, plan):
         typer.echo(line)
@@ -218,7 +219,8 @@ def _begin(
         make_copy(office.folder, copy)
         typer.echo(f"{office.folder} is unchanged; the rehearsal moves its copy {copy}")
         office = open_office(copy, command)
-    genesis = begin_move(office, destination, key)
+    with progress_bar("moving"):
+        genesis = begin_move(office, destination, key)
     typer.echo(f"{office.folder}: the old ledger is frozen at block {genesis.previous.hex()}")
     if genesis.rehearsal is None:
         typer.echo("! older copies of this folder are not frozen; never use one again")
@@ -284,7 +286,9 @@ def _finish(folder: Path, key: SigningKey) -> bool:
     install_files(folder)
     if awaits_validators(folder):
         return False
-    for remark in finish_move(folder, key):
+    with progress_bar("finishing the move"):
+        remarks = finish_move(folder, key)
+    for remark in remarks:
         typer.echo(f"! {remark}")
     typer.echo(f"{folder}: the move is finished; make a backup now")
     return True

@@ -11,6 +11,7 @@ from gridpact.apps.cli.office.books import print_records
 from gridpact.apps.cli.office.commands import DRY_RUN, DryRun, Folder, open_office
 from gridpact.apps.cli.office.send import PASSWORD_HELP, mail_password
 from gridpact.apps.cli.options import Json
+from gridpact.apps.cli.output import progress_bar
 from gridpact.community import clock
 
 if TYPE_CHECKING:
@@ -52,7 +53,8 @@ def remind(
     today = clock.today(office)
     plan = reminders.plan_reminders(office, records, today, days)
     if not dry_run:
-        reminders.issue_reminders(office, records, plan.reminders)
+        with progress_bar("writing reminders", quiet=as_json):
+            reminders.issue_reminders(office, records, plan.reminders)
     if not as_json:
         _print_plan(office, records, plan, dry_run)
     mailed = []

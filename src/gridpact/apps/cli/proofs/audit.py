@@ -96,7 +96,10 @@ def audit(
         # List it first, because it names the block where the ledger left the anchored chain.
         if difference:
             report.violations.insert(0, difference)
-    carbon_audit = _retrace_carbon(folder, scenario) if scenario and report.ok else None
+    carbon_audit = None
+    if scenario and report.ok:
+        with progress_bar("tracing", quiet=as_json):
+            carbon_audit = _retrace_carbon(folder, scenario)
     if carbon_audit is not None:
         report.violations += carbon_audit.violations
     if as_json:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from gridpact.apps.cli.output import LARGEST_SNAPSHOT_BYTES, file_bytes
+from gridpact.apps.cli.output import LARGEST_SNAPSHOT_BYTES, file_bytes, progress_bar
 from gridpact.apps.cli.proofs.audit import LedgerArgument, ledger_folder
 from gridpact.apps.cli.proofs.exact_text import money
 from gridpact.apps.cli.proofs.report_copies import copies_of, remove_from
@@ -36,7 +36,8 @@ def export(
     """
     from gridpact.node import export_participant
 
-    value = export_participant(ledger_folder(ledger), participant)
+    with progress_bar("exporting"):
+        value = export_participant(ledger_folder(ledger), participant)
     write_atomically(output, json.dumps(value, indent=1).encode() + b"\n", OWNER_ONLY)
     typer.echo(f"wrote {output}; it contains personal data and secrets, so keep it private")
 
@@ -67,7 +68,8 @@ def forget(
     from gridpact.node import forget_participant
 
     folder = ledger_folder(ledger)
-    erasure = forget_participant(folder, participant, seed)
+    with progress_bar("erasing"):
+        erasure = forget_participant(folder, participant, seed)
     if erasure.already:
         typer.echo(f"{participant} was already erased; nothing was left to remove")
     else:
@@ -110,7 +112,8 @@ def snapshot(
     from gridpact.ledger.kernel.blocks import record_hash
     from gridpact.node import snapshot_ledger
 
-    data, record = snapshot_ledger(ledger_folder(ledger))
+    with progress_bar("saving the state"):
+        data, record = snapshot_ledger(ledger_folder(ledger))
     write_atomically(output, data, OWNER_ONLY)
     root = record_hash(record).hex()
     typer.echo(
@@ -143,7 +146,8 @@ def restore(
 
     data = file_bytes(snapshot, LARGEST_SNAPSHOT_BYTES)
     expected = None if genesis is None else _genesis_of(genesis)
-    record = restore_ledger(data, folder, where=str(snapshot), genesis=expected, root=root)
+    with progress_bar("restoring"):
+        record = restore_ledger(data, folder, where=str(snapshot), genesis=expected, root=root)
     typer.echo(f"restored {folder}: block {record.height}, record {record_hash(record).hex()}")
     if not root:
         typer.echo("compare this block hash with one from a source that you trust")

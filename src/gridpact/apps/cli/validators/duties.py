@@ -7,6 +7,7 @@ from datetime import datetime
 from pathlib import Path
 
 from gridpact.apps.cli.office.commands import open_key, unlock_office_key
+from gridpact.apps.cli.output import progress_bar
 from gridpact.community.agents import office_agents
 from gridpact.community.office import LEDGER, SETTINGS, Office, node_command
 from gridpact.community.office_key import unseal_duty_key
@@ -83,7 +84,8 @@ def advance_rehearsal(folder: Path, until: datetime, passphrase_file: Path | Non
         terms = get_terms(view, view.genesis.markets[0].market, before_s)
     zone = parse_zone("UTC" if terms is None else terms.time_zone)
     until_s = int(until.replace(tzinfo=zone).timestamp())
-    asyncio.run(run_until_signal(service.run_until(until_s)))
+    with progress_bar("advancing"):
+        asyncio.run(run_until_signal(service.run_until(until_s)))
 
     def format_time(time_s: int) -> str:
         return f"{datetime.fromtimestamp(time_s, zone):%Y-%m-%d %H:%M}"
