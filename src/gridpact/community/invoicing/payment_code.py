@@ -38,7 +38,8 @@ def draw_payment_code(payee: Party, amount_cents: int, reference: str) -> str:
     content = _encode_transfer(payee, amount_cents, reference)
     code = segno.make_qr(content, error="m", boost_error=False, mask=0)
     symbols = np.array(code.matrix, np.uint8) ^ _compute_mask_changes(int(code.version))
-    code.matrix = tuple(map(bytearray, min(symbols, key=_compute_penalty)))
+    best = np.argmin([_compute_penalty(symbol) for symbol in symbols])
+    code.matrix = tuple(map(bytearray, symbols[best]))
     picture = io.BytesIO()
     code.save(picture, kind="svg", border=0)
     return picture.getvalue().decode()
@@ -64,7 +65,8 @@ def _compute_mask_changes(version: int) -> Modules:
     """Return for each mask the modules in which it differs from mask 0, whatever the content."""
     codes = (segno.make_qr("", "m", version, mask=mask, boost_error=False) for mask in range(8))
     symbols = np.array([code.matrix for code in codes], np.uint8)
-    return np.bitwise_xor(symbols, symbols[0])
+    symbols ^= symbols[0].copy()
+    return symbols
 
 
 def _compute_penalty(symbol: Modules) -> int:
