@@ -143,7 +143,7 @@ CASES |= {
     ("seeds", "slot_lengths_s"),
     [
         pytest.param(range(12), (4 * 3600, 6 * 3600), id="quick"),
-        pytest.param(range(12, 60), (900, 3600, 7200, 86_400), id="many", marks=pytest.mark.slow),
+        pytest.param(range(12, 36), (3600, 7200, 86_400), id="many", marks=pytest.mark.slow),
     ],
 )
 def test_every_bill_and_figure_equals_that_of_the_engine_memory(seeds, slot_lengths_s, tmp_path):

@@ -18,7 +18,7 @@ from gridpact.simulation.scenario.variants import Variant
 from gridpact.simulation.study import Study
 
 FILE = "runs.parquet"
-INPUTS = "inputs_sha256"
+INPUTS, REASON = "inputs_sha256", "engine_reason"
 FIRST_TOTAL = "orders"
 """The first of the columns that follow the varied fields."""
 
@@ -29,7 +29,7 @@ def row_of(variant: Variant, study: Study) -> pl.DataFrame:
     rest = {
         INPUTS: variant.inputs_sha256,
         "engine": study.engine,
-        "engine_reason": "; ".join(study.reasons),
+        REASON: "; ".join(study.reasons),
     }
     parts = [pl.DataFrame([cells]), study.sum_tables(), pl.DataFrame([rest])]
     return pl.concat(parts, how="horizontal")

@@ -88,6 +88,7 @@ def test_figures_are_those_of_a_run_of_that_market(
         zip(members["participant"], members["difference_nano"], strict=True)
     )
     assert reported["gain_nano"] == members["difference_nano"].sum()
+    assert reported["engine"] == {"auction": "arrays", "sharing": "memory"}[market]
     assert len(owners) == 3
     assert reported["plant_gain_nano"] == sum(reported["gains_nano"][name] for name in owners)
     contracted_wh = reported["traded_wh"] if market == "sharing" else slots["contracted_wh"].sum()

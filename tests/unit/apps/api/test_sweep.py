@@ -40,6 +40,7 @@ def test_a_row_has_the_totals_of_its_run(scenario, table):
     assert row["trades"] == run.slots["trades"].sum() > 0
     assert row["load_wh"] == run.slots["load_wh"].sum()
     assert row["difference_nano"] == run.members["difference_nano"].sum()
+    assert (row["engine"], row["transactions"]) == ("arrays", run.result.ledger.transactions)
     assert row["vm_min_pu"] is None  # there is no network
 
 
@@ -108,6 +109,7 @@ def test_a_market_takes_members_whose_keys_only_another_one_knows(scenario):
     grid = {"market": ["auction", "sharing"], "market.tie": ["time"]}
     results = gridpact.sweep(scenario, grid, jobs=1)
     assert results["orders"].to_list() == [94, 0]
+    assert results["engine"].to_list() == ["arrays", "memory"]
     run = gridpact.run(scenario, engine="memory", market="sharing")
     assert results["difference_nano"][1] == run.members["difference_nano"].sum()
     assert results["transactions"][1] == run.result.ledger.transactions > 0
@@ -119,6 +121,8 @@ def test_the_command_reads_fields_as_they_are_typed(scenario, tmp_path):
     out = tmp_path / "out"
     done = call("sweep", scenario, "--vary", "seed=1..2", "--out", out, "--jobs", 1)
     assert (done.code, done.out) == (0, f"2 runs in {out / FILE}\n"), done.err
+    done = call("sweep", scenario, "--vary", "market.gates=1,2", "--out", out / "2", "--jobs", 1)
+    assert done.out.endswith("\n1 of them ran on the slower engine memory: a slot has 2 gates\n")
     wrong = call("sweep", scenario, "--vary", "seed", "--vary", "days=1", "--vary", "days=2")
     assert wrong.code == 2
     assert "--vary seed: has no values; write FIELD=VALUE,VALUE" in wrong.err

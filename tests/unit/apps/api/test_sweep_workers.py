@@ -20,7 +20,9 @@ from gridpact.core.errors import GridpactError, InputError
 
 pytestmark = pytest.mark.studies
 
-GRID = {"market.mechanism": ["auction", "uniform"], "seed": range(1, 9)}
+# A second gate keeps the runs off the array path, on which they would end before a kill.
+GATES = {"market.gates": [2]}
+GRID = {**GATES, "market.mechanism": ["auction", "uniform"], "seed": range(1, 9)}
 
 
 @pytest.fixture(scope="module")
@@ -70,7 +72,7 @@ def test_a_run_that_kills_its_workers_is_named_and_the_others_are_kept(scenario,
     ):
         gridpact.sweep(
             scenario,
-            {"seed": range(1, 9)},
+            {**GATES, "seed": range(1, 9)},
             out=tmp_path,
             dask=address,
             progress=lambda done, _: done == 1 and kill(),

@@ -102,6 +102,20 @@ def test_rewards_add_up_to_the_bills_on_an_audited_ledger(scenario):
         assert totals == sum_bills(result, learners)
 
 
+@pytest.mark.parametrize("name", ["low balances and late readings", "firm"])
+def test_an_episode_that_leaves_the_arrays_earns_the_same(name, monkeypatch):
+    scenario = replace((VARIANTS | SLOW_VARIANTS)[name], slot_length_s=3 * 3600)
+    env = gridpact.parallel_env(scenario, days=[1, 2], episode_days=2)
+    totals = play(env)
+    assert env.engine == "arrays"
+    monkeypatch.setattr("gridpact.simulation.study.market.MONEY_MAX_NANO", 10**11)
+    env.reset()
+    env.step(dict.fromkeys(env.agents, IDLE))
+    assert env.engine == "arrays"
+    assert play(env) == totals
+    assert env.engine == "rules: the amounts of money could exceed 64 bits"
+
+
 @pytest.mark.slow
 def test_rewards_add_up_to_the_bills_when_lines_are_congested():
     scenario = replace(builtin_scenario(), slot_length_s=3600, carbon=None)

@@ -20,6 +20,7 @@ BENCHES = {
     "agents": "gridpact.lab.benches.agents:bench_agents",
     "simulator": "gridpact.lab.benches.simulator:bench_simulator",
     "day": "gridpact.lab.benches.day:bench_day",
+    "study": "gridpact.lab.benches.study:bench_study",
     "community": "gridpact.lab.benches.community:bench_community",
     "growth": "gridpact.lab.benches.growth:bench_growth",
     "certificates": "gridpact.lab.benches.certificates:bench_certificates",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from pathlib import Path
 from typing import Annotated
 
@@ -35,7 +36,7 @@ def sweep(
 
     Example: `gridpact sweep village --vary battery.capacity_wh=0,5000 --vary seed=1..5`
     """
-    from gridpact.apps.api.sweep_table import FILE
+    from gridpact.apps.api.sweep_table import FILE, REASON
     from gridpact.apps.api.sweeps import sweep as run_all
     from gridpact.simulation.scenario.fields import values_from
 
@@ -53,3 +54,6 @@ def sweep(
     with progress_bar("running", quiet=False) as progress:
         table = run_all(scenario, grid, out=out, jobs=jobs, dask=dask, progress=progress)
     typer.echo(f"{len(table):,} runs in {out / FILE}")
+    reasons = Counter(filter(None, table.get_column(REASON, default=())))
+    for reason, count in sorted(reasons.items()):
+        typer.echo(f"{count:,} of them ran on the slower engine memory: {reason}")
