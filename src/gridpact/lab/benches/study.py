@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Scenario
 
-REPEAT_S = 1.0
+REPEAT_S = 3.0
 """Processor time for which a short case is repeated; the fastest run counts."""
 
 
