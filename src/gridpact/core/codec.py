@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import hashlib
 import re
-from typing import Annotated, Any, TypeVar, cast
+from typing import Annotated, Any, TypeVar
 
 import msgspec
 from msgspec import Meta
@@ -72,7 +72,8 @@ def encode(value: Wire) -> bytes:
         raise CodecError(
             f"{type(value).__name__} contains a number that does not fit in 64 bits"
         ) from error
-    if b"\xcf" in data and _BEYOND_64.search(data) and _exceeds_int64(msgspec.msgpack.decode(data)):
+    # Searching for the integer is several times as fast as searching for the one-byte string.
+    if 0xCF in data and _BEYOND_64.search(data) and _exceeds_int64(msgspec.msgpack.decode(data)):
         raise CodecError(f"{type(value).__name__} contains a number that does not fit in 64 bits")
     return data
 
@@ -105,13 +106,13 @@ def decode(wire_type: type[WireType], data: bytes) -> WireType:
         decoder = msgspec.msgpack.Decoder(wire_type)
         _decoders[wire_type] = decoder
     try:
-        value = decoder.decode(data)
+        value: WireType = decoder.decode(data)
         reencoded = _encoder.encode(value)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError, OverflowError) as error:
         raise CodecError(f"not a {wire_type.__name__}: {error}") from error
     if reencoded != data:
         raise CodecError(f"not the canonical encoding of a {wire_type.__name__}")
-    return cast(WireType, value)
+    return value
 
 
 def sha256(data: bytes) -> bytes:

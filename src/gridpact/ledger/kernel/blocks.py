@@ -6,6 +6,7 @@ next proposal contains, so committing height H+1 certifies the record of height 
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Annotated
 
 import msgspec
@@ -23,7 +24,7 @@ from gridpact.core.codec import (
     sha256,
     tagged_hash,
 )
-from gridpact.ledger.kernel.trees import leaf_hash, merkle_root
+from gridpact.ledger.kernel.trees import root_over
 from gridpact.ledger.kernel.versions import version_problem
 
 FORMAT_VERSION = 1
@@ -170,14 +171,18 @@ def state_root(market_root: bytes, engine: bytes) -> bytes:
 
 def transactions_root(transactions: list[bytes]) -> bytes:
     """Compute the RFC 6962 root over the envelopes of a block."""
-    return merkle_root([leaf_hash(raw) for raw in transactions])
+    return _last_root(tuple(transactions))
+
+
+_last_root = lru_cache(maxsize=1)(root_over)
+"""A validator needs the same root twice in a row: for its vote, and for the block's record."""
 
 
 def payloads_root(payload_hashes: list[bytes]) -> bytes:
     """Compute the Merkle root over the envelopes' payload hashes, including empty ones."""
-    return merkle_root([leaf_hash(payload_hash) for payload_hash in payload_hashes])
+    return root_over(payload_hashes)
 
 
 def receipts_root(receipts: list[Receipt]) -> bytes:
     """Compute the root over the receipts of a block."""
-    return merkle_root([leaf_hash(encode_small(receipt)) for receipt in receipts])
+    return root_over(map(encode_small, receipts))

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
+from hashlib import sha256
 from typing import ClassVar
 
 import msgspec
@@ -23,7 +24,6 @@ from gridpact.core.codec import (
     WireType,
     encode,
     encode_small,
-    sha256,
 )
 from gridpact.core.errors import InvariantError
 from gridpact.core.units import INT64_MAX, INT64_MIN
@@ -73,6 +73,10 @@ class Privacy(Enum):
     """Visible to holders of the originating payload and salted with that payload's salt."""
 
 
+_OWNED, _SEALED = Privacy.OWNED, Privacy.SEALED
+"""Aliases that avoid the slow enum attribute lookup for every write."""
+
+
 @dataclass(frozen=True, slots=True)
 class Namespace:
     """A key prefix `<name>/...` with the type and visibility of its values."""
@@ -99,7 +103,7 @@ class Entry(msgspec.Struct, frozen=True, gc=False):
 
     def content(self) -> bytes:
         """Return the commitment stored in the state map: sha256(salt || canonical value)."""
-        return sha256(self.salt + self.encoded)
+        return sha256(self.salt + self.encoded).digest()
 
 
 class Leg(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -108,6 +112,9 @@ class Leg(msgspec.Struct, frozen=True, array_like=True, gc=False):
     account: str
     available_nano: int
     escrow_nano: int
+
+
+_encode_leg = msgspec.msgpack.Encoder().encode
 
 
 class Document(msgspec.Struct, frozen=True, gc=False):
@@ -288,21 +295,23 @@ class Draft:
             AmountOverflowError: an integer in the value exceeds 64 bits.
             InvariantError: the salt does not match the namespace's privacy.
         """
-        namespace = self.state.namespace(key)
+        state, writes, phase = self.state, self.writes, self.phase
+        namespace = state.namespace(key)
         privacy = namespace.privacy
-        if (privacy is Privacy.SEALED) != bool(salt):
+        if (privacy is _SEALED) != bool(salt):
             raise InvariantError(
                 f"{key}: the salt must be given for sealed entries only, and this one is {privacy}"
             )
-        if privacy is Privacy.OWNED:
-            before = self.entry(key)
+        before = writes[key] if key in writes else state.entries.get(key)
+        if privacy is _OWNED:
             # The salt depends only on the secret, key and phase, so reusing it just saves an HMAC.
-            if before is not None and before.phase == self.phase:
+            if before is not None and before.phase == phase:
                 salt = before.salt
             else:
                 salt = self.derived_salt(owner_of(key), key)
-        self.writes[key] = Entry(value, salt, self.phase, check_range(value))
-        if namespace.group is not None:
+        writes[key] = Entry(value, salt, phase, check_range(value))
+        # Invariant: a key that has an entry, stored or staged, is already listed in its group.
+        if before is None and namespace.group is not None:
             self._listed.setdefault(namespace.group(key), {})[key] = True
 
     def adopt(self, key: str, entry: Entry) -> None:
@@ -338,10 +347,10 @@ class Draft:
 
         Without the secret, a commitment cannot be opened by trying candidate values.
         """
-        return self._salt_from(self.require(secret_key(owner), Secret).secret, purpose)
+        return hmac_of(self.require(secret_key(owner), Secret).secret)(self._salt_label(purpose))
 
-    def _salt_from(self, secret: bytes, purpose: str) -> bytes:
-        return hmac_of(secret)(purpose.encode() + self.phase.to_bytes(8, "big"))
+    def _salt_label(self, purpose: str) -> bytes:
+        return purpose.encode() + self.phase.to_bytes(8, "big")
 
     def post(self, *legs: Leg) -> None:
         """Stage a double-entry posting, whose legs must sum to zero.
@@ -354,12 +363,18 @@ class Draft:
         balance = 0
         moved: dict[str, Account] = {}
         for leg in legs:
-            balance += leg.available_nano + leg.escrow_nano
+            available_change, escrow_change = leg.available_nano, leg.escrow_nano
+            balance += available_change + escrow_change
             account = moved.get(leg.account) or self.require(leg.account, Account)
-            available = account.available_nano + leg.available_nano
-            escrow = account.escrow_nano + leg.escrow_nano
-            amounts = (leg.available_nano, leg.escrow_nano, available, escrow, available + escrow)
-            if min(amounts) < INT64_MIN or max(amounts) > INT64_MAX:
+            available = account.available_nano + available_change
+            escrow = account.escrow_nano + escrow_change
+            if not (
+                INT64_MIN <= available_change <= INT64_MAX
+                and INT64_MIN <= escrow_change <= INT64_MAX
+                and INT64_MIN <= available <= INT64_MAX
+                and INT64_MIN <= escrow <= INT64_MAX
+                and INT64_MIN <= available + escrow <= INT64_MAX
+            ):
                 raise AmountOverflowError(leg.account)
             if escrow < 0:
                 raise InvariantError(f"escrow of {leg.account} would be {escrow} nano")
@@ -415,15 +430,15 @@ class Draft:
         if not self.legs:
             return b""
         commitments = []
-        label = "posting/" + purpose.hex()
+        label = self._salt_label("posting/" + purpose.hex())
         for leg in self.legs:
             salt = b""
             if not leg.account.startswith("system/"):
                 owner = owner_of(leg.account)
                 secret = self._deleted_secrets.get(owner)
-                salt = self._salt_from(secret, label) if secret else self.derived_salt(owner, label)
-            commitments.append(sha256(salt + msgspec.msgpack.encode(leg)))
-        return sha256(b"".join(commitments))
+                salt = hmac_of(secret or self.require(secret_key(owner), Secret).secret)(label)
+            commitments.append(sha256(salt + _encode_leg(leg)).digest())
+        return sha256(b"".join(commitments)).digest()
 
     def commit(self) -> None:
         """Apply the staged writes to the state."""

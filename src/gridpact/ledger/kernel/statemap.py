@@ -21,7 +21,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from hashlib import sha256
-from typing import Annotated, Final
+from typing import Annotated, Final, final
 
 import msgspec
 from msgspec import Meta
@@ -81,6 +81,7 @@ class _Leaf(msgspec.Struct, frozen=True, gc=False, eq=False):
     """Hash of the key's value."""
 
 
+@final
 class _Inner(msgspec.Struct, frozen=True, gc=False, eq=False):
     """A subtree with two keys or more."""
 
@@ -218,15 +219,6 @@ def _is_hash(value: object) -> bool:
     return isinstance(value, bytes) and len(value) == _HASH_SIZE
 
 
-def _join(left: _Node, right: _Node) -> _Node:
-    """Join two possibly empty subtrees; a single leaf replaces its parent."""
-    if left is _EMPTY and not isinstance(right, _Inner):
-        return right
-    if right is _EMPTY and not isinstance(left, _Inner):
-        return left
-    return _Inner(sha256(_INNER + left.hash + right.hash).digest(), left, right)
-
-
 def _pair(first: _Leaf, second: _Leaf, height: int) -> _Inner:
     """Build a two-leaf subtree: a fork at the first differing bit and a chain of nodes above it."""
     fork = (first.path ^ second.path).bit_length() - 1
@@ -240,11 +232,6 @@ def _pair(first: _Leaf, second: _Leaf, height: int) -> _Inner:
     return node
 
 
-def _middle(paths: list[int], low: int, high: int, height: int) -> int:
-    """Return the first index whose bit `height` is 1, in a range that agrees on all higher bits."""
-    return bisect_left(paths, (paths[low] >> height | 1) << height, low, high)
-
-
 def _build(leaves: list[_Leaf], paths: list[int], low: int, high: int, height: int) -> _Node:
     """Build the subtree of this height with the leaves in a range of ascending paths."""
     if high - low == 2:
@@ -252,7 +239,7 @@ def _build(leaves: list[_Leaf], paths: list[int], low: int, high: int, height: i
     if high - low < 2:
         return leaves[low] if high > low else _EMPTY
     height -= 1
-    middle = _middle(paths, low, high, height)
+    middle = bisect_left(paths, (paths[low] >> height | 1) << height, low, high)
     left = _build(leaves, paths, low, middle, height)
     right = _build(leaves, paths, middle, high, height)
     return _Inner(sha256(_INNER + left.hash + right.hash).digest(), left, right)
@@ -291,32 +278,27 @@ class _Batch:
 
     def _apply_range(self, node: _Node, low: int, high: int, height: int) -> _Node:
         """Apply a non-empty range of updates to a subtree of the given height."""
-        if high - low == 1:
-            return self._apply_single(node, self._paths[low], self._leaves[low], height)
-        if not isinstance(node, _Inner):
+        paths = self._paths
+        if type(node) is not _Inner:
+            if high - low == 1:
+                return self._apply_at_end(node, paths[low], self._leaves[low], height)
             return self._rebuild(node, low, high, height)
         height -= 1
         left, right = node.left, node.right
-        middle = _middle(self._paths, low, high, height)
-        if middle > low:
-            left = self._apply_range(left, low, middle, height)
-        if high > middle:
-            right = self._apply_range(right, middle, high, height)
-        return _join(left, right)
-
-    def _apply_single(self, node: _Node, path: int, leaf: _Leaf | None, height: int) -> _Node:
-        """Apply one update to a subtree. This is the hot path of a batch."""
-        if not isinstance(node, _Inner):
-            return self._apply_at_end(node, path, leaf, height)
-        height -= 1
-        left, right = node.left, node.right
-        if path >> height & 1:
-            right = self._apply_single(right, path, leaf, height)
+        prefix = paths[low] >> height
+        if prefix & 1:
+            right = self._apply_range(right, low, high, height)
+        elif high - low == 1 or paths[high - 1] >> height == prefix:
+            left = self._apply_range(left, low, high, height)
         else:
-            left = self._apply_single(left, path, leaf, height)
-        if leaf is None:
-            return _join(left, right)
-        # No key is lost here, so an inner node stays one.
+            middle = bisect_left(paths, (prefix | 1) << height, low, high)
+            left = self._apply_range(left, low, middle, height)
+            right = self._apply_range(right, middle, high, height)
+        # A single leaf replaces its parent, and so does an empty subtree.
+        if left is _EMPTY and type(right) is not _Inner:
+            return right
+        if right is _EMPTY and type(left) is not _Inner:
+            return left
         return _Inner(sha256(_INNER + left.hash + right.hash).digest(), left, right)
 
     def _apply_at_end(

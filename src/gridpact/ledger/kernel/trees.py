@@ -8,7 +8,7 @@ Source: [RFC6962], section 2.1; proof verification follows its successor RFC 916
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from hashlib import sha256
 from typing import Final
 
@@ -31,6 +31,15 @@ def leaf_hash(data: bytes) -> bytes:
     '6e340b9cffb37a98'
     """
     return sha256(_LEAF + data).digest()
+
+
+def root_over(leaves: Iterable[bytes]) -> bytes:
+    """Compute the root over the data of leaves, in the order given.
+
+    >>> root_over([b"only"]) == leaf_hash(b"only")
+    True
+    """
+    return merkle_root([sha256(_LEAF + data).digest() for data in leaves])
 
 
 def merkle_root(leaf_hashes: Sequence[bytes]) -> bytes:
