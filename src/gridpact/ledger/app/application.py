@@ -208,7 +208,7 @@ class Application(Executor):
         if candidate.sealed and is_about_erased(self.state, candidate.transaction):
             return Verdict.MEMBER_ERASED  # a block would store the payload, whatever its verdict
         transaction = candidate.transaction
-        if not isinstance(transaction.body, RaiseRules | Propose):
+        if type(transaction.body) not in (RaiseRules, Propose):
             return _ACCEPTED
         draft = Draft(self.state, self.phase)
         return check_support(self.rules, draft, transaction, self.engine.engine)
@@ -235,7 +235,7 @@ class Application(Executor):
     def is_early(self, transaction: Transaction, time_s: int) -> bool:
         """Return whether the transaction is a phase that is not yet due at this header time."""
         body = transaction.body
-        if not isinstance(body, MovePhase):
+        if type(body) is not MovePhase:
             return False
         if body.not_before_s > time_s:
             return True

@@ -8,6 +8,9 @@ from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.kernel.envelope import ENVELOPE_VERSION, Envelope, Transaction, signing_digest
 from gridpact.ledger.rules.interfaces import Rules
 
+_ACCEPTED = Verdict.ACCEPTED
+"""Alias that avoids the slow enum attribute lookup on the hot path."""
+
 
 def read_envelope(
     raw: bytes, rules: Rules, version: int, genesis_hash: bytes
@@ -49,4 +52,4 @@ def judge_payload(transaction: Transaction, sealed: bytes, rules: Rules) -> Verd
         return Verdict.OVERSIZED
     if (sha256(sealed) if sealed else b"") != transaction.envelope.payload_hash:
         return Verdict.PAYLOAD_MISMATCH
-    return Verdict.ACCEPTED
+    return _ACCEPTED

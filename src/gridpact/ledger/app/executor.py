@@ -80,29 +80,26 @@ class Executor:
 
     def _check_envelope(self, candidate: Candidate, last_nonce: int | None = None) -> Verdict:
         """Validate sender, signature, nonce and expiry, which all releases must do identically."""
-        envelope = candidate.transaction.envelope
+        transaction, entries = candidate.transaction, self.state.entries
+        envelope = transaction.envelope
         party = self.party(envelope.sender)
         if party is None:
             return Verdict.UNKNOWN_SENDER
-        if not self._signature_good(candidate, party.public_key):
+        is_signed = candidate.signature_good
+        if candidate.checked_key != party.public_key:  # the key has changed since that check
+            signature = envelope.signature
+            is_signed = self.verify_signature(party.public_key, transaction.digest, signature)
+        if not is_signed:
             return Verdict.BAD_SIGNATURE
         last = party.nonce if last_nonce is None else last_nonce
         if envelope.nonce <= last:
             return Verdict.NONCE_USED
         if envelope.nonce > last + 1:
             return Verdict.NONCE_AHEAD
-        clock = cast(Clock, self.state.entries[CLOCK].value)
-        closed_s = latest_closed_s(self.rules, clock, candidate.transaction.body)
-        if envelope.expiry_s < closed_s:
+        clock = cast(Clock, entries[CLOCK].value)
+        if envelope.expiry_s < latest_closed_s(self.rules, clock, transaction.body):
             return Verdict.EXPIRED
-        return check_open(self.state.entries, envelope.kind)
-
-    def _signature_good(self, candidate: Candidate, public_key: bytes) -> bool:
-        """Return the earlier check, or check again if the sender's key has changed."""
-        if candidate.checked_key == public_key:
-            return candidate.signature_good
-        transaction = candidate.transaction
-        return self.verify_signature(public_key, transaction.digest, transaction.envelope.signature)
+        return check_open(entries, envelope.kind)
 
     def execute(self, candidate: Candidate, time_s: int = 0) -> tuple[Verdict, Draft, bytes]:
         """Execute a transaction and return its verdict, committed draft and postings hash."""
@@ -120,7 +117,7 @@ class Executor:
             # Discard all staged writes, but consume the nonce so that there can be no replay.
             draft = self.state.draft(phase)
             _use_nonce(draft, envelope.sender, envelope.nonce)
-        elif isinstance(transaction.body, RaiseRules):
+        elif type(transaction.body) is RaiseRules:
             # Check only if accepted: a forged or rejected upgrade must not stop a replica.
             self._require_known(transaction.body.version)
         if RULES in draft.writes:
@@ -154,7 +151,7 @@ class Executor:
                 payload = open_payload(rule.payload, candidate.sealed)
             except CodecError:
                 return Verdict.MALFORMED_PAYLOAD
-        if rule.roles and not int(rule.roles) & int(roles):
+        if (required := int(rule.roles)) and not required & int(roles):
             return Verdict.ROLE_MISSING
         call = Call(
             self.rules,

@@ -30,17 +30,19 @@ class CandidateCache:
         return known.transaction if known is not None else self._application().readable(raw)
 
     def candidate(self, raw: bytes, sealed: bytes) -> Candidate | Unreadable:
+        """Decode a transaction and `verify` it."""
+        transaction = self.readable(raw)
+        if isinstance(transaction, Transaction):
+            return self.verify(transaction, sealed)
+        return Unreadable(sha256(raw), transaction)
+
+    def verify(self, transaction: Transaction, sealed: bytes) -> Candidate:
         """Return a transaction with its payload and the result of its signature check.
 
         A cached result is reused only if it was computed under the sender's current key.
         """
-        transaction_id = sha256(raw)
-        known = self._known.get(transaction_id)
-        application = self._application()
-        transaction = known.transaction if known else application.readable(raw)
-        if isinstance(transaction, Verdict):
-            return Unreadable(transaction_id, transaction)
-        party = application.party(transaction.envelope.sender)
+        known = self._known.get(transaction.id)
+        party = self._application().party(transaction.envelope.sender)
         key = party.public_key if party is not None else b""
         if known is not None and known.checked_key == key:
             if known.sealed == sealed:
@@ -51,8 +53,9 @@ class CandidateCache:
             good = bool(key) and verify_signature(key, transaction.digest, signature)
         candidate = Candidate(transaction, sealed, key, good)
         if key:
-            self._bytes += _size(candidate) - _size(known)
-            self._known[transaction_id] = candidate
+            self._bytes += len(sealed)
+            self._bytes += len(transaction.raw) if known is None else -len(known.sealed)
+            self._known[transaction.id] = candidate
             while len(self._known) > CHECKED_MAX or self._bytes > CHECKED_BYTES_MAX:
                 self.forget([next(iter(self._known))])
         return candidate
@@ -60,8 +63,5 @@ class CandidateCache:
     def forget(self, ids: Iterable[bytes]) -> None:
         """Remove transactions that will not be needed again."""
         for transaction_id in ids:
-            self._bytes -= _size(self._known.pop(transaction_id, None))
-
-
-def _size(candidate: Candidate | None) -> int:
-    return 0 if candidate is None else len(candidate.transaction.raw) + len(candidate.sealed)
+            if (known := self._known.pop(transaction_id, None)) is not None:
+                self._bytes -= len(known.transaction.raw) + len(known.sealed)

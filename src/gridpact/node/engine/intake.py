@@ -143,7 +143,8 @@ class Intake:
     def settle_all(self, receipts: Sequence[Receipt]) -> None:
         """Settle the transactions of a durable block."""
         for receipt in receipts:
-            self.settle(receipt.transaction, receipt)
+            if receipt.transaction in self._waiting:
+                self.settle(receipt.transaction, receipt)
         if receipts:
             self.block_settled.set()
 

@@ -12,7 +12,6 @@ import asyncio
 import itertools
 from collections import Counter, deque
 from collections.abc import Callable
-from typing import cast
 
 import structlog
 
@@ -25,7 +24,7 @@ from gridpact.consensus.state_machine import (
     Restore,
 )
 from gridpact.core.codec import CodecError, decode
-from gridpact.core.errors import StoreError, invariant
+from gridpact.core.errors import StoreError
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import BlockResult, Candidate
 from gridpact.ledger.rules.keys import party_key
@@ -177,32 +176,31 @@ class ReplicaEngine(LocalEngine):
             admission = self._intake.admit(envelope, payload, self.read_time_s())
         if isinstance(admission, Verdict):
             return admission
-        candidate = self.ledger.checked.candidate(envelope, payload)
-        if isinstance(candidate, Candidate):
-            verdict = self.application.check_tx(candidate)
-            if verdict in (Verdict.BAD_SIGNATURE, Verdict.NONCE_AHEAD):
-                self._validating.add(admission.id)
-                try:
-                    verdict = await self._revalidate(candidate, verdict)
-                finally:
-                    self._validating.discard(admission.id)
-            if verdict != Verdict.ACCEPTED:
-                self.ledger.checked.forget([admission.id])
-                self._intake.refuse(admission.id, verdict)
-                return verdict
-            highest_nonce = self._highest.get(admission.envelope.sender, 0)
-            self._highest[admission.envelope.sender] = max(highest_nonce, admission.envelope.nonce)
-            self._proposals.offer(candidate)
-            self._ticks.notify()
+        candidate = self.ledger.checked.verify(admission, payload)
+        verdict = self.application.check_tx(candidate)
+        if self._may_wait(candidate, verdict):
+            verdict = Verdict.ACCEPTED
+        elif verdict in (Verdict.BAD_SIGNATURE, Verdict.NONCE_AHEAD):
+            verdict = await self._revalidate(candidate)
+        if verdict != Verdict.ACCEPTED:
+            self.ledger.checked.forget([admission.id])
+            self._intake.refuse(admission.id, verdict)
+            return verdict
+        sender, nonce = admission.envelope.sender, admission.envelope.nonce
+        self._highest[sender] = max(self._highest.get(sender, 0), nonce)
+        self._proposals.offer(candidate)
+        self._ticks.notify()
         if len(self._intake) % YIELD_EVERY == 0:
             await asyncio.sleep(0)  # a continuous submitter must not starve the node
         return Verdict.ACCEPTED
 
-    async def _revalidate(self, candidate: Candidate, verdict: Verdict) -> Verdict:
+    async def _revalidate(self, candidate: Candidate) -> Verdict:
         """Validate again at the committed height; a nonce that is still ahead may wait."""
-        if self._may_wait(candidate, verdict):
-            return Verdict.ACCEPTED
-        await self._until_readable()
+        self._validating.add(candidate.transaction.id)
+        try:
+            await self._until_readable()
+        finally:
+            self._validating.discard(candidate.transaction.id)
         verdict = self.application.check_tx(candidate)
         return Verdict.ACCEPTED if self._may_wait(candidate, verdict) else verdict
 
@@ -308,9 +306,11 @@ class ReplicaEngine(LocalEngine):
 
     def after_block(self, result: BlockResult) -> None:
         """Return the receipts of a block and recheck the transactions that remain pending."""
-        for receipt in result.receipts:
-            self._proposals.pool.drop(receipt.transaction)
-            self.transactions[Verdict(receipt.verdict).name] += 1
+        for verdict, count in Counter(receipt.verdict for receipt in result.receipts).items():
+            self.transactions[Verdict(verdict).name] += count
+        if pool := self._proposals.pool:
+            for receipt in result.receipts:
+                pool.drop(receipt.transaction)
         self._proposals.pool.after_block()
         self._intake.settle_all(result.receipts)
         self._proposal_checks.ask_again()
@@ -318,7 +318,7 @@ class ReplicaEngine(LocalEngine):
         if application.phase != self._phase:
             self._phase = application.phase
             self._recheck(lambda _sender: True)
-        else:
+        elif self._intake:
             changed = {key.removeprefix(_PARTY) for key in result.changes if key.startswith(_PARTY)}
             self._recheck(changed.__contains__)
         self._changed.set()
@@ -343,9 +343,7 @@ class ReplicaEngine(LocalEngine):
         ]
 
     def _candidate(self, waiting: Waiting) -> Candidate:
-        candidate = self.ledger.checked.candidate(waiting.transaction.raw, waiting.payload)
-        invariant(isinstance(candidate, Candidate), "an admitted transaction cannot be decoded")
-        return cast(Candidate, candidate)
+        return self.ledger.checked.verify(waiting.transaction, waiting.payload)
 
     # Pending transactions
 

@@ -54,6 +54,8 @@ class ReplicatedLedger(LiveLedger):
         super()._load()
         self._opened = self.application.height
         self._is_unproved = store.is_unproved()
+        self._validated: tuple[Block, list[Candidate | Unreadable]] | None = None
+        """The last block that `judge` accepted, with its candidates, until a block is executed."""
 
     def begin_with(self, folder: Path) -> None:
         """Replace this ledger with the one in another folder.
@@ -110,10 +112,15 @@ class ReplicatedLedger(LiveLedger):
             if proof:
                 self._skipped_proofs[block.height] = proof
             return None
-        candidates = [self.checked.candidate(raw, sealed) for raw, sealed in block.items]
-        if not all(self._has_payload(candidate) for candidate in candidates):
-            self.passed_over += 1
-            return None
+        validated, self._validated = self._validated, None
+        # Another block may be committed than the one voted for, so payloads are compared too.
+        if validated is not None and validated[0] == block:
+            candidates = validated[1]
+        else:
+            candidates = [self.checked.candidate(raw, sealed) for raw, sealed in block.items]
+            if not all(self._has_payload(candidate) for candidate in candidates):
+                self.passed_over += 1
+                return None
         proposal = proposal_of(block)
         result = application.finalize_block(proposal, candidates)
         # Invariant: the block is saved before its state becomes visible to readers.
@@ -160,15 +167,14 @@ class ReplicatedLedger(LiveLedger):
             return b""  # otherwise a leader could flood the chain with empty blocks
         candidates = [self.checked.candidate(raw, sealed) for raw, sealed in block.items]
         bodies = (item.transaction.body for item in candidates if isinstance(item, Candidate))
-        has_proposal = any(isinstance(body, Propose) for body in bodies)
+        has_proposal = Propose in map(type, bodies)
         # The clock is compared here and not in `process_proposal`, which an audit replays later.
         if not is_plausible(application, block.time_s, starts_timing=has_proposal):
             return b""
         proposal = proposal_of(block)
-        if not all(self._has_payload(candidate) for candidate in candidates):
-            return b""
         if not application.process_proposal(proposal, candidates):
             return b""
+        self._validated = block, candidates
         return header_hash(header_of(proposal))
 
     def _is_tip_filled(self) -> bool:

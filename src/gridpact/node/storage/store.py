@@ -53,6 +53,10 @@ CHECKPOINT_PAGES = 8_000
 """WAL pages between checkpoints; large, because many blocks change the same index pages."""
 WIPE_WAITS_MS = 2_000
 """How long `wipe` waits for readers before it asks the operator to close them."""
+_blob = bytearray
+"""`sqlite3` binds a bytearray directly, but searches for an adapter for each bytes object."""
+_PUBLIC = Privacy.PUBLIC
+"""Alias that avoids the slow enum attribute lookup for every row."""
 _parse_genesis = lru_cache(maxsize=4)(genesis_from_json)
 """A server opens its ledger several times for each page, and parsing would be most of the cost."""
 
@@ -244,10 +248,10 @@ class LedgerStore(LedgerTables):
                     (
                         first + i,
                         height,
-                        receipt.transaction,
-                        proposal.transactions[i],
+                        _blob(receipt.transaction),
+                        _blob(proposal.transactions[i]),
                         receipt.verdict,
-                        receipt.postings_hash,
+                        _blob(receipt.postings_hash),
                     )
                     for i, receipt in enumerate(result.receipts)
                 ],
@@ -255,7 +259,7 @@ class LedgerStore(LedgerTables):
             self._db.executemany(
                 "INSERT INTO private_payloads VALUES (?, ?)",
                 [
-                    (first + i, candidate.sealed)
+                    (first + i, _blob(candidate.sealed))
                     for i, candidate in enumerate(candidates)
                     if isinstance(candidate, Candidate) and candidate.sealed
                 ],
@@ -295,20 +299,20 @@ class LedgerStore(LedgerTables):
     def _save_documents(self, documents: Sequence[Document]) -> None:
         self._db.executemany(
             "INSERT INTO private_documents VALUES (?, ?, ?, ?, ?)",
-            [(d.series, d.index, d.owner, d.salt, d.data) for d in documents],
+            [(d.series, d.index, d.owner, _blob(d.salt), _blob(d.data)) for d in documents],
         )
 
     def _save_entries(self, changes: dict[str, Entry | None]) -> None:
         public, private = [], []
         deletions: dict[bool, list[tuple[str]]] = {True: [], False: []}
         for key, entry in changes.items():
-            is_public = LEAVES[key.partition("/")[0]].privacy is Privacy.PUBLIC
+            is_public = LEAVES[key.partition("/")[0]].privacy is _PUBLIC
             if entry is None:
                 deletions[is_public].append((key,))
             elif is_public:
-                public.append((key, entry.encoded))
+                public.append((key, _blob(entry.encoded)))
             else:
-                private.append((key, entry.salt, entry.encoded))
+                private.append((key, _blob(entry.salt), _blob(entry.encoded)))
         self._db.executemany("REPLACE INTO state VALUES (?, ?)", public)
         self._db.executemany("REPLACE INTO private_state VALUES (?, ?, ?)", private)
         self._db.executemany("DELETE FROM state WHERE key = ?", deletions[True])
