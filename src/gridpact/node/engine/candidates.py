@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 
 from gridpact.core.codec import sha256
 from gridpact.core.model import Verdict
@@ -31,10 +31,19 @@ class CandidateCache:
 
     def candidate(self, raw: bytes, sealed: bytes) -> Candidate | Unreadable:
         """Decode a transaction and `verify` it."""
-        transaction = self.readable(raw)
-        if isinstance(transaction, Transaction):
-            return self.verify(transaction, sealed)
-        return Unreadable(sha256(raw), transaction)
+        return self.candidates([(raw, sealed)])[0]
+
+    def candidates(self, items: Sequence[tuple[bytes, bytes]]) -> list[Candidate | Unreadable]:
+        """Decode and `verify` envelopes with their payloads."""
+        # Two passes are faster than one, because libsodium displaces the interpreter from the CPU's
+        # caches.
+        decoded = [self.readable(raw) for raw, _ in items]
+        return [
+            self.verify(transaction, sealed)
+            if isinstance(transaction, Transaction)
+            else Unreadable(sha256(raw), transaction)
+            for transaction, (raw, sealed) in zip(decoded, items, strict=True)
+        ]
 
     def verify(self, transaction: Transaction, sealed: bytes) -> Candidate:
         """Return a transaction with its payload and the result of its signature check.

@@ -190,7 +190,7 @@ class ReplicaEngine(LocalEngine):
         self._highest[sender] = max(self._highest.get(sender, 0), nonce)
         self._proposals.offer(candidate)
         self._ticks.notify()
-        if len(self._intake) % YIELD_EVERY == 0:
+        if self._proposals.burst >= YIELD_EVERY:
             await asyncio.sleep(0)  # a continuous submitter must not starve the node
         return Verdict.ACCEPTED
 

@@ -27,6 +27,16 @@ from gridpact.node.runtime.frames import in_parts, item_bytes
 
 OFFER_BYTES = 256 * 2**10
 """Maximum size of the envelopes and payloads in one forwarding message."""
+BURST_MIN = 200
+"""Transactions admitted without a pause, after which the leader expects more to follow."""
+LINGER_S = 0.01
+"""How long the leader waits for more transactions after a burst."""
+LINGER_POOL_MAX = 1000
+"""Size of the mempool from which the leader no longer waits.
+
+Votes, disk syncs and the upper levels of the state map cost the same for a block of any size. Much
+larger blocks would leave the other validators idle while the leader admits transactions.
+"""
 STALLED_TICKS = 6
 """Ticks without a block after which a pending reconfiguration or closing block is overdue."""
 Weights = tuple[tuple[str, int], ...]
@@ -66,8 +76,10 @@ class Proposals:
         """Token of the proposal in flight, or 0. At most one is in flight at a time."""
         self._unsent: list[Item] = []
         """Transactions to forward to the leader in the next message."""
-        self._is_scheduled = False
-        """Whether `_send_and_propose` is scheduled."""
+        self.burst = 0
+        """Number of offers since `_send_and_propose` last ran; the first one schedules it."""
+        self._linger: asyncio.TimerHandle | None = None
+        """The end of the wait for more transactions, if the leader is waiting."""
         self._idle_ticks = 0
         """Number of ticks since the last commit or change of leader."""
 
@@ -110,8 +122,8 @@ class Proposals:
             self.pool.add(candidate)
         else:
             self._unsent.append((candidate.transaction.raw, candidate.sealed))
-        if not self._is_scheduled:
-            self._is_scheduled = True
+        self.burst += 1
+        if self.burst == 1:
             asyncio.get_running_loop().call_soon(self._send_and_propose)
 
     def offer_all(self, candidates: Iterable[Candidate]) -> None:
@@ -157,6 +169,8 @@ class Proposals:
             keys = list_newcomer_keys(self._ledger.application, wanted)
             self._network.feed(Reconfigure(self._proposed, wanted, keys))
             return
+        if self._linger is not None and len(self.pool) < LINGER_POOL_MAX:
+            return  # retried by `_end_linger`
         if not self._may_set_time():
             return  # retried at the next tick
         time_s = read_header_time_s(self._ledger.application)
@@ -186,10 +200,18 @@ class Proposals:
         return self._name in trusted
 
     def _send_and_propose(self) -> None:
-        self._is_scheduled = False
+        burst, self.burst = self.burst, 0
+        if burst >= BURST_MIN:
+            if self._linger is not None:
+                self._linger.cancel()
+            self._linger = asyncio.get_running_loop().call_later(LINGER_S, self._end_linger)
         unsent, self._unsent = self._unsent, []
         if not self._leads and self.leadership.leader:
             self.send(self.leadership.leader, unsent)
+        self.propose()
+
+    def _end_linger(self) -> None:
+        self._linger = None
         self.propose()
 
     def send(self, peer: str, items: list[Item]) -> None:

@@ -117,7 +117,7 @@ class ReplicatedLedger(LiveLedger):
         if validated is not None and validated[0] == block:
             candidates = validated[1]
         else:
-            candidates = [self.checked.candidate(raw, sealed) for raw, sealed in block.items]
+            candidates = self.checked.candidates(block.items)
             if not all(self._has_payload(candidate) for candidate in candidates):
                 self.passed_over += 1
                 return None
@@ -165,7 +165,7 @@ class ReplicatedLedger(LiveLedger):
             return None
         if not block.items and not self._is_tip_filled():
             return b""  # otherwise a leader could flood the chain with empty blocks
-        candidates = [self.checked.candidate(raw, sealed) for raw, sealed in block.items]
+        candidates = self.checked.candidates(block.items)
         bodies = (item.transaction.body for item in candidates if isinstance(item, Candidate))
         has_proposal = Propose in map(type, bodies)
         # The clock is compared here and not in `process_proposal`, which an audit replays later.
