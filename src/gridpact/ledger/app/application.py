@@ -126,6 +126,7 @@ class Application(Executor):
     ) -> None:
         super().__init__(genesis, verify_signature, state)
         self.engine = engine
+        self._timing_keys = (PROPOSALS, *map(schedule_key, self.rules.markets))
         self.state_map = StateMap.empty()
         self.last_hash = self.genesis_hash
         self.time_s = 0
@@ -167,12 +168,8 @@ class Application(Executor):
     @property
     def is_timed(self) -> bool:
         """Whether header times are market time: in a rehearsal, with a timetable or proposals."""
-        entries = self.state.entries
-        return (
-            self.genesis.rehearsal is not None
-            or PROPOSALS in entries
-            or any(schedule_key(market) in entries for market in self.rules.markets)
-        )
+        keys = self.state.entries.keys()
+        return self.genesis.rehearsal is not None or not keys.isdisjoint(self._timing_keys)
 
     @property
     def engine_state(self) -> EngineState:
@@ -292,7 +289,7 @@ class Application(Executor):
             ):
                 return False
             envelope = candidate.transaction.envelope
-            if self.validate_candidate(candidate, nonces.get(envelope.sender)) != Verdict.ACCEPTED:
+            if self.validate_candidate(candidate, nonces.get(envelope.sender)) != _ACCEPTED:
                 return False
             nonces[envelope.sender] = envelope.nonce
         return True

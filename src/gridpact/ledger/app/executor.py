@@ -108,7 +108,7 @@ class Executor:
         phase = self.phase
         draft = self.state.draft(phase)
         verdict = self._check_envelope(candidate)
-        if not uses_nonce(verdict):
+        if verdict != _ACCEPTED and not uses_nonce(verdict):
             return verdict, draft, b""
         if verdict == _ACCEPTED:
             roles = _use_nonce(draft, envelope.sender, envelope.nonce)
@@ -170,7 +170,7 @@ class Executor:
         )
         try:
             verdict = rule.handler(call, call.body, call.payload)
-            if rule.effect is not None and verdict == Verdict.ACCEPTED:
+            if rule.effect is not None and verdict == _ACCEPTED:
                 call.wait()
             return verdict
         except AmountOverflowError:

@@ -12,6 +12,9 @@ from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.meters import active_meters
 from gridpact.ledger.rules.timetable import find_plan, schedule_key
 
+_OPEN, _CLOSED = Phase.OPEN, Phase.CLOSED
+"""Aliases that avoid the slow enum attribute lookup for every order."""
+
 
 class Admission(NamedTuple):
     """The market, open slot and sender's account of an admitted order."""
@@ -45,7 +48,7 @@ def is_gate_open(call: Call, market: str, start_s: int, slot: SlotState) -> bool
 
     A timetable closes the gate by header time, even if nobody has sent the phase `closed` yet.
     """
-    return slot.phase == Phase.OPEN and not is_phase_due(call, market, start_s, Phase.CLOSED)
+    return slot.phase == _OPEN and not is_phase_due(call, market, start_s, _CLOSED)
 
 
 def is_phase_due(call: Call, market: str, start_s: int, phase: Phase) -> bool:

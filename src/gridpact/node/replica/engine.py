@@ -367,7 +367,9 @@ class ReplicaEngine(LocalEngine):
         before: set[bytes] = set()
         for tick in itertools.count(1):
             idle = await self._ticks.wait()
-            if idle and (len(self._intake) or len(self._proposals.pool)):
+            # A large block can take longer than a tick, and a broadcast would delay it further.
+            is_stalled = idle and not self._proposals.is_awaiting_votes
+            if is_stalled and (len(self._intake) or len(self._proposals.pool)):
                 self._recheck(lambda _sender: True)
                 self._offer_all()
                 if self._is_overdue():

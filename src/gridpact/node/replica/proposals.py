@@ -14,6 +14,7 @@ from gridpact.consensus.protocol import Leadership
 from gridpact.consensus.state_machine import Overdue, Propose, Reconfigure, TransferLeadership
 from gridpact.core.codec import encode
 from gridpact.ledger.app.application import Candidate
+from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.engine.clock import read_header_time_s
 from gridpact.node.p2p.status import StatusExchange
 from gridpact.node.replica.blocks import Item, Offered, encode_message
@@ -93,6 +94,12 @@ class Proposals:
         return bool(self.pool) or self._has_own_work
 
     @property
+    def is_awaiting_votes(self) -> bool:
+        """Whether this leader's proposal is in flight, and no idle tick has passed over it yet."""
+        is_fresh = self.leaders_lie and not self._idle_ticks and not self._is_behind()
+        return bool(self._proposed) and is_fresh
+
+    @property
     def _has_own_work(self) -> bool:
         """Whether a reconfiguration or a closing block is due, for which no client waits."""
         wanted = self._weights()
@@ -136,10 +143,19 @@ class Proposals:
         """Add transactions forwarded by a peer until the mempool is full."""
         if not self._leads and not self.leaders_lie:
             return  # the sender forwards them again once it learns the leader
-        for raw, sealed in items:
-            candidate = self._ledger.checked.candidate(raw, sealed)
-            if isinstance(candidate, Candidate) and not self.pool.add(candidate):
+        before = len(self.pool)
+        checked, application = self._ledger.checked, self._ledger.application
+        for transaction, sealed in [(checked.readable(raw), sealed) for raw, sealed in items]:
+            if not isinstance(transaction, Transaction):
+                continue
+            party = application.party(transaction.envelope.sender)
+            # A copy that arrives after its block must not cost a second signature check.
+            if party is not None and transaction.envelope.nonce <= party.nonce:
+                continue
+            if not self.pool.add(checked.verify(transaction, sealed)):
                 break
+        # Only new transactions count, or a peer could prolong the wait by repeating itself.
+        self._linger_after(len(self.pool) - before)
         self.propose()
 
     def on_commit(self) -> None:
@@ -200,15 +216,19 @@ class Proposals:
         return self._name in trusted
 
     def _send_and_propose(self) -> None:
-        burst, self.burst = self.burst, 0
-        if burst >= BURST_MIN:
-            if self._linger is not None:
-                self._linger.cancel()
-            self._linger = asyncio.get_running_loop().call_later(LINGER_S, self._end_linger)
+        self._linger_after(self.burst)
+        self.burst = 0
         unsent, self._unsent = self._unsent, []
         if not self._leads and self.leadership.leader:
             self.send(self.leadership.leader, unsent)
         self.propose()
+
+    def _linger_after(self, arrivals: int) -> None:
+        """Hold back the next proposal for a moment if this many transactions are a burst."""
+        if self._leads and arrivals >= BURST_MIN:
+            if self._linger is not None:
+                self._linger.cancel()
+            self._linger = asyncio.get_running_loop().call_later(LINGER_S, self._end_linger)
 
     def _end_linger(self) -> None:
         self._linger = None

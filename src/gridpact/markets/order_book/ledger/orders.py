@@ -13,6 +13,9 @@ from gridpact.ledger.rules.transactions import CancelOrder, OrderPayload, PlaceO
 from gridpact.markets.order_book.ledger.seal_deposits import cancel_seal
 from gridpact.markets.order_book.ledger.terms import Terms, terms_of
 
+_ACCEPTED, _BID = Verdict.ACCEPTED, Side.BID
+"""Aliases that avoid the slow enum attribute lookup for every order."""
+
 
 def exposure_nano(order: OrderPayload | Order, tariff: SlotTariff, terms: Terms) -> int:
     """Return the worst-case cost of an order to its sender.
@@ -29,9 +32,9 @@ def validate_order(order: OrderPayload, tariff: SlotTariff, terms: Terms) -> Ver
     price, limit, band = order.price_micro_per_kwh, order.limit_micro_per_kwh, terms.band(tariff)
     if price not in band or limit not in band:
         return Verdict.PRICE_OUT_OF_BAND
-    if (limit < price) if order.side == Side.BID else (limit > price):
+    if (limit < price) if order.side == _BID else (limit > price):
         return Verdict.LIMIT_WRONG
-    return Verdict.ACCEPTED
+    return _ACCEPTED
 
 
 def open_order(nonce: int, order: OrderPayload, escrow_nano: int) -> Order:
@@ -60,7 +63,7 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
     market, slot, account = admitted
     terms = terms_of(market)
     verdict = validate_order(payload, slot.tariff, terms)
-    if verdict != Verdict.ACCEPTED:
+    if verdict != _ACCEPTED:
         return verdict
     key = position_key("orders", call.sender, body.market, body.slot_start_s)
     stored = call.draft.get(key, SlotOrders)
@@ -80,7 +83,7 @@ def place_order(call: Call, body: PlaceOrder, payload: OrderPayload) -> Verdict:
     call.draft.post(Leg(account_key(call.sender), -escrow, escrow))
     order = open_order(call.envelope.nonce, payload, escrow)
     call.draft.put(key, SlotOrders([*orders, order]))
-    return Verdict.ACCEPTED
+    return _ACCEPTED
 
 
 def cancel(call: Call, body: CancelOrder) -> bool:

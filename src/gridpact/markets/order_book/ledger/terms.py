@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import NamedTuple
 
 from gridpact.core.model import FeePayer, Settlement, Side, SlotTariff
@@ -18,6 +19,7 @@ class Terms(NamedTuple):
     settlement: Settlement
     payer: FeePayer
 
+    @lru_cache(maxsize=256)  # noqa: B019 - `self` is two enum members, so nothing leaks
     def band(self, tariff: SlotTariff) -> range:
         """Return the range of valid order prices and limits.
 
