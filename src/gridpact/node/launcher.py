@@ -7,16 +7,19 @@ import shutil
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, closing
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from gridpact.core.errors import GridpactError
 from gridpact.ledger.rules.genesis import Genesis
-from gridpact.node.devnet import LEDGER, Devnet
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.identity import EMBEDDED, MEMORY
 from gridpact.node.engine.memory import MemoryEngine
 from gridpact.node.engine.port import EnginePort
 from gridpact.node.rpc import RemoteEngine
 from gridpact.node.storage.store import LedgerStore
+
+if TYPE_CHECKING:
+    from gridpact.node.devnet import Devnet
 
 NETWORK = "network"
 """Folder of the validators' homes, beside the ledger."""
@@ -52,6 +55,8 @@ async def hosted(
         finally:
             await embedded.close()
         return
+    from gridpact.node.devnet import Devnet  # loads the code of all validators
+
     network = await asyncio.to_thread(Devnet.create, folder.with_name(NETWORK), genesis, engine)
     network.program = program or network.program
     try:
@@ -73,6 +78,8 @@ async def hosted(
 
 def running_ledger(folder: Path) -> Path:
     """Return the ledger to read while `hosted` runs an engine for a folder."""
+    from gridpact.node.devnet import LEDGER
+
     homes = sorted(folder.with_name(NETWORK).glob(f"*/{LEDGER}"))
     return homes[0] if homes else folder
 

@@ -25,9 +25,10 @@ from gridpact.node.client.wallet import Wallet
 from gridpact.node.engine.identity import EMBEDDED, engine_state
 from gridpact.node.engine.port import QueryResult, Refusal
 from gridpact.node.engine.signature_worker import verify_signature
-from gridpact.node.replica.blocks import BLOCK_BYTES_MAX, ITEM_BYTES
 from gridpact.node.storage.store import LedgerStore
 
+BLOCK_BYTES_MAX = 4 * 2**20
+"""Maximum size of a block's envelopes and payloads, which bounds the memory of run and audit."""
 HEADER_TIME_S = 0
 """Header time of all blocks, because a simulation has no clock."""
 
@@ -87,7 +88,7 @@ class BatchEngine:
             return Verdict.TOO_EARLY
         if verdict := application.validate_candidate(candidate, None):
             return verdict
-        size = len(envelope) + len(payload) + ITEM_BYTES
+        size = len(envelope) + len(payload)
         if not self._fits_block(candidate, size):
             self._seal()
         application.execute_in(self._block, candidate)
@@ -141,15 +142,22 @@ class BatchEngine:
         envelopes = [candidate.transaction.raw for candidate in self._candidates]
         height, parent = application.height + 1, application.last_hash
         proposal = Proposal(FORMAT_VERSION, height, HEADER_TIME_S, parent, envelopes)
+        stored = self._at_last_block.state
+        # Many entries, such as orders, are created and deleted within the block and need no work.
+        self._block.changes = {
+            key: entry
+            for key, entry in self._block.changes.items()
+            if entry is not None or key in stored.entries
+        }
         result = application.seal_block(self._block, proposal)
         self.store.save_block(proposal, self._candidates, result)
         application.commit(result)
-        draft = self._at_last_block.state.draft(application.phase)
+        draft = stored.draft(application.phase)
         for key, entry in result.changes.items():
-            if entry is not None:
-                draft.adopt(key, entry)
-            elif key in draft.state.entries:
+            if entry is None:
                 draft.delete(key)
+            else:
+                draft.adopt(key, entry)
         draft.commit()
         self._open_block()
 

@@ -80,10 +80,10 @@ def test_blocks_keep_the_limit_of_the_genesis(tmp_path: Path) -> None:
     assert bench.finish() == [2, 2, 1]
 
 
-def test_blocks_fit_a_message_between_validators(tmp_path: Path, monkeypatch) -> None:
+def test_blocks_keep_the_limit_in_bytes(tmp_path: Path, monkeypatch) -> None:
     bench = BatchBench(tmp_path / "ledger")
     transactions = [bench.register(name) for name in "abcde"]
-    size = sum(map(len, transactions[0])) + batch.ITEM_BYTES
+    size = sum(map(len, transactions[0]))
     monkeypatch.setattr(batch, "BLOCK_BYTES_MAX", 3 * size)
     bench.accept(*transactions)
     assert bench.finish() == [3, 2]
