@@ -18,6 +18,7 @@ from gridpact.core.model import Phase, TieRule
 from gridpact.core.model.carbon import FlowNetwork, LoadKind, SolvedFlow, SourceKind
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.palette import css_variables
+from gridpact.core.units import MICRO_PER_CENT
 from gridpact.energy.carbon.tracing import trace
 from gridpact.ledger.orderbook import uniform_price
 from gridpact.ledger.orderbook.orders import Orders
@@ -155,7 +156,6 @@ PHASES = {
 # Orders as (cents per kWh, kWh), in merit order.
 BIDS = ((28, 2), (24, 2), (20, 2), (12, 3))
 OFFERS = ((8, 3), (14, 2), (18, 2), (26, 2))
-MICRO_PER_CENT = 10_000
 
 
 def draw_diagrams() -> dict[str, str]:

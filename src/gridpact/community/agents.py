@@ -17,6 +17,7 @@ from gridpact.core.codec import Name
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Party, Phase, SlotOrders
 from gridpact.core.registry import MARKETS
+from gridpact.core.units import W_PER_KW
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import party_key, position_key
 from gridpact.ledger.rules.standing_instructions import (
@@ -39,7 +40,6 @@ from gridpact.operations.agents.instructions import (
 )
 from gridpact.operations.agents.member import MemberAgent
 from gridpact.operations.agents.quoting import StandingLimits
-from gridpact.operations.agents.standard_profile import W_PER_KW
 from gridpact.operations.duty import Assignment, Context
 from gridpact.operations.planner import Roster
 from gridpact.operations.view import EntriesView, LedgerView

@@ -19,7 +19,6 @@ from gridpact.community.invoicing.tax_profile import (
 )
 from gridpact.community.tariffs.fees import Fee
 from gridpact.community.tariffs.prices import (
-    MICRO_PER_CENT,
     SHARED_CENTS,
     Cents,
     Comparison,
@@ -32,7 +31,7 @@ from gridpact.community.tariffs.time_of_day import TIME_PRICES_MAX, TimePrice, T
 from gridpact.community.tariffs.validation import ENERGY_PRICES, check_dates, check_tariffs
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, check_language
-from gridpact.core.units import floor_divide
+from gridpact.core.units import MICRO_PER_CENT, floor_divide
 from gridpact.energy.tables.calendar import FIRST_DATE, parse_zone
 from gridpact.energy.tables.toml_file import read_toml
 from gridpact.ledger.supply.types import NOTICE_DAYS_MAX

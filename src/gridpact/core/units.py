@@ -26,10 +26,14 @@ QUANTITY_MAX = 2**31 - 1
 
 Their product stays below 2^62, so one payment always fits the wire and compiled code cannot
 wrap."""
+MG_PER_KWH_MAX = 3_000_000
+"""Highest plausible carbon intensity of electricity, equal to 3 t/MWh."""
 
 NANO_PER_CURRENCY = 10**9
 MICRO_PER_CURRENCY = 10**6
+MICRO_PER_CENT = 10_000
 WH_PER_KWH = 1000
+W_PER_KW = 1000
 W_PER_MW = 10**6
 PICO_PER_NANO = 1000
 PICO_PER_CURRENCY = 10**12
@@ -38,9 +42,11 @@ SECONDS_PER_HOUR = 3_600
 SECONDS_PER_DAY = 86_400
 MINUTES_PER_DAY = 1_440
 MS_PER_S = 1000
+MS_PER_DAY = 86_400_000
 UWH_PER_WH = 10**6
 UWH_PER_KWH = 10**9
 UG_PER_G = 10**6
+UG_PER_KG = 10**9
 PERMILLE = 1000
 """Number of permille in 100 %."""
 PPM = 10**6

@@ -10,7 +10,14 @@ from numpy.typing import NDArray
 from gridpact.apps.learning.steering import Decision
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.quantize import round_half_even
-from gridpact.core.units import PPM, QUANTITY_MAX, SECONDS_PER_HOUR, UWH_PER_WH, WH_PER_KWH
+from gridpact.core.units import (
+    MICRO_PER_CURRENCY,
+    NANO_PER_CURRENCY,
+    QUANTITY_MAX,
+    SECONDS_PER_HOUR,
+    UWH_PER_WH,
+    WH_PER_KWH,
+)
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.simulation.agents.storage import storage_of
 
@@ -20,7 +27,6 @@ if TYPE_CHECKING:
     from gridpact.apps.learning.episode import Episode
 
 Vector = NDArray[np.float32]
-NANO_PER_UNIT = 10**9
 
 
 class Observation(NamedTuple):
@@ -103,14 +109,14 @@ def build_views(episode: Episode, rows: Sequence[int]) -> list[MemberView]:
             battery_max_kw=battery_max_wh * kw_per_wh,
             battery_share=usable_uwh / max(1, capacity_uwh),
             battery_kwh=usable_uwh / UWH_PER_WH / WH_PER_KWH,
-            retail_price=prices.retail_micro_per_kwh / PPM,
-            feed_in_price=prices.feed_in_micro_per_kwh / PPM,
-            network_fee=prices.network_fee_micro_per_kwh / PPM,
-            last_price=last.price_micro_per_kwh / PPM,
+            retail_price=prices.retail_micro_per_kwh / MICRO_PER_CURRENCY,
+            feed_in_price=prices.feed_in_micro_per_kwh / MICRO_PER_CURRENCY,
+            network_fee=prices.network_fee_micro_per_kwh / MICRO_PER_CURRENCY,
+            last_price=last.price_micro_per_kwh / MICRO_PER_CURRENCY,
             last_ordered_kw=last.ordered_wh[row] * last_kw_per_wh,
             last_traded_kw=last.traded_wh[row] * last_kw_per_wh,
             last_metered_kw=last.metered_wh[row] * last_kw_per_wh,
-            last_reward=last.amount_nano[row] / NANO_PER_UNIT,
+            last_reward=last.amount_nano[row] / NANO_PER_CURRENCY,
         )
         price = quoted.get(member.participant_id)
         default = (

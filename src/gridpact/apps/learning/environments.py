@@ -19,7 +19,6 @@ from gridpact.apps.api.run_folder import LEDGER
 from gridpact.apps.api.runs import SEED_MAX
 from gridpact.apps.learning.coverage import list_unsupported, number_day, select_days
 from gridpact.apps.learning.encoding import (
-    NANO_PER_UNIT,
     MemberView,
     Observation,
     Vector,
@@ -29,6 +28,7 @@ from gridpact.apps.learning.encoding import (
 from gridpact.apps.learning.episode import Episode
 from gridpact.apps.learning.steering import ReplayPlayers
 from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.units import NANO_PER_CURRENCY
 from gridpact.simulation.runner import run_scenario
 from gridpact.simulation.runner.grid_operator import Lines
 from gridpact.simulation.scenario import load_profiles
@@ -156,7 +156,7 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
         }
         amounts_nano = episode.step(decisions).amount_nano
         observations, infos = self._observe(episode)
-        rewards = {name: amounts_nano[row] / NANO_PER_UNIT for name, row in self._rows.items()}
+        rewards = {name: amounts_nano[row] / NANO_PER_CURRENCY for name, row in self._rows.items()}
         # The market goes on after the last slot, so an episode is truncated and never terminates.
         truncations: dict[str, bool] = dict.fromkeys(self._rows, episode.loop.is_over)
         if all(truncations.values()):

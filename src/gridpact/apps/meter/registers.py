@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from gridpact.core.units import MS_PER_S
+from gridpact.core.units import MS_PER_DAY, MS_PER_S
 
 MILLIWH_PER_WH = 1000
 _W_MS_PER_MILLIWH = 3600
 
 MAX_MEASURED_GAP_MS = 60_000
 """A slot boundary counts as measured if the readings around it are at most this far apart."""
-MAX_GAP_MS = 31 * 86_400_000
+MAX_GAP_MS = 31 * MS_PER_DAY
 """Energy of a longer gap is assigned to no slot, since interpolating it would be meaningless."""
 _MAX_DECREASE_MILLIWH = 10 * MILLIWH_PER_WH
 """Tolerated decrease: on 32-bit devices a register of 20,000 kWh can fall back by a few Wh."""
@@ -144,7 +144,7 @@ def _advance(state: RegisterState, sample: Sample, limits: Limits) -> Update:
     if first_ms > sample.at_ms:
         return Update(advanced)
     if span_ms > MAX_GAP_MS:
-        days = span_ms // 86_400_000
+        days = span_ms // MS_PER_DAY
         warning = (
             f"no reading for {days} days: {_format_kwh(increase)} are not assigned to any slot"
         )

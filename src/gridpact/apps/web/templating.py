@@ -13,7 +13,6 @@ from gridpact.apps.web.assets import asset_address
 from gridpact.apps.web.reasons import reason
 from gridpact.apps.web.words import LANGUAGES, Words
 from gridpact.core.errors import Problem
-from gridpact.core.text.formatting import MICRO_PER_CENT
 from gridpact.core.text.translation import (
     DayRange,
     Energy,
@@ -22,7 +21,7 @@ from gridpact.core.text.translation import (
     Translator,
     select_browser_variant,
 )
-from gridpact.core.units import WH_PER_KWH
+from gridpact.core.units import MICRO_PER_CENT, WH_PER_KWH
 
 MACROS = ("ui", "forms", "charts")
 """Files in `templates/components`, whose macros every template can call under the file's name."""

@@ -28,9 +28,9 @@ from gridpact.community.office import MARKET, send_with_shared_keys
 from gridpact.community.periods.issue_log import require_issued
 from gridpact.community.readings.settlement import settling
 from gridpact.community.restore import require_confirmed_restore
-from gridpact.community.tariffs.prices import MICRO_PER_CENT
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.core.units import MICRO_PER_CENT
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.ledger.days.types import CommunityDay
 from gridpact.ledger.rules.transactions import Kind

@@ -18,9 +18,9 @@ from gridpact.community.trading.unit_limits import read_registered_w
 from gridpact.core.errors import InputError
 from gridpact.core.model.certificates import Device
 from gridpact.core.text.translation import Message
+from gridpact.core.units import W_PER_KW
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 from gridpact.ledger.certificates.keys import device_key, zone_key
-from gridpact.operations.agents.standard_profile import W_PER_KW
 from gridpact.operations.carbon import read_buses
 
 Fields = Mapping[str, str]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from gridpact.core.model import CarbonStatement
 from gridpact.core.model.certificates import DailyUse
 from gridpact.core.text.translation import Energy, Message, Money
-from gridpact.core.units import money_nano
+from gridpact.core.units import UG_PER_KG, money_nano
 from gridpact.ledger.certificates.keys import use_key
 from gridpact.ledger.rules.keys import carbon_key
 from gridpact.ledger.settlement.carbon import contractual_of_day_ug, covered_wh
@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from gridpact.community.invoicing.types import Day
     from gridpact.community.office import Office
     from gridpact.community.periods.billing import Kind, Row
-
-UG_PER_KG = 10**9
 
 
 def note_market(

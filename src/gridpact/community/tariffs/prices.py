@@ -9,10 +9,9 @@ from typing import Annotated, NamedTuple
 import msgspec
 from msgspec import Meta
 
-from gridpact.core.units import MICRO_PER_CURRENCY
+from gridpact.core.units import MICRO_PER_CENT, MICRO_PER_CURRENCY
 from gridpact.energy.tables.calendar import FIRST_DATE, LAST_DATE
 
-MICRO_PER_CENT = 10_000
 Cents = Annotated[float, Meta(ge=0, le=1e9)]
 """A price in hundredths of the currency per kWh. The tax profile sets the plausible maximum."""
 Steps = dict[date, Cents]

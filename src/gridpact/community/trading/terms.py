@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from gridpact.community.tariffs.prices import MICRO_PER_CENT, cents_text
+from gridpact.community.tariffs.prices import cents_text
 from gridpact.core.errors import InputError, Problem, closest
-from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR
+from gridpact.core.units import MICRO_PER_CENT, SECONDS_PER_DAY, SECONDS_PER_HOUR
 from gridpact.energy.tables.calendar import midnight_s, parse_zone
 from gridpact.ledger.app.markets import MECHANISMS
 from gridpact.ledger.rules.tariffs import leaves_room

@@ -15,11 +15,11 @@ import msgspec
 from msgspec import Meta
 
 from gridpact.core.errors import InputError, Problem, closest
+from gridpact.core.units import MICRO_PER_CENT
 from gridpact.ledger.rules.standing_instructions import DOCUMENT_BYTES_MAX, StoredInstructions
 
 Cents = Annotated[float, Meta(ge=0, le=200)]
 """A price in hundredths of the currency per kWh."""
-_MICRO_PER_CENT = 10_000
 
 
 class Instructions(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -58,7 +58,7 @@ InstructionsType = TypeVar("InstructionsType", bound=Instructions)
 
 def convert_cents(cents: float) -> int:
     """Convert a price in cents per kWh to micro-units per kWh."""
-    return round(cents * _MICRO_PER_CENT)
+    return round(cents * MICRO_PER_CENT)
 
 
 def list_keys_of_type(schema: type[Instructions], wanted: object) -> list[str]:

@@ -10,6 +10,7 @@ from typing import Any, cast
 from gridpact.core.model import Phase, Side, SlotState, Verdict
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.times import zone_of
+from gridpact.core.units import W_PER_KW
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.certificates.keys import holding_key
 from gridpact.ledger.kernel.envelope import countersign_digest
@@ -30,7 +31,7 @@ from gridpact.operations.agents.instructions import (
 )
 from gridpact.operations.agents.ledger_history import LedgerHistory
 from gridpact.operations.agents.preferences import plan_preferences
-from gridpact.operations.agents.standard_profile import ANNUAL_KWH, W_PER_KW, StandardProfile
+from gridpact.operations.agents.standard_profile import ANNUAL_KWH, StandardProfile
 from gridpact.operations.certificates import find_last_final_day, plan_retirements
 from gridpact.operations.duty import Context, Overdue, Request, Step, Wake
 

@@ -11,7 +11,6 @@ from importlib import resources
 
 from gridpact.core.units import SECONDS_PER_DAY, SECONDS_PER_HOUR, WH_PER_KWH
 
-W_PER_KW = 1000
 ANNUAL_KWH = 3500.0
 """Default annual consumption: that of a household of three."""
 _MORNING_LOAD = (6, 5, 5, 5, 5, 6, 9, 11, 10, 10, 10, 11)

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from gridpact.core.errors import GridpactError, InputError, Problem, install
-from gridpact.core.units import MICRO_PER_CURRENCY, UWH_PER_WH, WH_PER_KWH
+from gridpact.core.units import MICRO_PER_CURRENCY, UWH_PER_KWH, UWH_PER_WH, WH_PER_KWH
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray
     from gridpact.simulation.agents.horizon import HomeBattery, Horizon, Key, ParkedVehicle
 
-UWH_PER_KWH = UWH_PER_WH * WH_PER_KWH
 ITERATIONS_MAX = 100_000
 """Simplex iteration limit. Unlike a time limit, it gives the same result on every machine."""
 TIDY_PASSES = 4

@@ -13,6 +13,7 @@ import numpy as np
 from gridpact.core.errors import InputError, Problem, install
 from gridpact.core.model.asset_checks import plant_problems, real_problems
 from gridpact.core.quantize import wh_from_mean_kw
+from gridpact.core.units import W_PER_KW
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
     from gridpact.core.model.assets import PvPlant
     from gridpact.core.quantize import FloatArray, IntArray
 
-W_PER_KW = 1000.0
 STEP_MAX_S = 900
 """Sampling interval within longer slots, during which the sun moves appreciably."""
 GAMMA_PER_DEGREE = -0.004

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.operations.agents.quoting import StandingLimits
 
@@ -12,8 +13,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from gridpact.core.model import FeePayer, SlotPrices
-
-MICRO = 10**6
 
 
 def price_range(prices: Iterable[SlotPrices], payer: FeePayer) -> tuple[int, int]:
@@ -36,8 +35,8 @@ def check_limits(limits: StandingLimits, allowed: tuple[int, int], currency: str
     problems = [
         Problem(
             name,
-            f"{price / MICRO:g} {currency}/kWh is not allowed; allowed: "
-            f"{lowest / MICRO:g} to {highest / MICRO:g} {currency}/kWh",
+            f"{price / MICRO_PER_CURRENCY:g} {currency}/kWh is not allowed; allowed: "
+            f"{lowest / MICRO_PER_CURRENCY:g} to {highest / MICRO_PER_CURRENCY:g} {currency}/kWh",
         )
         for name, price in named.items()
         if price is not None and not lowest <= price <= highest

@@ -14,7 +14,7 @@ import numpy as np
 from gridpact.core.errors import invariant
 from gridpact.core.model import MemberCarbon, SlotCarbon
 from gridpact.core.model.assets import utc_text
-from gridpact.core.units import UWH_PER_WH
+from gridpact.core.units import MG_PER_KWH_MAX, UWH_PER_WH
 from gridpact.energy.carbon import TracingError
 from gridpact.ledger.rules.keys import slot_carbon_key
 from gridpact.operations.carbon import SLOTS_PER_ALLOTMENT, SlotAllocation, build_allotment
@@ -32,10 +32,6 @@ if TYPE_CHECKING:
     from gridpact.operations.carbon_tracing import Connections, TracedSlot
     from gridpact.operations.duty import Request
     from gridpact.simulation.runner.market_agents import Delivered
-
-MG_PER_KWH_MAX = 3_000_000
-"""Cap on the carbon intensity of storage discharge. Self-discharge removes energy but no carbon, so
-the intensity of an idle storage would grow without bound. Carbon above the cap stays stored."""
 
 
 @dataclass(slots=True)
@@ -138,6 +134,8 @@ class CarbonRun:
         discharged_uwh = discharged_wh * UWH_PER_WH
         total_uwh = discharged_uwh + delivered.left_uwh[row]
         share_ug = self.held_ug[row] * discharged_uwh // total_uwh if total_uwh else 0
+        # Self-discharge removes energy but no carbon, so the intensity of an idle storage would
+        # grow without bound. Carbon above the cap stays stored.
         discharged_ug = min(share_ug, discharged_wh * MG_PER_KWH_MAX)
         return MemberCarbon(load_wh, generated_wh, charged_wh, discharged_wh, 0, 0, discharged_ug)
 

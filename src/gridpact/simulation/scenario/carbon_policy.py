@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 
 from gridpact.core.errors import InputError
 from gridpact.core.model import CarbonPolicy, CarbonRules
-from gridpact.energy.carbon.io.solved_flow_imports import MG_PER_KWH_MAX, read_import_intensity
+from gridpact.core.units import MG_PER_KWH_MAX
+from gridpact.energy.carbon.io.solved_flow_imports import read_import_intensity
 from gridpact.energy.tables.calendar import midnight_s
 
 if TYPE_CHECKING:

@@ -13,17 +13,12 @@ from tests.unit.simulation.runner.small_day import run, scenario_in, with_feeder
 from gridpact.core.codec import decode
 from gridpact.core.errors import InvariantError
 from gridpact.core.model import CarbonPolicy, CarbonRules, MemberCarbon, SlotCarbon
-from gridpact.core.units import INT64_MAX, QUANTITY_MAX
+from gridpact.core.units import INT64_MAX, MG_PER_KWH_MAX, QUANTITY_MAX
 from gridpact.ledger.kernel.envelope import Envelope, Transaction
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node import LedgerStore, SimulatedKeys
 from gridpact.simulation.runner import carbon as carbon_of_day
-from gridpact.simulation.runner.carbon import (
-    MG_PER_KWH_MAX,
-    SLOTS_PER_ALLOTMENT,
-    CarbonRun,
-    _group_consecutive,
-)
+from gridpact.simulation.runner.carbon import SLOTS_PER_ALLOTMENT, CarbonRun, _group_consecutive
 from gridpact.simulation.runner.market_agents import Delivered
 
 

@@ -12,7 +12,7 @@ from gridpact.apps.cli.output import print_json, print_rows, zone_from
 from gridpact.apps.cli.proofs.audit import open_ledger
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import LineKind, SlotTariff
-from gridpact.core.units import MICRO_PER_CURRENCY
+from gridpact.core.units import MICRO_PER_CURRENCY, SECONDS_PER_MINUTE
 
 if TYPE_CHECKING:
     from datetime import tzinfo
@@ -79,7 +79,7 @@ def clear_bilateral(
     0.40 --network-fee 0.04`
     """
     from gridpact.markets.bilateral.io.contracts import read_contracts
-    from gridpact.markets.bilateral.io.lengths import MINUTE_S, aggregate_readings
+    from gridpact.markets.bilateral.io.lengths import aggregate_readings
     from gridpact.markets.bilateral.io.settlement import settle, write_settled
     from gridpact.markets.sharing.io.allocations import read_metered
 
@@ -94,7 +94,7 @@ def clear_bilateral(
         raise InputError([Problem("--network-fee", message)])
     rules = _select_rules(split, penalties)
     contracts = read_contracts(file, tariff, zone)
-    length_s = None if contract_minutes is None else contract_minutes * MINUTE_S
+    length_s = None if contract_minutes is None else contract_minutes * SECONDS_PER_MINUTE
     metered, readings_per_contract = aggregate_readings(
         contracts, read_metered(readings, zone), length_s
     )

@@ -44,6 +44,7 @@ from gridpact.apps.cli.simulation.init import profile_keys
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import written_aside
 from gridpact.core.text.translation import list_languages
+from gridpact.core.units import MICRO_PER_CENT
 
 if TYPE_CHECKING:
     from gridpact.community.invoicing.tax_profile import TaxProfile
@@ -196,7 +197,6 @@ def _price(option: str, text: str, profile: TaxProfile) -> int:
 def _fee(text: str, profile: TaxProfile) -> int:
     """Read the monthly fee as millionths of the currency."""
     from gridpact.community.banking.readers.amounts import cents_of
-    from gridpact.community.tariffs.prices import MICRO_PER_CENT
 
     cents, max_fee = cents_of(text), profile.max_fee
     if cents is None or not 0 <= cents <= max_fee * 100:

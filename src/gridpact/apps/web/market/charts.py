@@ -14,9 +14,8 @@ from gridpact.apps.web.market.grid import compute_power_w
 from gridpact.apps.web.market.privacy import Step
 from gridpact.apps.web.market.reader import Curves
 from gridpact.core.model import CarbonRules, Side
-from gridpact.core.text.formatting import MICRO_PER_CENT
 from gridpact.core.text.translation import Translator
-from gridpact.core.units import WH_PER_KWH
+from gridpact.core.units import MICRO_PER_CENT, WH_PER_KWH
 
 Series = Sequence[tuple[int, int, float | None]]
 """The start, end and value of each slot; None leaves a gap."""

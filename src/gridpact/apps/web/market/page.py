@@ -16,8 +16,8 @@ from gridpact.apps.web.market.map.drawing import Drawing, draw_slot, format_load
 from gridpact.apps.web.market.reader import MarketState
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.apps.web.templating import get_price_unit
-from gridpact.core.text.formatting import MICRO_PER_CENT
 from gridpact.core.text.translation import Translator
+from gridpact.core.units import MICRO_PER_CENT
 
 
 class Figure(NamedTuple):

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from gridpact.apps.web.data.public_sums import MEMBERS_MIN
-from gridpact.core.text.formatting import MICRO_PER_CENT
+from gridpact.core.units import MICRO_PER_CENT
 
 ELSEWHERE = ""
 """Name of the group of all members whose street has no sum of its own."""

@@ -9,9 +9,8 @@ from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.data.forecast import AGE_DAYS_MAX, ForecastHour, forecast
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.apps.web.templating import get_price_unit
-from gridpact.core.text.formatting import MICRO_PER_CENT
 from gridpact.core.text.translation import Message, Money
-from gridpact.core.units import money_nano
+from gridpact.core.units import MICRO_PER_CENT, money_nano
 
 HOURS_SHOWN = 10
 """Number of bars that fit on a phone with their prices."""

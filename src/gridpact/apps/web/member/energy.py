@@ -8,10 +8,11 @@ from typing import NamedTuple
 
 from gridpact.apps.web.charts.plot import Plot
 from gridpact.apps.web.data.history.types import Slot, SlotQuality, Totals, add_totals
-from gridpact.apps.web.member.energy_chart import HOUR_S, draw_day, draw_days, sum_slots
+from gridpact.apps.web.member.energy_chart import draw_day, draw_days, sum_slots
 from gridpact.apps.web.member.periods import Length, Period
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.community.office import INTERVAL_S
+from gridpact.core.units import SECONDS_PER_HOUR
 
 _UG_PER_MG = 1000
 LIVE_SLOTS = 2
@@ -98,7 +99,7 @@ class EnergyReader:
         if self._settled is None:
             return None
         day = self._settled[1]
-        return _split(self._history.sum_member(self._member, day, day), day, HOUR_S)
+        return _split(self._history.sum_member(self._member, day, day), day, SECONDS_PER_HOUR)
 
     def read_period(self, length: Length, day: date | None) -> PeriodView | None:
         """Return a period, by default the last settled one; None before the first reading."""
@@ -151,8 +152,10 @@ def _split(totals: Totals, day: date, length_s: int) -> Split:
     for source, energy_wh in parts.items():
         if energy_wh or source != "solar":
             width = round(100 * energy_wh / max(1, total_wh), 1)
-            shares.append(Share(source, energy_wh * HOUR_S // length_s, round(left, 1), width))
+            shares.append(
+                Share(source, energy_wh * SECONDS_PER_HOUR // length_s, round(left, 1), width)
+            )
             left += width
     price = amount_nano // parts["community"] if parts["community"] else None
-    amount = total_wh * HOUR_S // length_s
+    amount = total_wh * SECONDS_PER_HOUR // length_s
     return Split(amount, is_export, shares, day, None, price, bool(totals.estimated_days))

@@ -11,9 +11,8 @@ from gridpact.apps.web.charts.plot import Plot, choose_ticks
 from gridpact.apps.web.data.history.types import Slot, SlotQuality, Totals, add_totals, sum_by_month
 from gridpact.apps.web.member.periods import Period
 from gridpact.core.text.translation import Energy, Translator
-from gridpact.core.units import WH_PER_KWH
+from gridpact.core.units import SECONDS_PER_HOUR, WH_PER_KWH
 
-HOUR_S = 3600
 _LABEL_EVERY_HOURS, _LABEL_EVERY_DAYS = 6, 7
 
 
@@ -50,7 +49,7 @@ def draw_day(translator: Translator, day: date, slots: Sequence[Slot], now: date
     # A scenario's result does not record its time zone, so its days may not begin at midnight.
     shift_s = min(0, slots[0].start_s - start_s) or max(0, slots[-1].end_s - end_s)
     start_s, end_s = start_s + shift_s, end_s + shift_s
-    width_s = max(HOUR_S, slots[0].end_s - slots[0].start_s)
+    width_s = max(SECONDS_PER_HOUR, slots[0].end_s - slots[0].start_s)
     by_start: dict[int, list[Slot]] = defaultdict(list)
     for slot in slots:
         by_start[slot.start_s - (slot.start_s - start_s) % width_s].append(slot)
@@ -64,7 +63,7 @@ def draw_day(translator: Translator, day: date, slots: Sequence[Slot], now: date
     ]
     ticks = [
         (time_s, format_time(time_s))
-        for time_s in range(start_s, end_s - HOUR_S, HOUR_S)
+        for time_s in range(start_s, end_s - SECONDS_PER_HOUR, SECONDS_PER_HOUR)
         if datetime.fromtimestamp(time_s, zone).hour % _LABEL_EVERY_HOURS == 0
     ]
     plot = _draw(

@@ -10,8 +10,8 @@ from gridpact.apps.web.forms import Form
 from gridpact.apps.web.member.agent import change_instructions, format_input, read_agent
 from gridpact.apps.web.request_context import RequestContext
 from gridpact.core.model import FeePayer, Phase, Settlement, SlotState
-from gridpact.core.text.formatting import MICRO_PER_CENT
 from gridpact.core.text.translation import Message
+from gridpact.core.units import MICRO_PER_CENT
 from gridpact.ledger.rules.keys import slot_key
 from gridpact.ledger.rules.terms import get_terms
 from gridpact.ledger.rules.timetable import list_plans

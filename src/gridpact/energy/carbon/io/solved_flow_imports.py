@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem, shown
+from gridpact.core.units import MG_PER_KWH_MAX
 from gridpact.energy.carbon.checks import start_text
 from gridpact.energy.tables.instants import INSTANT_RULE, instant_s
 from gridpact.energy.tables.problems import ProblemLog
@@ -25,8 +26,6 @@ if TYPE_CHECKING:
     from gridpact.core.model.carbon import FloatArray, IntArray
 
 COLUMNS = ("start", "mg_per_kwh")
-MG_PER_KWH_MAX = 3_000_000
-"""Largest plausible carbon intensity of imports, equal to 3 t/MWh."""
 MG_PER_KWH_PER_T_PER_MWH = 1e6
 
 

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.lab.faults.rehearsal.slots import (
     BUY,
     SELL,
@@ -24,7 +25,6 @@ from gridpact.lab.faults.rehearsal.slots import (
     settle_slot,
 )
 
-HOUR_S = 3600
 NANO_PER_CENT = 10_000_000
 DOCUMENT_KINDS = {BUY: "invoice", SELL: "self_billed"}
 Amounts = dict[Item, tuple[int, int]]
@@ -162,7 +162,7 @@ class Recomputation:
 
 
 def _list_starts(first_s: int, count: int) -> range:
-    return range(first_s, first_s + count * HOUR_S, HOUR_S)
+    return range(first_s, first_s + count * SECONDS_PER_HOUR, SECONDS_PER_HOUR)
 
 
 def _sum_points(points: Iterable[Any]) -> list[tuple[int, int]]:

@@ -12,8 +12,8 @@ from typing import NamedTuple
 from gridpact.community.office import LEDGER, MARKET, SETTINGS
 from gridpact.community.trading.validators import OPERATOR
 from gridpact.core.model import Phase, SlotState
+from gridpact.core.units import SECONDS_PER_HOUR
 from gridpact.lab.faults.rehearsal.consortium import Consortium, RehearsalError
-from gridpact.lab.faults.rehearsal.invoices import HOUR_S
 from gridpact.lab.faults.rehearsal.village import ZONE, Village, compute_start_s
 from gridpact.lab.invoice_sender import fill_in_sender
 from gridpact.ledger.rules.keys import slot_key
@@ -55,7 +55,7 @@ def plan_routine(days: Sequence[date], seed: int, speed: int) -> list[Task]:
     last_s = compute_start_s(days[-1] + DAY) + WAIT_S * speed
     for index, day in enumerate(days):
         end_s = compute_start_s(day + DAY)
-        late_s = min(end_s + WAIT_S * speed + rng.randint(2, 4) * 24 * HOUR_S, last_s)
+        late_s = min(end_s + WAIT_S * speed + rng.randint(2, 4) * 24 * SECONDS_PER_HOUR, last_s)
         draw = rng.random()
         if index == 0 or (index > 1 and draw < FAULTY_SHARE):
             tasks += [Task(end_s, "import-faulty", day), Task(late_s, "import-late", day)]
@@ -142,7 +142,7 @@ class RehearsalOffice:
             return compute_market_time_s(view.genesis, time.time())
 
     async def _wait_until_final(self, day: date) -> None:
-        key = slot_key(MARKET, compute_start_s(day + DAY) - HOUR_S)
+        key = slot_key(MARKET, compute_start_s(day + DAY) - SECONDS_PER_HOUR)
 
         async def is_final() -> bool:
             with read_ledger(self.ledger) as view:

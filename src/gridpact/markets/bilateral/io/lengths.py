@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.units import SECONDS_PER_MINUTE
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import IntArray
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
 
 LONGEST_S = 3600
 """Maximum contract length; a contract of several hours has one row per hour."""
-MINUTE_S = 60
 OPTION = "--contract-minutes"
 
 
@@ -99,7 +99,7 @@ def _check_starts(
 
 
 def _minutes(seconds: int) -> str:
-    return f"{seconds / MINUTE_S:g}"
+    return f"{seconds / SECONDS_PER_MINUTE:g}"
 
 
 def _sums(metered: Energies, start_s: int, length_s: int, readings: int) -> Energies:

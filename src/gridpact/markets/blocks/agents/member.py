@@ -8,7 +8,7 @@ from itertools import groupby
 from typing import get_args
 
 from gridpact.core.model import FeePayer, Phase, Side, SlotTariff
-from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.core.units import SECONDS_PER_HOUR, W_PER_KW
 from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.rules.keys import position_key
 from gridpact.ledger.rules.transactions import CancelOrder, Kind, PlaceOrder
@@ -28,7 +28,6 @@ from gridpact.operations.agents.contract import AgentContext, MarketAgent
 from gridpact.operations.agents.dispatch import Action, Dispatch
 from gridpact.operations.agents.instructions import convert_cents
 from gridpact.operations.agents.quoting import StandingLimits
-from gridpact.operations.agents.standard_profile import W_PER_KW
 from gridpact.operations.duty import Overdue, Request, Step
 from gridpact.operations.view import LedgerView
 

@@ -10,7 +10,7 @@ from msgspec import Meta
 
 from gridpact.core.model.assets import Battery
 from gridpact.core.model.microgrids import STEPS_MAX
-from gridpact.core.units import WH_PER_KWH
+from gridpact.core.units import W_PER_KW, WH_PER_KWH
 from gridpact.markets.microgrid.settings import (
     NO_STORAGE,
     NO_TURBINE,
@@ -20,7 +20,6 @@ from gridpact.markets.microgrid.settings import (
     turbine_of,
 )
 from gridpact.operations.agents.instructions import Cents, Instructions, convert_cents
-from gridpact.operations.agents.standard_profile import W_PER_KW
 
 _Size = Annotated[float, Meta(ge=0.1, le=10**5)]
 _Percent = Annotated[int, Meta(ge=0, le=100)]

@@ -20,13 +20,12 @@ from scipy import sparse
 
 from gridpact.core.errors import InputError
 from gridpact.core.model.microgrids import Column, MicrogridBid, MicrogridTerms, Row
-from gridpact.core.units import PPM, UWH_PER_WH, WH_PER_KWH
+from gridpact.core.units import PPM, UWH_PER_KWH, WH_PER_KWH
 from gridpact.markets.microgrid.exact.window import Window, check_consistency, unbounded_window
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray
 
-UWH_PER_KWH = UWH_PER_WH * WH_PER_KWH
 PICO_PER_WH = 1e9
 """Pico per Wh in one unit of currency per kWh."""
 PER_PICO_WH2 = 1e-6

@@ -12,7 +12,7 @@ from gridpact.core.errors import GridpactError
 from gridpact.core.model import Agreement, Certificate, MicrogridBid, MicrogridTerms
 from gridpact.core.model.microgrids import Column
 from gridpact.core.quantize import round_half_even
-from gridpact.core.units import PICO_PER_NANO
+from gridpact.core.units import PICO_PER_NANO, UWH_PER_KWH, WH_PER_KWH
 from gridpact.markets.microgrid.exact import (
     Solution,
     Window,
@@ -30,8 +30,6 @@ from gridpact.markets.microgrid.solver.solve import solve_alone, solve_together
 if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray, IntArray
 
-WH_PER_KWH = 1000.0
-UWH_PER_KWH = 1e9
 LARGEST = 2**53
 
 

@@ -16,6 +16,7 @@ import numpy as np
 
 from gridpact.core.model.microgrids import Column, MicrogridBid, MicrogridTerms
 from gridpact.core.quantize import round_half_even
+from gridpact.core.units import UWH_PER_KWH
 from gridpact.markets.microgrid.demand_steps import (
     later_steps,
     lower_steps,
@@ -23,7 +24,6 @@ from gridpact.markets.microgrid.demand_steps import (
     without_steps,
 )
 from gridpact.markets.microgrid.solver.bargain import MicrogridClearing, clear_microgrids
-from gridpact.markets.microgrid.solver.model import UWH_PER_KWH
 
 if TYPE_CHECKING:
     from gridpact.core.quantize import FloatArray

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 import polars as pl
 
-from gridpact.core.units import WH_PER_KWH
+from gridpact.core.units import UG_PER_KG, WH_PER_KWH
 from gridpact.simulation.reports.carbon.timeline import intensity_figure
 from gridpact.simulation.reports.export.carbon_columns import (
     CARBON_LINES,
@@ -37,7 +37,6 @@ ROWS_DRAWN_MAX = 400
 CHOICE_VALUES_MAX = 40_000
 """Maximum members x steps for which the plot has a member menu; each needs four numbers."""
 MG_PER_G = 1000
-UG_PER_KG = 10**9
 ROOM_ABOVE = 1.05
 """Axis headroom, without which the highest line would be clipped to half its width."""
 

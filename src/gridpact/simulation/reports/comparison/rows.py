@@ -14,11 +14,12 @@ from gridpact.core.text.amounts import (
     real_text,
 )
 from gridpact.core.text.formatting import NO_BREAK
+from gridpact.core.units import UG_PER_KG, W_PER_KW
 from gridpact.simulation.reports.comparison.metrics import TARIFFS, Comparison, MarketDay
 
 SHADING_PERCENT = 10
 """Mean shading of one member's quotes, in percent of the price band."""
-UG_PER_KG, W_PER_KW, BYTES_PER_KB = 10**9, 1000, 1000
+BYTES_PER_KB = 1000
 NAMES = {TARIFFS: "no market"}
 """Display names of the columns that are not markets."""
 

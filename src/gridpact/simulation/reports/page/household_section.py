@@ -9,7 +9,7 @@ from gridpact.core.model.assets import Planning
 from gridpact.core.text.amounts import counted, fixed, kwh_text
 from gridpact.core.text.markup import Html, joined, tag
 from gridpact.core.text.times import start_text, zone_of
-from gridpact.core.units import WH_PER_KWH
+from gridpact.core.units import UWH_PER_KWH, WH_PER_KWH
 from gridpact.simulation.reports.export.columns import HOMES, SLOTS
 from gridpact.simulation.reports.export.tables import table_csv
 from gridpact.simulation.reports.names import labels_of, member_name
@@ -25,7 +25,6 @@ from gridpact.simulation.reports.page.plots import Figure, bars_of, one_panel, t
 from gridpact.simulation.reports.timeline import Timeline
 
 SHORTFALLS_SHOWN = 50
-UWH_PER_KWH = 10**6 * WH_PER_KWH
 
 PLANNING_TEXTS = {
     Planning.SELF_CONSUMPTION: "self-consumption",

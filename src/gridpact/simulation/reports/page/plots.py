@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
+from gridpact.core.units import MS_PER_DAY
 from gridpact.simulation.reports.timeline import Timeline, later
 
-_DAY_MS = 86_400_000
 _DAYS_NAMED_MAX = 7
 """Up to this many days, each gets a tick label; beyond it, plotly chooses the ticks."""
 _BARS_APART_MAX = 200
@@ -88,12 +88,12 @@ def one_panel(timeline: Timeline) -> Spec:
         "title": title(timeline.axis_title),
         "hoverformat": "%a %-d %B" if timeline.by_day else "%a %-d %B, %H:%M",
         "tickformatstops": [
-            {"dtickrange": [None, _DAY_MS - 1], "value": "%H:%M\n%-d %B %Y"},
-            {"dtickrange": [_DAY_MS, None], "value": "%-d %B\n%Y"},
+            {"dtickrange": [None, MS_PER_DAY - 1], "value": "%H:%M\n%-d %B %Y"},
+            {"dtickrange": [MS_PER_DAY, None], "value": "%-d %B\n%Y"},
         ],
     }
     if timeline.by_day and len(timeline.steps) <= _DAYS_NAMED_MAX:
-        layout["xaxis"] |= {"dtick": _DAY_MS, "ticklabelmode": "period"}
+        layout["xaxis"] |= {"dtick": MS_PER_DAY, "ticklabelmode": "period"}
     return layout
 
 

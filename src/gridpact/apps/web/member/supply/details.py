@@ -22,9 +22,8 @@ from gridpact.community.contracts.clauses import list_clauses
 from gridpact.community.contracts.pdf import render_contract
 from gridpact.community.contracts.records import find_holding
 from gridpact.community.contracts.savings import DAYS_MIN
-from gridpact.community.tariffs.prices import MICRO_PER_CENT
 from gridpact.core.text.translation import Message
-from gridpact.core.units import QUANTITY_MAX
+from gridpact.core.units import MICRO_PER_CENT, QUANTITY_MAX
 from gridpact.ledger.supply.terms import compute_earliest_end, compute_earliest_price_change
 from gridpact.ledger.supply.types import REASON_LENGTH_MAX, SupplyContract
 

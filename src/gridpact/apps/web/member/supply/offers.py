@@ -18,8 +18,8 @@ from gridpact.community.contracts import actions
 from gridpact.community.contracts.clauses import choose_clauses, list_clauses, suggest_notice_days
 from gridpact.community.membership.types import Person
 from gridpact.community.periods.mail import address_of
-from gridpact.community.tariffs.prices import MICRO_PER_CENT
 from gridpact.core.text.translation import Message
+from gridpact.core.units import MICRO_PER_CENT
 
 PATH = "/me/offers/new"
 

@@ -24,9 +24,9 @@ from gridpact.community.membership.types import Member, Person, key_of
 from gridpact.community.office import Office
 from gridpact.core.codec import sha256
 from gridpact.core.text.translation import Message
+from gridpact.core.units import W_PER_KW
 from gridpact.ledger.certificates.transactions import DevicePayload, RegisterDevice
 from gridpact.ledger.rules.device_limits import SetUnitLimits, UnitLimits
-from gridpact.operations.agents.standard_profile import W_PER_KW
 
 _BANK_KEYS = {"iban", "bic", "holder", "signed", "mandate", "last_used", "vat"}
 
