@@ -68,6 +68,7 @@ def draw_profiles(rng, scenario):
         numbers.integers(0, most_wh // step_wh, shape) * step_wh * (numbers.random(shape) < share)
         for most_wh, share in ((6_000, 0.8), (20_000, 0.4))
     )
+    load_wh[1], pv_wh[1] = load_wh[0], pv_wh[0]  # Equal members have equal remainders.
     prices = [draw_prices(rng, scenario.settlement) for _ in range(4)]
     return replace(
         profiles,

@@ -86,11 +86,13 @@ def _measure(case: Case) -> Figures:
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))
     run_study(build_scenario(case._replace(members=min(case.members, 99), days=1))).sum_tables()
     scenario, times_s = build_scenario(case), list[float]()
-    while sum(times_s) < REPEAT_S:
+    while True:
         started = process_time()
         study = run_study(scenario)
         totals = study.sum_tables()
         times_s.append(process_time() - started)
+        if sum(times_s) >= REPEAT_S:
+            break
     invariant(study.engine == ARRAYS, f"the study did not run on arrays: {study.reasons}")
     figures: Figures = {
         "slots": len(study.slots),

@@ -10,7 +10,7 @@ from gridpact.core.model import Settlement
 from gridpact.simulation.runner.genesis import list_tariffs
 from gridpact.simulation.runner.grid_operator import Carried
 from gridpact.simulation.runner.market_agents import MemberMeter, Trade
-from gridpact.simulation.runner.metering import MeterValues
+from gridpact.simulation.runner.metering import MeterValues, ReadingColumns
 from gridpact.simulation.runner.population import Population, Positions
 from gridpact.simulation.scenario import prices_of
 
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from gridpact.simulation.agents.quote_strategies import QuoteColumns
     from gridpact.simulation.runner.grid_operator import Lines
     from gridpact.simulation.runner.market_agents import Delivered
-    from gridpact.simulation.runner.metering import ReadingColumns
     from gridpact.simulation.runner.quoter import Quoter
 
 
@@ -155,5 +154,10 @@ class SlotLoop:
 
     def _read_meters(self, index: int) -> tuple[ReadingColumns, ReadingColumns]:
         in_time, actual = self._values.read_columns(index, index + 1)
-        flat = actual._make(column[:, 0] for column in actual)
-        return flat if in_time is actual else flat._make(column[:, 0] for column in in_time), flat
+        flat = _drop_slot_axis(actual)
+        return flat if in_time is actual else _drop_slot_axis(in_time), flat
+
+
+def _drop_slot_axis(readings: ReadingColumns) -> ReadingColumns:
+    quality, import_wh, export_wh = readings
+    return ReadingColumns(quality[:, 0], import_wh[:, 0], export_wh[:, 0])

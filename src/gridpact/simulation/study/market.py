@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 
     from gridpact.core.model import Scenario, Slot, SlotTariff, TradeCut
     from gridpact.core.quantize import IntArray
+    from gridpact.ledger.orderbook.orders import BoolArray
     from gridpact.simulation.agents.quote_strategies import QuoteColumns
     from gridpact.simulation.runner.metering import ReadingColumns
 
@@ -129,7 +130,7 @@ class ArrayMarket:
         return self.bills.total_nano
 
     def _compute_exposure(
-        self, is_offer: IntArray, quotes: QuoteColumns, tariff: SlotTariff
+        self, is_offer: BoolArray, quotes: QuoteColumns, tariff: SlotTariff
     ) -> IntArray:
         """Return each order's worst-case cost per kWh, as `Terms.exposure_nano` defines it."""
         payer, limit = self._scenario.fee_payer, quotes.limit_micro_per_kwh

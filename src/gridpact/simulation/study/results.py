@@ -77,7 +77,9 @@ class Study:
         """Return the totals as one row; those of an empty table are null."""
         accounts = pl.DataFrame(
             {
-                column: pl.Series([getattr(account, name) for account in self.accounts], dtype=int)
+                column: pl.Series(
+                    [getattr(account, name) for account in self.accounts], dtype=pl.Int64
+                )
                 for column, name in _ACCOUNT_SUMS.items()
             }
         )
