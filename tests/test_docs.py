@@ -123,7 +123,7 @@ def test_writing_an_invoice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
 def test_sending_certificates(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """On the ledger of a smaller run, with its names and numbers in place of the page's."""
+    """On the ledger of a smaller run, with its names and numbers in place of the example's."""
     run = call(
         "run",
         write_scenario(tmp_path),
@@ -134,7 +134,7 @@ def test_sending_certificates(
     )
     assert run.code == 0, run.err
     monkeypatch.chdir(tmp_path)
-    (code,) = examples("reference/certificates.md", "## From Python")
+    code = (ROOT / "examples" / "certificates.py").read_text(encoding="utf-8")
     for shown, here in {
         "20160609": "7",
         "rural": "local",
