@@ -76,6 +76,7 @@ def shell(folder: Path) -> Iterator[Callable[[str], str]]:
     begin = f"""
         set -m; export PYTHONPATH="$PWD/installed:$PYTHONPATH"
         gridpact() {{ {own} gridpact "$@"; }}
+        python() {{ "{sys.executable}" "$@"; }}
         pip() {{ {own} pip "$@" {apart}; }}
     """
     end = "for job in $(jobs -p); do kill -- -$job; done; wait\n"
