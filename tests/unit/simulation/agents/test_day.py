@@ -1,4 +1,4 @@
-"""The loop in docs/explanation/agents.md works as documented, including on days of 23 and 25 hours.
+"""A household forecasts, plans and delivers whole days, including those of 23 and 25 hours.
 
 The tests use three homes of the built-in village with every device type; half of each order trades.
 """
