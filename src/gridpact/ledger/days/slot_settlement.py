@@ -296,7 +296,7 @@ def _store(draft: Draft, market: str, start_s: int, day: DayReadings, result: _S
 
 
 _Record = TypeVar("_Record", SlotPrice, TradedSlot)
-_START = attrgetter("start_s")
+_START: Callable[[SlotPrice | TradedSlot], int] = attrgetter("start_s")
 
 
 def _find(records: list[_Record], start_s: int) -> _Record | None:
@@ -306,5 +306,7 @@ def _find(records: list[_Record], start_s: int) -> _Record | None:
 
 
 def _insert(records: list[_Record], new: _Record) -> list[_Record]:
+    updated = records.copy()
     first = bisect_left(records, new.start_s, key=_START)
-    return [*records[:first], new, *records[bisect_right(records, new.start_s, key=_START) :]]
+    updated[first : bisect_right(records, new.start_s, key=_START)] = [new]
+    return updated
