@@ -68,7 +68,7 @@ def draw_profiles(rng, scenario):
         numbers.integers(0, most_wh // step_wh, shape) * step_wh * (numbers.random(shape) < share)
         for most_wh, share in ((6_000, 0.8), (20_000, 0.4))
     )
-    load_wh[1], pv_wh[1] = load_wh[0], pv_wh[0]  # Equal members have equal remainders.
+    load_wh[1:3], pv_wh[1:3] = load_wh[0], 0  # Equal members have equal remainders.
     prices = [draw_prices(rng, scenario.settlement) for _ in range(4)]
     return replace(
         profiles,
@@ -143,7 +143,7 @@ CASES |= {
 @pytest.mark.parametrize(
     ("seeds", "slot_lengths_s"),
     [
-        pytest.param(range(12), (4 * 3600, 6 * 3600), id="quick"),
+        pytest.param(range(12), (3 * 3600, 4 * 3600), id="quick"),
         pytest.param(range(12, 36), (3600, 7200, 86_400), id="many", marks=pytest.mark.slow),
     ],
 )
