@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from gridpact.core.codec import CodecError, decode, sha256
+from hashlib import sha256
+
+from gridpact.core.codec import CodecError, decode
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.transaction_types import KINDS
 from gridpact.ledger.kernel.envelope import ENVELOPE_VERSION, Envelope, Transaction, signing_digest
@@ -40,7 +42,7 @@ def read_envelope(
         return Verdict.MALFORMED_BODY
     if len(envelope.payload_hash) != (0 if rule.payload is None else 32):
         return Verdict.PAYLOAD_MISMATCH
-    return Transaction(raw, envelope, sha256(raw), body, signing_digest(genesis_hash, raw))
+    return Transaction(raw, envelope, sha256(raw).digest(), body, signing_digest(genesis_hash, raw))
 
 
 def judge_payload(transaction: Transaction, sealed: bytes, rules: Rules) -> Verdict:
@@ -50,6 +52,6 @@ def judge_payload(transaction: Transaction, sealed: bytes, rules: Rules) -> Verd
     """
     if len(sealed) > rules.genesis.limits.payload_bytes:
         return Verdict.OVERSIZED
-    if (sha256(sealed) if sealed else b"") != transaction.envelope.payload_hash:
+    if (sha256(sealed).digest() if sealed else b"") != transaction.envelope.payload_hash:
         return Verdict.PAYLOAD_MISMATCH
     return _ACCEPTED
