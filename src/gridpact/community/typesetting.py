@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 _FONTS = Path(__file__).parent / "invoicing" / "fonts"
 _COMPILING = Lock()
-"""A compiler takes one document at a time, but a server previews while it issues."""
+"""Lock for the Typst compilers, which take one document at a time but are shared by threads."""
 
 
 def typeset(
@@ -36,7 +36,7 @@ def typeset(
 
 @cache
 def load_fonts() -> typst.Fonts:
-    """Read the fonts once. Those of the system only help where ours lack a character."""
+    """Load the bundled fonts once, with the system's fonts as a fallback for missing characters."""
     import typst
 
     return typst.Fonts(font_paths=[_FONTS])

@@ -88,7 +88,7 @@ def allocate_carbon(folder: Path, context: Context) -> Iterator[Step]:
         if context.now_s < due_s:
             yield Wake(due_s)
             continue
-        # A day that becomes final without carbon never gets any, so tracing is given up in time.
+        # A final day can no longer get carbon, so fall back to an untraced allocation before then.
         give_up_s = due_s + CARBON_WAIT_S // 2
         must_trace = bool(view.genesis.network) and context.now_s < give_up_s
         days = [_read(view, plan, starts) for starts in _list_unallocated(view, plan)]
@@ -202,7 +202,7 @@ def _allocate_untraced(readings: _Readings, due_s: int) -> list[Request]:
 def _allocate_traced(
     folder: Path, reference: str, runs: Sequence[_Readings], due_s: int
 ) -> list[Request]:
-    """Trace runs of slots on the grid model; a run that cannot be traced is allocated without."""
+    """Allocate carbon by tracing on the grid model; if that fails, as if on a single bus."""
     # The power flow is slow to import, and most communities have no grid model.
     from gridpact.energy.carbon import TracingError
     from gridpact.energy.grid import GridModel, load_network

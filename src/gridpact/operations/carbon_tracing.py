@@ -48,13 +48,13 @@ class Connections(Wire, frozen=True):
     buses: list[str]
 
     def compute_hash(self) -> bytes:
-        """Return the hash that allotments carry."""
+        """Return the hash of these inputs, which each carbon allotment records for audits."""
         return tagged_hash(b"gridpact/connections/v1", encode(self))
 
     def solve(
         self, model: GridModel, lengths_s: Sequence[int], net_wh: Energies, load_wh: Energies
     ) -> PowerFlow:
-        """Solve the power flows of slots, given net export and the gross load that draws var."""
+        """Solve the slots' power flows from net export; gross load sets the reactive power."""
         w_per_wh = SECONDS_PER_HOUR / np.array(lengths_s)
         net_w = -np.array(net_wh, dtype=np.float64).T * w_per_wh
         load_w = np.array(load_wh, dtype=np.float64).T * w_per_wh

@@ -45,7 +45,7 @@ from gridpact.operations.duty import Context, Request
 from gridpact.operations.view import LedgerView
 
 RETIREMENT_DAYS = 62
-"""Number of production days that an agent looks at, and so how long it may be away."""
+"""Number of past days whose certificates an agent retires; it catches up after such an outage."""
 Devices = Mapping[str, tuple[str, Device]]
 """The owner and record of each device, by device id."""
 
@@ -104,7 +104,7 @@ def expire_certificates(context: Context) -> Iterator[Request]:
 
 
 def find_last_final_day(schedule: Schedule) -> str:
-    """Return the day up to which all days are final; later ones wait for their certificates."""
+    """Return the last day up to which all days are final, so that certificates can be issued."""
     return _add_days(schedule.days[0].day, -1) if schedule.days else schedule.last_day
 
 
@@ -122,7 +122,7 @@ def plan_issuance(
 
 
 def plan_retirements(view: LedgerView, member: str, last_day: str) -> Iterator[Request]:
-    """Yield the retirements of a member's certificates from the weeks up to a day, oldest first."""
+    """Yield a member's certificate retirements for the `RETIREMENT_DAYS` days up to `last_day`."""
     for back in reversed(range(RETIREMENT_DAYS)):
         yield from plan_retirement(view, member, _add_days(last_day, -back))
 

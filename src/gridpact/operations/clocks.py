@@ -21,7 +21,7 @@ class SteppedClock:
 
     time_s: int
     on_jump: Callable[[int], None] = lambda _: None
-    """Tells the engine the new time."""
+    """Called with the new market time after each jump, to pass it on to the engine."""
 
     def jump_to(self, time_s: int) -> None:
         """Advance the market time."""

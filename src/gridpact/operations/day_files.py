@@ -1,4 +1,4 @@
-"""Slot readings from the daily entries that the office makes of the grid operator's files."""
+"""Readings per slot, derived from the grid operator's daily files that the office has imported."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from gridpact.ledger.rules.transactions import SlotReading
 from gridpact.operations.view import LedgerView
 
 REFERENCE_DAYS = (7, 14, 1, 2, 3, 4, 5, 6)
-"""How many days earlier a missing metering point's values are sought, in order of preference."""
+"""Ages in days of the readings that can substitute for missing ones, in order of preference."""
 
 
 @dataclass(frozen=True, slots=True)

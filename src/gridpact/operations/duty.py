@@ -23,7 +23,7 @@ class Context(NamedTuple):
     """The input of a duty or agent."""
 
     view: LedgerView
-    """Valid only during the call."""
+    """The ledger's current state, which is valid only during the call."""
     market: Market
     party: str
     """The party that will sign; empty when the duty is only asked what is overdue."""
@@ -48,15 +48,15 @@ class Request(NamedTuple):
     what: str = ""
     """Description for logs and the overdue list, such as `set the tariff of 2026-06-01`."""
     due_s: int | None = None
-    """Since when it has been due; None keeps it off the overdue list."""
+    """Market time at which the transaction became due; with None it is never listed as overdue."""
     expiry_s: int = NEVER_S
-    """The slot start after whose gate the transaction can no longer be executed."""
+    """Start time of a slot; the transaction expires when that slot's gate closes."""
     on_verdict: Callable[[Verdict], None] | None = None
-    """Called with the outcome. A crash may skip it, so the ledger remains the record."""
+    """Called with the result code. A crash may skip the call, so only the ledger is reliable."""
 
 
 class Wake(NamedTuple):
-    """A future moment at which the duty has work. It is also called after every block."""
+    """A request to call the duty again at a future time, besides the call after every block."""
 
     at_s: int
 

@@ -61,7 +61,7 @@ def enact_proposals(context: Context) -> Iterator[Step]:
 
 
 def claim_seat(context: Context) -> Iterator[Step]:
-    """Ask for the vote of a joining validator. Its duties start only once it has caught up."""
+    """Request voting power for a joining validator. This duty runs only once it has caught up."""
     view = context.view
     joining = [seat.name for seat in get_seats(view.genesis, view).joining]
     if context.party in joining and context.market == view.genesis.markets[0]:

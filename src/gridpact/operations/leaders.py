@@ -1,4 +1,4 @@
-"""The order in which validators solve a slot, on an engine whose leader does that.
+"""The order in which validators take turns to run a slot's solver, if the engine's leader runs it.
 
 Source: [AEPS22], section 2.2: the lead passes to the next delegate after each round of the market,
 and when the leader proposes a wrong result or none. Ours: rounds are numbered by their slots, not
@@ -20,7 +20,7 @@ from gridpact.operations.view import LedgerView
 
 
 def has_solving_leader(folder: Path) -> bool:
-    """Return whether a node's folder is that of a validator on an engine whose leader solves."""
+    """Return whether a node's folder belongs to an engine whose leader runs the solver."""
     is_replica = (folder / NODE).is_file() and not (folder / COMETBFT).is_dir()
     return is_replica and ENGINES[read_settings(folder).engine].leader_solves
 

@@ -34,7 +34,7 @@ RETRY_S = 60
 SLEEP_MAX_S = 60.0
 """Longest sleep, which bounds the delay after the system clock was set or the machine suspended."""
 RACE_PAUSE_S = 0.05
-"""Pause after a lost race, in which the winner's block reaches this node."""
+"""Pause after another node has done the same work first, so that its block can arrive here."""
 BATCH_MAX = 2_000
 """Maximum number of transactions that a party sends at once."""
 
@@ -72,7 +72,7 @@ class _Round:
     wakes: list[int] = field(default_factory=list)
     """Market times at which duties have work."""
     failures: dict[str, str] = field(default_factory=dict)
-    """The responsible party by description."""
+    """Maps the description of each failed task to the party that is responsible for it."""
     pause_s: float = SLEEP_MAX_S
     """Real time after which another round is needed."""
     is_settled: bool = True
@@ -117,7 +117,7 @@ class Loop:
         self._jobs: dict[tuple[str, str], RunningJob] = {}
         self._standby = standby
         self._confirmed: set[str] = set()
-        """Parties whose last batch won its nonces, so that none of their older ones is pending."""
+        """Parties whose last batch used up its nonces, so that no older batch can still commit."""
 
     def notify(self) -> None:
         """Start a round, because a block has arrived."""
@@ -224,7 +224,7 @@ class Loop:
                 elif isinstance(step, Request):
                     requests = (step,)
                 elif isinstance(step, Overdue) and assignment.role is None:
-                    # Other programs can ask the duties of roles themselves, but not the agents.
+                    # Other programs can evaluate a role's duties, but cannot run the agents.
                     result.failures[step.what] = step.responsible
                 elif isinstance(step, Job):
                     jobs.add((assignment.name, step.what))
@@ -297,7 +297,7 @@ class Loop:
             self.notify()
 
     def _record(self, party: str, batch: _Batch, verdicts: Sequence[Verdict]) -> bool:
-        """Handle the outcomes of a batch; return whether it lost a race."""
+        """Handle a batch's result codes; return whether it was planned on an outdated state."""
         self._confirmed.add(party)
         is_outdated = False
         for (assignment, request), verdict in zip(batch, verdicts, strict=True):

@@ -25,7 +25,7 @@ _EMPTY = DayFile(0, [], [])
 
 
 class MeterDay(NamedTuple):
-    """A meter that owes readings for a day."""
+    """One meter on one day for which it must report readings."""
 
     view: LedgerView
     plan: DayPlan

@@ -58,7 +58,11 @@ def read_overdue_work(folder: Path) -> list[Overdue]:
 
 
 def report_overdue_work(folder: Path) -> list[Overdue]:
-    """Return the overdue work for people; a stopped validator's ledger cannot tell what it is."""
+    """Return the overdue work to show to users.
+
+    A stopped validator's ledger may be outdated, so its list only says to start the validator and
+    repeats the node's last failures.
+    """
     if not runs_by_itself(folder / LEDGER) or is_listening(door_path(folder)):
         return read_overdue_work(folder)
     with read_ledger(folder / LEDGER) as view:

@@ -16,14 +16,14 @@ STANDBY_S = 2.0
 
 
 class Standby:
-    """Whether a node acts at once, or first gives another one time to act.
+    """Decides whether a node does its duties at once, or first waits for another node to do them.
 
     An operator starts active, and stands by after it has lost a race. This only saves rejected
     duplicates: the phase number alone ensures that each phase is moved once.
     """
 
     def __init__(self, party: str, *, is_operator: bool) -> None:
-        """Prepare the standby. A node that is no operator always waits, and longer than those."""
+        """Prepare the standby. A node without the operator role always waits, and waits longer."""
         self._party = party
         # The delay differs by party, so that two standbys do not take over together.
         self._spread = zlib.crc32(party.encode()) % 100 / 100

@@ -26,13 +26,13 @@ def compute_day_bounds_s(day: date, time_zone: str) -> tuple[int, int]:
 
 
 def set_tariffs_until_stopped(folder: Path, context: Context) -> Iterator[Step]:
-    """Do `set_tariffs` unless the folder has the file `STOPPED`."""
+    """Set the next day's tariff, unless the file `STOPPED` shows that trading was stopped."""
     if not (folder / STOPPED).exists():
         yield from set_tariffs(context)
 
 
 def set_tariffs(context: Context) -> Iterator[Step]:
-    """Price the first day without a tariff, when it is due to open."""
+    """Set the tariff of the first day that lacks one, once that day is due to open."""
     view, market = context.view, context.market
     upcoming = find_next_tariff(view, market.market)
     terms = upcoming and get_terms(view, market.market, upcoming[0])
@@ -49,7 +49,7 @@ def set_tariffs(context: Context) -> Iterator[Step]:
         return
     end_s = compute_day_bounds_s(date.fromisoformat(day), terms.time_zone)[1]
     if start_s != terms.start_s:
-        # If another price authority has ended days off midnight, these return to it step by step.
+        # If earlier days did not end at midnight, move towards it within the allowed day lengths.
         end_s = min(max(end_s, start_s + DAY_MIN_S), start_s + DAY_MAX_S)
     length_s = market.slot_length_s
     # If the day is no multiple of the slot length, its last slot takes the remainder.

@@ -299,7 +299,7 @@ def test_the_commands_say_what_they_do(tmp_path: Path, monkeypatch: pytest.Monke
         (True, False),
     ]
     assert "in intervals of 60 minutes" in said[2]
-    sums = "members took 24.0 kWh and fed in 16.0 kWh"
+    sums = "members consumed 24.0 kWh and fed in 16.0 kWh"
     assert [sums in text.replace(NO_BREAK, " ") for text in said[2:]] == [True, True, False]
 
 

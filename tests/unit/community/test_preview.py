@@ -259,7 +259,8 @@ def test_a_community_that_pays_on_top_is_told(tmp_path: Path) -> None:
     )
     assert "ct/kWh: 10 to 12 from the community (12 is the default for new communities), " in said
     assert (
-        "2 of 4 members gain, all together 4.20 EUR\nthey pay 2.00 EUR and get 2.40 EUR\n" in said
+        "2 of 4 members gain, in total 4.20 EUR\nmembers pay 2.00 EUR and receive 2.40 EUR\n"
+        in said
     )
     assert "! the community pays 0.40 EUR on top\n" in said
     page = (out / "who-gained.html").read_text("utf-8")

@@ -128,7 +128,7 @@ def _orders(side: str, book: Book, problems: list[Problem]) -> Orders | None:
         if name not in names
     ]
     columns = {
-        name: _whole(f"{side}.{name}", book[name], problems)
+        name: _to_integers(f"{side}.{name}", book[name], problems)
         for name in names
         if name in allowed and name != "order_id"
     }
@@ -146,7 +146,7 @@ def _orders(side: str, book: Book, problems: list[Problem]) -> Orders | None:
     )
 
 
-def _whole(where: str, values: Any, problems: list[Problem]) -> IntArray:
+def _to_integers(where: str, values: Any, problems: list[Problem]) -> IntArray:
     """Convert a column to int64, rejecting floats because the caller must choose the rounding."""
     array = np.asarray(values)
     if array.size == 0:

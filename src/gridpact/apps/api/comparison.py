@@ -52,9 +52,11 @@ def compare_markets(
     jobs |= {(name, ""): chosen for name, chosen in fitting.items()}
     for name, chosen in fitting.items():
         if shading and _has_quotes(name):
-            jobs[name, "honest"] = _quoting(chosen, shading, Quoting.TRUTHFUL, 0)
+            jobs[name, "honest"] = _with_strategy(chosen, shading, Quoting.TRUTHFUL, 0)
             # The shading is drawn uniformly from 0 to the maximum, so use twice the mean.
-            jobs[name, "shaded"] = _quoting(chosen, shading, Quoting.SHADED, 2 * SHADING_PERCENT)
+            jobs[name, "shaded"] = _with_strategy(
+                chosen, shading, Quoting.SHADED, 2 * SHADING_PERCENT
+            )
     done = _run_all(jobs, progress)
     days = []
     for name in (TARIFFS, *fitting):
@@ -140,7 +142,7 @@ def _largest_seller(base: Scenario) -> str:
     return base.members[row].participant_id if spare_wh[row] else ""
 
 
-def _quoting(scenario: Scenario, name: str, quoting: Quoting, shade_percent: int) -> Scenario:
+def _with_strategy(scenario: Scenario, name: str, quoting: Quoting, shade_percent: int) -> Scenario:
     """Return the scenario with a different bidding strategy for one member."""
     members = tuple(
         replace(

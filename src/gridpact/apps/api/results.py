@@ -143,11 +143,11 @@ class Result:
         "shortfalls", "One row per shortfall: energy that a household needed and did not get."
     )
     carbon = _frames(
-        "carbon_slots", "One row per slot with carbon: energy and carbon in and out; empty without."
+        "carbon_slots", "One row per traced slot: inflows and outflows of energy and carbon."
     )
     carbon_statements = _frames(
         "carbon_statements",
-        "One row per billing day and participant: physical and contractual carbon.",
+        "One row per billing day and participant: location-based and market-based carbon.",
     )
     carbon_lines = _frames("carbon_lines", "One row per slot of a carbon statement.")
     carbon_mix = _frames(
@@ -159,7 +159,7 @@ class Result:
         "certificates cover.",
     )
     uses_by_hour = _frames(
-        "uses_by_hour", "One row per billing day, participant and hour: as `uses`."
+        "uses_by_hour", "The table `uses` with one row per billing day, participant and hour."
     )
     allowance_statements = _frames(
         "allowance_statements",
@@ -183,7 +183,7 @@ class Result:
 
     @cached_property
     def scores(self) -> pl.DataFrame:
-        """One row per day and member: credit, total score and voting weight; empty without."""
+        """One row per day and member: credit, total score and voting weight, if there are any."""
         return build_scores(self.result)
 
     def report(self, path: str | Path) -> Path:

@@ -86,16 +86,16 @@ def _write(result: RunResult, folder: Path, target: Path, began: float) -> dict[
     write_csv(result, SLOTS, folder / "slots.csv")
     write_parquet(result, folder / "tables")
     write_workbook(result, folder / "bills.xlsx")
-    _take_times(result, writing, began)
+    _record_times(result, writing, began)
     write_markdown(result, folder / "report.md")
     write_report(result, folder / REPORT, write_members(result, folder / MEMBERS))
-    _take_times(result, writing, began)
+    _record_times(result, writing, began)
     summary = run_json(result, target / REPORT)
     write_atomically(folder / MANIFEST, json.dumps(summary, indent=2).encode() + b"\n")
     return summary
 
 
-def _take_times(result: RunResult, writing: float, began: float) -> None:
+def _record_times(result: RunResult, writing: float, began: float) -> None:
     """Record the elapsed time of report writing and of the whole run."""
     ended = time.perf_counter()
     result.timings_s["report"] = ended - writing

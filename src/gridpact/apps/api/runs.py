@@ -107,7 +107,7 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
 
 @hide_frames
 def study_scenario(scenario: Scenario) -> Study:
-    """Do `run_study` with the warnings and errors of `run`."""
+    """Call `run_study`, and report warnings and errors in the same way as `gridpact.run`."""
     _log_warnings_only()
     study = run_study(scenario)
     for warning in study.warnings:

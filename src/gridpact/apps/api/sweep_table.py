@@ -20,7 +20,7 @@ from gridpact.simulation.study import Study
 FILE = "runs.parquet"
 INPUTS, REASON = "inputs_sha256", "engine_reason"
 FIRST_TOTAL = "orders"
-"""The first of the columns that follow the varied fields."""
+"""Name of the first result column; all columns before it hold the varied parameters."""
 
 
 def row_of(variant: Variant, study: Study) -> pl.DataFrame:

@@ -141,7 +141,8 @@ def _run_on_cluster(
                 yield future.result()
             except KilledWorker:
                 message = (
-                    "killed its workers, most likely because memory ran out; give them more memory"
+                    "the workers died during this run, most likely because memory ran out; "
+                    "give them more memory"
                 )
                 yield [Problem(str(runs[future]), message)]
             except CancelledError as error:

@@ -90,11 +90,11 @@ class CarbonTrace:
     snapshots = _frame(
         "snapshots", "Power and carbon by origin and destination, with the residual."
     )
-    buses = _frame("buses", "Intensity of each bus; null where nothing flows.")
+    buses = _frame("buses", "Carbon intensity of each bus; null where nothing flows.")
     sources = _frame("sources", "Power and carbon of each source.")
     loads = _frame("loads", "Power and carbon of each load, also exports, charging and shunts.")
     branches = _frame("branches", "Power, loss, carbon, and whether a branch gains power.")
-    stores = _frame("stores", "Content of each storage and the intensity of its discharge.")
+    stores = _frame("stores", "Each storage's content and the carbon intensity of its output.")
 
     @cached_property
     def frames(self) -> dict[str, pl.DataFrame]:

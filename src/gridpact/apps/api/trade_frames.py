@@ -68,7 +68,7 @@ def build_scores(result: RunResult) -> pl.DataFrame:
 
 
 def _has_unpaired_trades(result: RunResult) -> bool:
-    """Return whether an empty log would hide trades; an order book logs all of its contracts."""
+    """Return whether energy was traded without an order book, so that the log may lack trades."""
     has_book = MARKETS[result.scenario.mechanism].match
     return not has_book and any(slot.traded_wh for slot in result.slots)
 
@@ -86,7 +86,7 @@ def _name_members(result: RunResult, column: str) -> pl.Expr:
 
 def _build_error(result: RunResult, table: str, markets: str) -> InputError:
     message = (
-        f"exists after gridpact.run in a market {markets}, and this run used "
+        f"is available only after gridpact.run in a market {markets}, but this run used "
         f"{result.scenario.mechanism}; bill_lines has every member's purchases and sales"
     )
     return InputError([Problem(table, message)])

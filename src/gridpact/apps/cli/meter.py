@@ -151,12 +151,15 @@ def invest(
     file: Settings,
     battery_kwh: Annotated[float, typer.Option(help="Usable capacity of a new battery.")] = 0,
     battery_kw: Annotated[
-        float | None, typer.Option(help="Its power; by default half its capacity per hour.")
+        float | None,
+        typer.Option(help="Power of the battery. Default: half its capacity per hour."),
     ] = None,
-    efficiency: Annotated[float, typer.Option(help="Its round-trip efficiency, in percent.")] = 90,
+    efficiency: Annotated[
+        float, typer.Option(help="Round-trip efficiency of the battery, in percent.")
+    ] = 90,
     plant_kw: Annotated[float, typer.Option(help="Peak power of additional solar panels.")] = 0,
     annual_yield: Annotated[
-        float, typer.Option("--yield", help="Their annual generation, in kWh per kW.")
+        float, typer.Option("--yield", help="Annual generation of the panels, in kWh per kW.")
     ] = 1000,
     cost: Annotated[float | None, typer.Option(help="Total cost, after any subsidy.")] = None,
     as_json: Json = False,

@@ -113,7 +113,7 @@ def _serve_folder(folder: Path, place: Place, passphrase_file: Path | None, pass
         if is_local(place.address):
             typer.echo(ONLY_HERE)
         if office_key is None and site.folder.has_market and not (folder / NODE).is_file():
-            typer.echo("Without it, the office's agents send no orders either.")
+            typer.echo("Without the passphrase, the office's agents send no orders either.")
         if invitation := first_invitation(site):
             typer.echo(f"choose the office's password: {place.address}{invitation}")
     serve_site(site, place)

@@ -1,4 +1,4 @@
-"""Documents that people pay, made from plain data and read back; knows no ledger and no market."""
+"""Invoices and credit notes as data, PDF and Factur-X, independent of the ledger and markets."""
 
 from gridpact.community.invoicing.pdf import write_pdf
 from gridpact.community.invoicing.types import (

@@ -1,4 +1,4 @@
-"""A document as the XML that bookkeeping programs read: EN 16931, in the syntax of Factur-X."""
+"""Export of invoices and credit notes as Factur-X XML (EN 16931), for accounting software."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ TYPES = {
     ("self_billed", False): "389",
     ("self_billed", True): "261",
 }
-"""Kind and whether it cancels -> type of EN 16931. A cancellation is a credit note there."""
+"""EN 16931 type code by (document kind, is a cancellation); cancellations are credit notes."""
 TRANSFER, SEPA_TRANSFER, DIRECT_DEBIT = "30", "58", "59"
 
 
 def write_xml(document: Document) -> bytes:
-    """Write a checked document, with a number, as Factur-X of the level EN 16931."""
+    """Return the Factur-X XML (profile EN 16931) of a validated and numbered document."""
     from facturx import generate_xml
 
-    # A reason belongs to what is not taxed (BR-S-10); that of a special rate is a note.
+    # Only untaxed lines may have an exemption reason (BR-S-10), so a special rate's becomes a note.
     rates = [total.vat.reason for total in document.vat_totals if total.vat.category == "S"]
     translator = Translator(document.language, document.community.country)
     rehearsal = translator.render(REHEARSAL) if document.rehearsal else ""
@@ -80,7 +80,7 @@ def write_xml(document: Document) -> bytes:
         means = SEPA_TRANSFER if document.uses_sepa else TRANSFER
         parts |= {"BT-81": means, "BT-84": payee.iban}
         parts |= {"BT-85": payee.name, "BT-86": payee.bic}
-    # The rules of EN 16931 need a program that the library calls over the network: tests run them.
+    # The library's Schematron check needs a network service, so only the tests check those rules.
     xml: bytes = generate_xml(parts, level="en16931", check_schematron=False)
     return xml
 
@@ -91,7 +91,7 @@ def _party(party: Party, document: Document) -> dict[str, Any]:
         "identifiers": {None: party.id},
         "name": party.name,
         "legal_identifier": party.register_id,
-        # Where VAT does not apply, EN 16931 forbids the numbers that stand for it (BR-O-02).
+        # Where VAT does not apply, EN 16931 forbids VAT and tax numbers (BR-O-02).
         "vat_identifier": "" if outside else party.vat_id,
         "tax_identifier": "" if outside else party.tax_number,
         "addr_l1": party.street,
@@ -121,7 +121,7 @@ def _line(number: str, line: Line) -> dict[str, Any]:
 
 
 def _rate(vat: Vat) -> str | None:
-    """Outside the scope of VAT there is no rate, not even zero (BR-O-05)."""
+    """Return the VAT rate in percent, or None outside the scope of VAT (rule BR-O-05)."""
     return None if vat.category == "O" else str(Decimal(vat.rate_permille).scaleb(-1))
 
 

@@ -20,7 +20,7 @@ from gridpact.core.text.translation import Message
 
 BYTES_MAX = 2 * 2**20
 SIDE_MAX_PX = 5000
-"""A small file can unpack to a picture that fills the memory."""
+"""Maximum width and height of a logo, because a small file can unpack to a huge picture."""
 ELEMENTS_MAX, DEPTH_MAX = 10_000, 50
 PIXELS_PER_INCH = 500
 _PAGE = b"""

@@ -1,4 +1,4 @@
-"""A document as a PDF that people understand, with the XML for bookkeeping programs in it."""
+"""Rendering of invoices and credit notes as PDF, with embedded XML for accounting software."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from gridpact.core.text.translation import Energy, Message, Translator
 
 HOME = Path(__file__).parent
 DAYS_MAX = 62
-"""More days than this are shown as months."""
+"""Maximum number of daily bars in the energy chart; a longer period gets monthly bars."""
 XML_NAME = "factur-x.xml"
 _MEDIA_TYPES = {".xml": "text/xml", ".json": "application/json"}
 """Factur-X prescribes `text/xml`, whereas the system's table may say `application/xml`."""
@@ -39,11 +39,11 @@ class MissingFontError(InputError):
 def write_pdf(
     document: Document, attachments: Mapping[str, bytes] | None = None, *, logo: bytes = b""
 ) -> bytes:
-    """Write a document as PDF/A-3 with its Factur-X in it; a preview is a page without.
+    """Render a document as PDF/A-3, with embedded Factur-X XML unless it is a preview.
 
     Args:
-        document: what to write.
-        attachments: name -> content of files that travel in the PDF, such as its proof.
+        document: the invoice, credit note or cancellation.
+        attachments: contents of the files to embed by name, such as the document's proof.
         logo: a PNG for the letterhead.
 
     Raises:
@@ -166,7 +166,7 @@ def _payment_of(document: Document) -> labels.Payment:
 
 
 def format_address(party: Party, sent_from: str = "") -> list[str]:
-    """Return the lines of an address; post to another country needs its letters."""
+    """Return the lines of a postal address, with a country code if the address is abroad."""
     abroad = f"{party.country}-" if sent_from not in {"", party.country} else ""
     place = f"{abroad}{party.post_code} {party.town}".strip()
     return [line for line in (party.name, party.street, party.extra, place) if line]
@@ -231,7 +231,7 @@ def _totals(document: Document, translator: Translator) -> list[list[str]]:
 
 
 def _chart(document: Document, translator: Translator) -> dict[str, Any] | None:
-    """Return the energy of each day, or of each month of a long period, in permille of the most."""
+    """Return the chart of daily or monthly energy, with bars in permille of the highest one."""
     if not document.days or document.cancels:
         return None
     by_month = len(document.days) > DAYS_MAX
@@ -315,5 +315,5 @@ def _payment(
 
 
 def _mask_iban(iban: str) -> str:
-    """Show enough of an account for its owner to recognise it: letters get lost."""
+    """Return an IBAN with all but its ends hidden, in case the invoice reaches a stranger."""
     return f"{iban[:4]}{NO_BREAK}…{NO_BREAK}{iban[-4:]}"

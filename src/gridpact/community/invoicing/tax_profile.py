@@ -31,15 +31,15 @@ class VatStatus(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
     """The VAT treatment of one kind of seller."""
 
     category: Literal["S", "E", "AE", "O"]
-    """Code of EN 16931: standard, exempt, reverse charge, outside the scope of VAT."""
+    """EN 16931 category: S (standard), E (exempt), AE (reverse charge) or O (outside VAT)."""
     percent: Percent | dict[date, Percent] = {}
     """The rate, or rates by their first day of delivery; for category S only."""
     wording: dict[str, str] = {}
     """The sentence that the law requires on the invoice, by language."""
     words: list[str] = []
-    """Words for this status in a member table, besides its name."""
+    """Synonyms for this status that a member table may use."""
     occasional_only: bool = False
-    """Whether regular sales rule this status out, so that a seller with a contract is warned."""
+    """Whether the status is only for occasional sales; a seller with a contract gets a warning."""
 
     @property
     def rates(self) -> dict[date, float]:

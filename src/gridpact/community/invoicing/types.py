@@ -21,7 +21,7 @@ NANO_PER_CENT = NANO_PER_CURRENCY // 100
 Item = Literal["energy", "certificates", "grid-energy", "network-fee", "handling-fee", "penalty"]
 """The things that a market bills, in the order of their rows."""
 Purpose = Literal["invoice", "self_billed", "penalties"]
-"""A member has at most one valid document of each purpose in a period.
+"""The purpose of a document. A member has at most one valid document per purpose and period.
 
 A contractual penalty is not a supply, and EN 16931 allows no other line beside one that is outside
 the scope of VAT (BR-O-11). So penalties are on an invoice of their own.
@@ -30,10 +30,10 @@ the scope of VAT (BR-O-11). So penalties are on an invoice of their own.
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Party:
-    """A community or a member as documents and payments name them; empty text where unknown."""
+    """Name, address, tax and bank details of a community or member; unknown fields are empty."""
 
     id: str
-    """Number by which the community knows the party: the member's number."""
+    """The party's member number."""
     name: str
     street: str = ""
     """Street and number."""
@@ -42,9 +42,9 @@ class Party:
     post_code: str = ""
     town: str = ""
     country: str = "AT"
-    """Two letters of ISO 3166."""
+    """Two-letter country code (ISO 3166)."""
     vat_id: str = ""
-    """VAT identification number, with its country's letters."""
+    """VAT identification number, with its country prefix."""
     tax_number: str = ""
     """Number at the local tax office."""
     register_id: str = ""
@@ -52,7 +52,7 @@ class Party:
     iban: str = ""
     bic: str = ""
     creditor_id: str = ""
-    """Identifier with which a community collects direct debits."""
+    """SEPA creditor identifier, with which a community collects direct debits."""
     email: str = ""
 
 
@@ -66,13 +66,13 @@ class Mandate:
 
 @dataclass(frozen=True, slots=True)
 class Vat:
-    """How a line is taxed."""
+    """The VAT category and rate of an invoice line."""
 
     category: Literal["S", "E", "AE", "O"]
-    """Code of EN 16931: standard, exempt, reverse charge, outside the scope of VAT."""
+    """EN 16931 category: S (standard), E (exempt), AE (reverse charge) or O (outside VAT)."""
     rate_permille: int = 0
     reason: str = ""
-    """Why no VAT is charged, in the words that the law wants on the page."""
+    """The legally required sentence that explains why no VAT is charged."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -81,15 +81,15 @@ class Line:
 
     what: str
     quantity_milli: int
-    """Thousandths of `unit`: Wh where the unit is kWh."""
+    """Quantity in thousandths of `unit`, so in Wh if the unit is kWh."""
     unit: Literal["kWh", "month", "piece"] = "kWh"
     price_micro: int
     """Net price of one `unit` in millionths of the currency; never negative, unlike quantities."""
     net_cents: int
-    """Amount without VAT, as `round_to_cents` gives it for all lines at once."""
+    """Amount without VAT, rounded together with the other lines by `round_to_cents`."""
     vat: Vat
     first_day: date | None = None
-    """First and last day of delivery; without them the document's period."""
+    """First day of delivery. If it and `last_day` are None, the document's period applies."""
     last_day: date | None = None
     one_off_fee: str | UnsetType = UNSET
     """Key of the one-off fee that this line bills, so that no other invoice bills it again."""
@@ -113,13 +113,13 @@ class VatTotal:
 
 @dataclass(frozen=True, slots=True)
 class Day:
-    """Energy of one day for the small chart."""
+    """A member's energy on one day, for the chart on an invoice or credit note."""
 
     day: date
     community_wh: int
     """Energy bought from the community on an invoice, or sold to it on a credit note."""
     grid_wh: int
-    """The rest: from the member's own supplier, or sold to the grid."""
+    """The remaining energy, which was bought from the member's supplier or sold to the grid."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,7 +127,7 @@ class SetOff:
     """The part of a total that is settled against a document in the opposite direction."""
 
     number: str
-    """Number of that document."""
+    """Number of the invoice or credit note against which the amount is set off."""
     cents: int
 
 
@@ -136,34 +136,34 @@ class Document:
     """An invoice, a self-billed credit note, or the cancellation of either."""
 
     number: str
-    """Empty for a preview."""
+    """Document number, such as `2026-0017`; empty for a preview."""
     kind: Literal["invoice", "self_billed"]
-    """`self_billed`: a credit note that the buyer writes, type 389 of EN 16931."""
+    """Kind of document; `self_billed` is a credit note issued by the buyer (EN 16931 type 389)."""
     cancels: str = ""
-    """Number of the document that this one takes back whole, with the same kind and lines."""
+    """Number of the document that this one cancels in full; both have the same kind and lines."""
     replaces: str = ""
-    """Number of a cancelled document in whose place this one is."""
+    """Number of the cancelled document that this one replaces."""
     paid_cents: int = 0
     """Amount that the buyer paid for the cancelled document; negative if the seller paid."""
     sent_cents: int = 0
-    """Amount for it that was still under way at the bank, with the same signs."""
+    """Payment for the cancelled document that was still in transit; signed like `paid_cents`."""
     issued: date
     due: date
     first_day: date
-    """First and last day of the period."""
+    """First day of the billing period."""
     last_day: date
     seller: Party
     buyer: Party
     metering_points: tuple[str, ...] = ()
     lines: tuple[Line, ...]
     notes: tuple[str, ...] = ()
-    """Sentences for below the table; reasons of VAT come from the lines."""
+    """Notes to print below the table, besides the VAT exemption reasons of the lines."""
     reference: str
-    """Reference of the payment; matching a bank's file relies on it."""
+    """Payment reference, by which entries of a bank statement are matched to this document."""
     mandate: Mandate | None = None
-    """Collects what the buyer owes by direct debit; without it the buyer transfers."""
+    """The buyer's direct debit mandate; None if the buyer pays by bank transfer."""
     check_code: str = ""
-    """Short code that all documents of a period share, so that neighbours can compare."""
+    """Start of the block hash, printed on all documents of a period so members can compare it."""
     days: tuple[Day, ...] = ()
     elsewhere_cents: int | None = None
     """Cost or revenue of the same energy without the community, with VAT and without fees."""
@@ -172,9 +172,9 @@ class Document:
     # The ledger holds a hash of each document's JSON. A field that is UNSET stays out of the JSON,
     # so documents that were issued before the field existed keep their hash.
     non_sepa_currency: str | UnsetType = UNSET
-    """ISO 4217 code of a document that is paid outside SEPA; without it, euros by SEPA."""
+    """ISO 4217 currency code if the document is paid outside SEPA; unset for euros by SEPA."""
     set_off: SetOff | UnsetType = UNSET
-    """Like a payment, a set-off outlasts a cancellation, and a replacement states it again."""
+    """The amount netted against another document. It carries over to a replacement document."""
     rehearsal: bool | UnsetType = UNSET
     """Set on a document of a rehearsal, which nobody has to pay."""
     logo: str | UnsetType = UNSET
@@ -187,7 +187,7 @@ class Document:
     through_organiser: bool | UnsetType = UNSET
     """Set if the organiser collects the total for the seller."""
     account_holder: str | UnsetType = UNSET
-    """Name on the seller's account if it is another one; banks compare it with a transfer's."""
+    """Holder of the seller's bank account, if not the seller. Banks verify it on a transfer."""
 
     @property
     def is_direct(self) -> bool:
@@ -239,7 +239,7 @@ class Document:
 
     @property
     def issuer(self) -> Party:
-        """Party in whose name the document is, and which its letterhead shows."""
+        """The party in whose name the document is issued, as shown in the letterhead."""
         return self.seller if self.organiser else self.community
 
     @property
@@ -251,12 +251,12 @@ class Document:
 
     @property
     def member(self) -> Party:
-        """Party that reads it."""
+        """The member to whom the document is addressed."""
         return self.buyer if self.kind == "invoice" else self.seller
 
     @property
     def vat_totals(self) -> tuple[VatTotal, ...]:
-        """Sum up the lines of each VAT; a half cent of VAT rounds up."""
+        """Net amount and VAT for each VAT category and rate; half a cent of VAT rounds up."""
         return _sum_by_vat(self.lines)
 
     @property
@@ -266,7 +266,7 @@ class Document:
 
     @property
     def total_cents(self) -> int:
-        """Total with VAT, as printed; a cancellation has the total that it takes back."""
+        """Total with VAT, as printed; a cancellation has the cancelled document's total."""
         return self.net_cents + sum(total.vat_cents for total in self.vat_totals)
 
     @property
@@ -299,8 +299,8 @@ def _sum_by_vat(lines: Sequence[Line]) -> tuple[VatTotal, ...]:
 def round_to_cents(amounts_nano: Sequence[int]) -> list[int]:
     """Round the lines of a document so that they add up to their rounded sum.
 
-    Each amount gets its whole cents, the cents left over go to the largest remainders, equal
-    remainders in the order given. A half cent of the sum rounds up.
+    Each amount is rounded down, and the remaining cents go to the largest remainders, with ties
+    in input order. A half cent of the sum rounds up.
 
     >>> round_to_cents([13_340_000, 13_340_000, 13_340_000])  # 1.334 cents each, 4.002 together
     [2, 1, 1]

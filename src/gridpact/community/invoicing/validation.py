@@ -12,7 +12,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, check_language
 
 REFERENCE_MAX = 140
-"""Characters of a reference that a bank passes on."""
+"""Maximum number of characters in a payment reference that banks pass on."""
 
 
 def check_document(document: Document, profile: TaxProfile | None = None) -> None:
@@ -36,7 +36,7 @@ def check_document(document: Document, profile: TaxProfile | None = None) -> Non
 
 
 def _control_characters(value: object, where: str = "") -> Iterator[tuple[str, Message]]:
-    """Neither XML nor a page can hold them; they come from damaged tables."""
+    """Yield a problem for each text with control characters, which XML and PDF cannot hold."""
     if isinstance(value, str) and not value.isprintable():
         wrong = sorted({c for c in value if unicodedata.category(c) in {"Cc", "Cs", "Cn"}})
         if wrong:
@@ -76,10 +76,10 @@ def _dates_and_lines(document: Document) -> Iterator[tuple[str, Message]]:
             ),
         )
     if not document.lines:
-        yield "lines", Message("none; a document needs at least one line")
+        yield "lines", Message("the document has no lines; add at least one")
     for i, line in enumerate(document.lines, 1):
         if not line.what.strip():
-            yield f"lines.{i}", Message("no text; describe what is charged")
+            yield f"lines.{i}", Message("the line has no text; describe what is charged")
         if line.price_micro < 0:
             yield (
                 f"lines.{i}",
@@ -95,7 +95,10 @@ def _party(role: str, party: Party) -> Iterator[tuple[str, Message]]:
 
     for field in ("id", "name"):
         if not getattr(party, field).strip():
-            yield f"{role}.{field}", Message("empty; invoices and payments need it")
+            yield (
+                f"{role}.{field}",
+                Message("is empty; enter it, because invoices and payments need it"),
+            )
     if not (len(party.country) == 2 and party.country.isascii() and party.country.isupper()):
         yield (
             f"{role}.country",
@@ -150,21 +153,29 @@ def _payment(document: Document) -> Iterator[tuple[str, Message]]:
         yield "mandate", Message("a direct debit needs SEPA; remove the mandate")
     elif document.mandate:
         if not document.buyer.iban:
-            yield "buyer.iban", Message("empty; a direct debit needs the account to collect from")
+            yield (
+                "buyer.iban",
+                Message("is empty; enter the IBAN that the direct debit collects from"),
+            )
         if not document.payee.creditor_id:
-            yield f"{payee}.creditor_id", Message("empty; a direct debit needs it")
+            yield (
+                f"{payee}.creditor_id",
+                Message("is empty; enter the creditor identifier, which direct debits need"),
+            )
     elif member_pays and document.due_cents and document.uses_sepa and not document.payee.iban:
-        yield f"{payee}.iban", Message("empty; the member needs an account to pay into")
+        yield f"{payee}.iban", Message("is empty; enter the IBAN to which the member should pay")
 
 
 def _taxes(document: Document) -> Iterator[tuple[str, Message]]:
-    """Rules of EN 16931 that depend on a party's numbers."""
+    """Yield the violations of EN 16931's rules on VAT categories and tax numbers."""
     seller, buyer = document.seller, document.buyer
     categories = {line.vat.category for line in document.lines}
     if "O" in categories and len(categories) > 1:
         yield (
             "lines",
-            Message("some are outside the scope of VAT and some are not; make two documents"),
+            Message(
+                "only some lines are outside the scope of VAT; put them on a separate document"
+            ),
         )
     if categories & {"S", "E", "AE"} and not (seller.vat_id or seller.tax_number):
         yield (
@@ -175,7 +186,10 @@ def _taxes(document: Document) -> Iterator[tuple[str, Message]]:
             ).in_browser(Message("Enter a tax number or a VAT ID. A business needs one of them.")),
         )
     if "AE" in categories and not (buyer.vat_id or buyer.register_id):
-        yield "buyer.vat_id", Message("empty; a buyer who owes the VAT by reverse charge needs it")
+        yield (
+            "buyer.vat_id",
+            Message("is empty; enter the buyer's VAT ID, which reverse charge requires"),
+        )
     for vat in {line.vat for line in document.lines}:
         if vat.category != "S" and (vat.rate_permille or not vat.reason):
             yield (

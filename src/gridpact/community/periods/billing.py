@@ -89,10 +89,10 @@ class Row(NamedTuple):
 
     what: str
     quantity_milli: int
-    """Wh, or thousandths of a month or piece."""
+    """Quantity in Wh, or in thousandths of a month or piece."""
     price_micro: int
     first_day: date | None = None
-    """First and last day of delivery; without them the document's period."""
+    """First day of delivery. If it and `last_day` are None, the document's period applies."""
     last_day: date | None = None
     unit: Literal["kWh", "month", "piece"] = "kWh"
     vat: Vat = NO_VAT
@@ -101,7 +101,7 @@ class Row(NamedTuple):
 
     @property
     def amount_nano(self) -> int:
-        """Quantity times price; a market's item is rounded to cents by itself, as readers do."""
+        """Quantity times price. A market's row is rounded to cents, so readers can recompute it."""
         amount_nano = money_nano(self.price_micro, self.quantity_milli)
         if not self.item:
             return amount_nano
@@ -277,7 +277,7 @@ class Side:
     gain_nano: int
     """The member's exact gain on that energy, after fees."""
     document: Document | None
-    """None where nothing was shared and no fee is due."""
+    """The invoice or credit note; None if nothing was shared and no fee is due."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -290,12 +290,12 @@ class Outcome:
 
     @property
     def gain_nano(self) -> int:
-        """Add up both directions."""
+        """The member's exact gain on consumption and feed-in together."""
         return self.taken.gain_nano + self.fed_in.gain_nano
 
     @property
     def gain_cents(self) -> int:
-        """The gain by the rounded documents, so that they agree with the summary page."""
+        """The member's gain in cents, computed from the rounded totals on the documents."""
         return sum(
             (-1 if document.kind == "self_billed" else 1)
             * ((document.elsewhere_cents or 0) - document.total_cents)
@@ -318,10 +318,10 @@ class Billing:
     """Writes the documents of a period.
 
     Args:
-        energies: of its days.
-        prices: of its energy.
-        community: who sells what members take, and buys what they deliver.
-        translator: of the documents.
+        energies: the members' energy on the days of the period.
+        prices: the prices of that energy.
+        community: the seller of the members' consumption and the buyer of their feed-in.
+        translator: provides the documents' language.
     """
 
     def __init__(
@@ -345,7 +345,7 @@ class Billing:
         return Outcome(member, self._side(member, "invoice"), self._side(member, "self_billed"))
 
     def _side(self, member: Member, kind: Kind) -> Side:
-        """Bill one direction."""
+        """Bill either a member's consumption or its feed-in."""
         days, wh = self._energies.days, self._energies.wh
         all_wh, shared_wh = wh[:FED_IN] if kind == "invoice" else wh[FED_IN:]
         whole, part = (np.zeros(len(days), dtype=np.int64) for _ in range(2))

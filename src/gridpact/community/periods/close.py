@@ -85,7 +85,7 @@ def close(
     office.write(plan_day_billing(office), key)
     bills = drafts(office, period, today, issue_date)
     paths = issue_bills(office, period, bills, key, progress)
-    # New bills were drafted from current days. Otherwise a stale day must not become final.
+    # A day with outdated results must not become final. Drafting new bills has ruled that out.
     if bills or not find_stale_days(office, read_people(office.folder)):
         end_days(office, key, issue_date or today)
     return paths

@@ -33,18 +33,21 @@ class Correction(NamedTuple):
     """The change to a member's energy amount on a future document; fees are not included."""
 
     member: str
-    """Its name."""
+    """The member's name."""
     amount_nano: int
-    """Positive: the member gets it."""
+    """Amount of the correction, positive in the member's favour."""
     before_vat: bool
     replaces: str
-    """Number of the cancelled document in whose place it is; empty: it is the next one."""
+    """Number of the cancelled document whose replacement shows the change.
+
+    It is empty if the change appears on the member's next document.
+    """
     days: tuple[date, ...]
-    """Days that change."""
+    """The days whose amounts change."""
     currency: str
 
     def __str__(self) -> str:
-        """Write a sentence."""
+        """Describe the correction in one sentence."""
         verb = "owes" if self.amount_nano < 0 else "gets"
         amount = (
             f"{money_text(abs(self.amount_nano))} {self.currency}" + " before VAT" * self.before_vat
@@ -108,7 +111,7 @@ def corrections(
 
 
 def _sum_by_seller(entries: Mapping[str, Entry], key: str, kind: LineKind) -> Counter[str]:
-    """Add up a member's lines of a kind for a settled day; + the member gets it.
+    """Sum a member's lines of one kind and day by seller, positive in the member's favour.
 
     The seller is empty for lines without a contract.
     """

@@ -262,14 +262,14 @@ def read_days(
 
 
 def party_of(person: Person) -> Party:
-    """Return a member as documents name it."""
+    """Return a member's name, address, tax and bank details for its documents."""
     return dataclasses.replace(person.member.party, bic=bic.compact(person.member.party.bic))
 
 
 def community_of(office: Office) -> Party:
-    """Return the community as documents and payments name it."""
+    """Return the community's name, address, tax and bank details for documents and payments."""
     sender = office.settings.sender
     fields = {name: getattr(sender, name) for name in sender.__struct_fields__}
-    fields["iban"] = "".join(sender.iban.split())  # as people write it in fours
+    fields["iban"] = "".join(sender.iban.split())  # people write it in groups of four
     fields["bic"] = bic.compact(sender.bic)
     return Party(id="1", name=office.settings.name, country=office.settings.country, **fields)

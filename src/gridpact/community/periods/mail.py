@@ -127,7 +127,9 @@ def letters_of(office: Office, period: str, again: Collection[str] = ()) -> list
         )
         raise InputError([Problem(period, text)])
     if unknown := sorted(set(again) - numbers):
-        raise InputError([Problem("--again", f"{', '.join(unknown)}: no document of {period}")])
+        raise InputError(
+            [Problem("--again", f"{', '.join(unknown)}: not a document number of {period}")]
+        )
     records = {record.number: record for record in read_list(folder / SENT, Sent)}
     sent = records.keys() - set(again)
     cancelled = {document.cancels for document in documents} - records.keys() - {""}

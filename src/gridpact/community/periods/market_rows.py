@@ -84,7 +84,7 @@ def sum_market_rows(
 def _split_shared(
     lines: Sequence[BillLine], text: Message, item: Item
 ) -> list[tuple[Message, Sequence[BillLine]]]:
-    """Separate contracted energy from the remainder, whose price no limit of the member binds."""
+    """Separate ordered energy from energy shared after metering, which has no price limit."""
     if item != "energy":
         return [(text, lines)]
     # A price by time of day adds its name to the reference of shared energy.

@@ -146,7 +146,7 @@ def _update_text(office: Office, document: Document, member: Party, text: str) -
 
 
 def _pick_fields(stored: Party, current: Party, text: str) -> Mapping[str, Any]:
-    """Return the current values of the fields in which the stored party has a text."""
+    """Return the party's current values of the fields whose stored value contains `text`."""
     return {field: getattr(current, field) for field in _find_fields(stored, text)}
 
 

@@ -53,7 +53,7 @@ LIMITS = {
     "forecast": ("train_s", 20.0),
     "quotes": ("day_s", 0.3),
 }
-"""Metric and upper limit of each case, for default sizes on an idle machine."""
+"""Each benchmark case's timing metric and its target, for default sizes on an idle machine."""
 
 
 def bench_agents(

@@ -57,7 +57,7 @@ from gridpact.simulation.runner.outbox import Outbox
 
 DEVICES = 100
 MONTH = (7, 31)
-"""Run lengths in days; the time per day must not grow with the length."""
+"""Numbers of days to benchmark; the time per day must not grow with them."""
 ZONE = "homes"
 SLOTS_PER_DAY = 96
 SUNRISE, SUNSET = 28, 76

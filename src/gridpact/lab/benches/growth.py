@@ -26,7 +26,7 @@ from gridpact.operations.service import NodeService
 START = date(2025, 1, 1)
 MEMBERS, PRODUCERS = 10, 3
 MONTHS = (4, 12)
-"""The two ages at which the community is measured."""
+"""Ages of the community, in months, at which it is measured."""
 IMPORT_DAYS = (1, 11, 21)
 """Days of a month on which the office imports readings; the market waits ten days for them."""
 CLOSING_DAY = 11

@@ -98,4 +98,7 @@ def _by_cvxpy(programme: Programme, cost: float, ours_s: float) -> dict[str, flo
 
 
 def _check_costs_agree(ours: float, other: float) -> None:
-    invariant(abs(ours - other) <= AGREE * abs(ours), f"costs differ: {ours} and {other}")
+    invariant(
+        abs(ours - other) <= AGREE * abs(ours),
+        f"the solvers' optimal costs differ: {ours} and {other}",
+    )

@@ -39,9 +39,9 @@ NAIVE_SNAPSHOTS = 960
 """Number of snapshots solved individually; their time is extrapolated to all snapshots."""
 PANDAPOWER_SNAPSHOTS = 10
 SAME_PU = 1e-9
-"""Largest difference of a voltage between a batch and single calls."""
+"""Tolerance between voltages from a batched power flow and from single ones, in pu."""
 AGREED_PU = 1e-6
-"""Largest difference of a voltage from pandapower."""
+"""Tolerance between our voltages and pandapower's, in pu."""
 HOURS_PER_SLOT = 0.25
 
 

@@ -34,7 +34,7 @@ AT_ONCE = 24
 """Number of snapshots per batch: one day."""
 PLANT_EVERY = 5
 REACH = 50
-"""A bus is connected to one of this many preceding buses."""
+"""Number of preceding buses from which each bus's parent is drawn at random."""
 LOSS_PER_MW = 0.25
 """Loss in MW of a line that carries 1 MW, times the number of buses.
 
@@ -42,7 +42,7 @@ It is divided by the number of buses, because a longer feeder has shorter lines.
 """
 DENSE_BUSES_MAX = 1_000
 SAME = 1e-9
-"""Largest difference of an intensity from that of the solvers, in t/MWh."""
+"""Tolerance between our carbon intensities and the reference solvers', in t/MWh."""
 NOON = 12
 
 
@@ -180,7 +180,7 @@ def _by_solvers(
     sparse_ms, solved = processor_ms(lambda: splu(problem.matrix).solve(carbon))
     intensity = solved[: len(ours)] / problem.through_mw[: len(ours)]
     apart = float(np.nanmax(np.abs(intensity - ours)))
-    invariant(apart < SAME, f"differs by {apart} t/MWh")
+    invariant(apart < SAME, f"traced intensities differ from the solver's by {apart} t/MWh")
     metrics = {
         "sparse_lu_ms": sparse_ms,
         "sparse_lu_ratio": sparse_ms / ours_ms,

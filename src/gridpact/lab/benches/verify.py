@@ -77,5 +77,7 @@ def _time_verification(solution: SolvedWindow) -> float:
     started = perf_counter()
     verdict = verify(solution.terms, solution.bids, weights, solution.certificate, GAP_PPB_DEFAULT)
     seconds = perf_counter() - started
-    invariant(verdict is ClearingVerdict.ACCEPTED, f"a valid certificate got {verdict.name}")
+    invariant(
+        verdict is ClearingVerdict.ACCEPTED, f"a valid certificate was rejected with {verdict.name}"
+    )
     return seconds

@@ -58,7 +58,7 @@ class SlotBook:
     """All orders of one delivery slot. Row i of `bids` has the id `bid_ids[i]`, and so on."""
 
     slot: str
-    """An integer, or the start time as `2024-06-01T12:00:00Z`."""
+    """The slot's number, or its start time as `2024-06-01T12:00:00Z`."""
     bid_ids: tuple[str, ...]
     bid_participants: tuple[str, ...]
     bids: Orders
@@ -118,11 +118,11 @@ def _check_others(
 
 
 def write_trades(path: Path, cleared: Sequence[tuple[SlotBook, Matching]]) -> None:
-    """Write the trades of the slots of an order file; the old file stays until all is written.
+    """Write the cleared trades of all slots to a CSV file, which is replaced atomically.
 
     Columns: `TRADE_COLUMNS`, with `slot` before them when there is more than one slot. A trade's
-    id is its slot and its number in the clearing; `payment_nano` is what the buyer pays, so on a
-    half nano the ceiling.
+    id is its slot and its number in the clearing; `payment_nano` is the buyer's payment, with half
+    a nano rounded up.
 
     Raises:
         StoreError: the file cannot be written.

@@ -86,7 +86,7 @@ SETTLING: dict[Settlement, FirmMarket | MeteredMarket] = {
 _REAL = RealSettlement(
     SETTLING[Settlement.METERED], confirm_contracts, lambda market: book_rules(market).fee_payer
 )
-"""A real market is always settled by meter, because it has no account with members' suppliers."""
+"""Settlement outside simulations: always by meter, as members pay their suppliers themselves."""
 
 
 def order_book(name: str, *, since: int) -> Mechanism:

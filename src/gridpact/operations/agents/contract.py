@@ -89,7 +89,7 @@ class AgentContext(Generic[InstructionsType]):
 
 @dataclass(frozen=True, slots=True)
 class MarketAgent(Generic[InstructionsType]):
-    """A market's agent, which `Listing.agent` in `core.registry` names."""
+    """The trading logic of a market's members, registered as `Listing.agent` in `core.registry`."""
 
     instructions: type[InstructionsType]
     plan: Callable[[AgentContext[InstructionsType]], Iterable[Step]]
@@ -99,10 +99,13 @@ class MarketAgent(Generic[InstructionsType]):
     """Whether to call `plan` in every round of the loop, because it depends on the time or on
     other members. Otherwise it is called when slots open or the instructions change."""
     watch: Callable[[Context], Hashable] | None = None
-    """Saves work in an agent that polls: `plan` is then called only when this value has changed or
-    one of its `Wake`s is due, besides the occasions of an agent that does not poll."""
+    """Optional function that returns a summary of the state on which a polling agent depends.
+
+    `plan` is then called only when that summary changes, one of its `Wake`s is due, slots open or
+    the instructions change.
+    """
     schedule: Callable[[LedgerView, Market, str], Iterable[Dispatch]] | None = None
-    """Lists what the clearings tell a member to do, in a market that schedules its plants."""
+    """Returns a member's dispatch schedule, in a market whose clearing schedules its plants."""
 
 
 def load_agent(mechanism: str) -> MarketAgent[Any]:

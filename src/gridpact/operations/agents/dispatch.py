@@ -1,4 +1,4 @@
-"""A member's schedule: what the clearing tells it to trade and to run."""
+"""A member's dispatch schedule: the trades and plant operation that result from clearing."""
 
 from __future__ import annotations
 
@@ -16,6 +16,6 @@ class Dispatch(msgspec.Struct, frozen=True, order=True):
     """Start, in Unix seconds."""
     end_s: int
     action: Action
-    """`buy` and `sell` are trades with other members; the other actions are the member's to do."""
+    """A trade with other members (`buy`, `sell`), or an action that the member must carry out."""
     energy_wh: int
     """Energy between start and end."""

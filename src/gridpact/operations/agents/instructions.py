@@ -109,7 +109,7 @@ def encode_instructions(schema: type[Instructions], table: Mapping[str, Any]) ->
     values = msgspec.to_builtins(parse_instructions(schema, table))
     document = msgspec.json.encode({key: values[key] for key in table}, order="sorted")
     if len(document) > DOCUMENT_BYTES_MAX:
-        text = f"take {len(document):,} bytes; shorten them to {DOCUMENT_BYTES_MAX:,}"
+        text = f"are {len(document):,} bytes long; shorten them to at most {DOCUMENT_BYTES_MAX:,}"
         raise InputError([Problem("instructions", text)])
     return StoredInstructions(document)
 

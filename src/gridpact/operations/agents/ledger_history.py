@@ -22,7 +22,7 @@ class LedgerHistory:
         """Version of the imported readings and number of settled slots, by day."""
 
     def read_changes(self, context: Context, zone: tzinfo) -> Iterator[SlotEnergy]:
-        """Yield the slots of each changed day. Imported readings outrank settled ones."""
+        """Yield the slots of each changed day. Imported readings override settled ones."""
         view, market, member, now_s, *_ = context
         today = datetime.fromtimestamp(now_s, zone).date()
         known, self._versions = self._versions, {}

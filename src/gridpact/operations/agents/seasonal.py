@@ -46,7 +46,10 @@ def seasonal_path(
         Net energy in Wh with shape (M, T), positive for a surplus of generation over load.
     """
     invariant(min(season_days) > 0, "a forecast needs at least one slot of history")
-    invariant(0 <= first < len(profiles.slots), f"slot {first} of {len(profiles.slots)}")
+    invariant(
+        0 <= first < len(profiles.slots),
+        f"slot {first} is not among the {len(profiles.slots)} traded slots",
+    )
     known = profiles.history + first
     clock = profiles.clock.extended(slots)
     targets = np.arange(known, known + slots)
@@ -55,7 +58,8 @@ def seasonal_path(
         members = np.flatnonzero(np.asarray(season_days) == days)[:, np.newaxis]
         columns = clock.last_known(targets, days, known)
         invariant(
-            bool((columns >= 0).all()), "a forecast must look back, but not beyond the history"
+            bool((columns >= 0).all()),
+            "a forecast's look-back must be positive and within the history",
         )
         actual_wh = profiles.pv_wh[members, columns] - profiles.load_wh[members, columns]
         lengths_s = clock.length_s
@@ -72,12 +76,12 @@ def forecast_errors(
     """Compute the error metrics of a forecast and its skill against the seasonal naive one.
 
     Args:
-        metered_wh: any shape, net energy, + = surplus.
-        forecast_wh: the same shape.
-        naive_wh: the same shape.
-        quantiles: forecasts of quantiles, by the share that should lie below.
+        metered_wh: actual net energy in any shape, positive for a surplus.
+        forecast_wh: the forecast to evaluate, in the same shape.
+        naive_wh: the seasonal naive forecast, in the same shape.
+        quantiles: quantile forecasts, keyed by quantile level.
     Raises:
-        InputError: a shape that differs, named with expected and found, or nothing to compare.
+        InputError: the arrays differ in shape or are empty.
 
     >>> import numpy as np
     >>> errors = forecast_errors(np.array([1, 3]), np.array([2, 3]), np.array([3, 3]))

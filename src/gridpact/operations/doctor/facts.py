@@ -25,7 +25,7 @@ from gridpact.operations.overdue import read_market_time_s
 from gridpact.operations.view import read_ledger
 
 UNDATED_S = GENESIS_TIME_S
-"""Header times up to 2020 are placeholders: 0 in version 0.1, and CometBFT's first block."""
+"""Latest block time that counts as a placeholder, as in version 0.1 and CometBFT's first block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +63,7 @@ class ValidatorFacts:
     genesis: Genesis
     own: Member
     consensus_key: bytes
-    """The key that the folder's settings expect of the signer; empty if only a seat has it."""
+    """The signer's public key according to the settings; empty if only the ledger records it."""
     link_key: Path
     link_version: int
     listeners: list[Endpoint]

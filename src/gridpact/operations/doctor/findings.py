@@ -6,7 +6,7 @@ from typing import Literal, NamedTuple
 
 
 class Finding(NamedTuple):
-    """A measured value, with the remedy if it is a problem."""
+    """The result of one diagnostic check, with a remedy if it found a problem."""
 
     check: str
     """Name of the check, which is stable for scripts."""

@@ -24,7 +24,7 @@ def backtested_path(profiles: Profiles, zone: tzinfo, first: int, slots: int) ->
     """Forecast net energy as `seasonal_path` does, but by each member's most accurate rule.
 
     Raises:
-        InputError: slots do not divide an hour, as they do in every real market.
+        InputError: the slot length does not divide an hour, which this forecast requires.
     """
     length_s = profiles.slots[0].length_s
     if SECONDS_PER_HOUR % length_s:

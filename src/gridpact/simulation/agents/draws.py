@@ -28,9 +28,10 @@ def hash_members(tag: bytes, seed: int, start_s: int, ids: Iterable[bytes]) -> N
 
 
 def draw(words: NDArray[np.uint64], choices: IntArray | int) -> IntArray:
-    """Map each word to a number from 0 to `choices` - 1, which must be below 2^32.
+    """Map each random 64-bit word to an integer from 0 to `choices` - 1.
 
-    The result is word x choices // 2^64, so it is uniform up to `choices` / 2^64.
+    The result is word x choices // 2^64, whose bias is at most `choices` / 2^64. `choices` must be
+    below 2^32.
     """
     factor = np.asarray(choices, np.uint64)
     # Multiply by halves, because the full product does not fit 64 bits.

@@ -31,14 +31,14 @@ QUANTILES = (0.1, 0.5, 0.9)
 LAG_DAYS = 7
 """Number of days of lagged readings in a training sample."""
 TRAINING_DAYS_MIN = 7
-"""With fewer days of training samples, the model is worse than the seasonal naive forecast."""
+"""Minimum days of training data; with fewer, the seasonal naive forecast is more accurate."""
 TRAINING_DAYS_MAX = 366
 HORIZON_DAYS_MAX = 3
 ROWS_MAX = 60_000
 """Maximum number of training samples; a larger set is subsampled at random."""
 EARLY_TRAININGS = (0, 1, 3, 7, 14)
 TRAINING_EVERY_DAYS = 28
-"""The model is trained before each day in `EARLY_TRAININGS`, and then at this interval."""
+"""Days between retrainings of the model, after the initial ones in `EARLY_TRAININGS`."""
 DAYS_PER_YEAR = 365.25
 ROUNDS = 60
 """Number of boosting rounds (trees) per quantile."""
@@ -61,7 +61,10 @@ class ForecastBand:
     high_wh: IntArray
     """The 90 % quantile, shape (M, T); never below the other two."""
     learned: bool
-    """False if the history was too short; all quantiles then equal the seasonal naive forecast."""
+    """Whether a trained model made this forecast.
+
+    If the history is too short to train one, all quantiles equal the seasonal naive forecast.
+    """
 
     def quantiles(self) -> dict[float, IntArray]:
         """Return the forecasts keyed by quantile level."""
@@ -77,7 +80,7 @@ class _Model:
     scale_wh: FloatArray
     """Mean absolute net energy, shape (M,); always positive."""
     tilt: FloatArray
-    """Mean net energy over `scale_wh`, shape (M,); 1 only exports and -1 only imports."""
+    """Each member's mean net energy divided by `scale_wh`, from -1 (importer) to 1 (exporter)."""
 
 
 class LearnedForecast:
@@ -133,7 +136,7 @@ class LearnedForecast:
         self._before = np.stack(
             [self._clock.days_before(columns, days) for days in range(LAG_DAYS + 1)]
         )
-        """Column at the same time of day, 0 to 7 days earlier; shape (8, columns)."""
+        """Entry (d, c) is the profile column d days before column c, at the same time of day."""
         self._models: dict[int, _Model | None] = {}
         self._bands: dict[tuple[int, int], ForecastBand] = {}
 

@@ -57,17 +57,17 @@ class HomeState:
     next_s: int
     """Start of the first slot that has not been delivered."""
     storage: Storage | None
-    """The battery's limits in slots of the usual length."""
+    """The battery's limits for the run's usual slot length; None without a battery."""
     stored_uwh: int
     """Drawable energy in the battery; 0 without one."""
     runs: list[Run]
-    """Load windows that have entered a horizon, have not ended and still need energy."""
+    """Deferrable loads that still need energy, in windows that planning has reached."""
     parked: list[VehicleStay]
-    """Vehicle stays that have entered a horizon and have not ended."""
+    """Current and upcoming stays of vehicles at home that planning has reached."""
     later_runs: list[Run]
-    """Future load windows, latest first; kept apart so that a year of them slows no slot."""
+    """Load windows beyond the planning horizon, latest first. Planning need not scan them."""
     later_parked: list[VehicleStay]
-    """Future vehicle stays, latest first."""
+    """Vehicle stays beyond the planning horizon, latest first."""
 
     def storage_in(self, slot: Slot) -> Storage | None:
         """Return the battery's limits in a slot."""

@@ -47,7 +47,7 @@ class ParkedVehicle:
     """Charging limit in each slot; 0 while the vehicle is away."""
     discharge_limit_wh: list[int]
     floor_uwh: list[int]
-    """Minimum drawable energy after each slot from which the departure target is reachable."""
+    """Lowest stored energy after each slot that still lets the vehicle reach `needed_uwh`."""
     needed_uwh: int
     """Drawable energy required at departure."""
     stays_on: bool
@@ -182,7 +182,7 @@ class Horizon:
         return self.battery.wear_micro_per_kwh * sum(max(0, -flow) for flow in battery.battery_wh)
 
     def _leftover_nano(self, choice: Choice, battery: Path, vehicles: dict[Key, Path]) -> int:
-        """Return the terminal value of the whole Wh stored or consumed before they are due."""
+        """Return the value, at the horizon's end, of energy stored or consumed before it is due."""
         early_wh = 0
         if self.battery is not None:
             usable_uwh = battery.stored_uwh[-1] - self.battery.storages[-1].min_uwh

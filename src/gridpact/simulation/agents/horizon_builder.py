@@ -137,7 +137,7 @@ def _list_interruptible_loads(state: HomeState, slots: Sequence[Slot]) -> list[W
 
 
 def _build_vehicle(state: HomeState, parked: VehicleStay, slots: Sequence[Slot]) -> ParkedVehicle:
-    """Return a vehicle's stay, with floors that account for a departure beyond the horizon."""
+    """Return a vehicle's limits and minimum charge levels, also if it leaves after the horizon."""
     stay, vehicle = parked.stay, parked.vehicle
     ahead = [*slots, *state.row.until(slots[-1].end_s, stay.departure_s)]
     charge = slot_limits_wh(stay.window, vehicle.charge_w, ahead)

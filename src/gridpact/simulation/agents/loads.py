@@ -210,9 +210,10 @@ def choose_flexible_wh(
 
 
 def disutility_pico(load: FlexibleLoad, slot_length_s: int, off_wh: int) -> int:
-    """Return the disutility of one slot, rounded up: a x (off / hours)^2 x hours.
+    """Return the discomfort cost of deviating by `off_wh` from a load's nominal energy in a slot.
 
-    In units: micro/(kW^2 h) x Wh^2 / h = pico.
+    The cost is a x (off_wh / hours)^2 x hours, rounded up, where a is the load's disutility
+    coefficient. In units: micro/(kW^2 h) x Wh^2 / h = pico-currency.
 
     Source: [CESDT23], section 3.1. Ours: the formula.
     """

@@ -32,7 +32,7 @@ TOUCH_KWH = 1e-6
 
 
 class PlanSolveError(GridpactError):
-    """The linear programme was not solved to an optimum."""
+    """The solver found no optimal solution of the linear program."""
 
     def __init__(self, status: str, iterations: int) -> None:
         self.status, self.iterations = status, iterations
@@ -170,9 +170,10 @@ class LinearSolver:
 def _build_matrix(shape: _Shape) -> tuple[Any, Any, Any]:
     """Return the constraint matrix in compressed column form: starts, row indices, values.
 
-    Row t: buy - sell - spill - charge + discharge - loads = - base.
-    Row of a storage at t: store_t - kept store_{t-1} - gain charge + discharge = 0, at first
-    = kept x what is there. Row of a load: sum of its slots.
+    Energy balance of slot t: buy - sell - spill - charge + discharge - loads = -base.
+    Storage level after slot t: store_t - kept x store_{t-1} - gain x charge + discharge = 0. In the
+    first slot, the right-hand side is kept x the initial level.
+    Total of a load: the sum of its energy over all slots.
     """
     slots = np.arange(shape.slots)
     entries: list[tuple[Any, Any, Any]] = []

@@ -148,11 +148,11 @@ class HomePlanner:
         if start_s < next_s or row.at(start_s).start_s != start_s:
             problem(
                 "start_s",
-                f"{start} is not the start of a slot from {utc_text(next_s)} on, the first that "
-                "has not been delivered; plan forward only",
+                f"{start} is not the start of an undelivered slot; start the plan at "
+                f"{utc_text(next_s)} or at a later slot boundary",
             )
         if slots < 1:
-            problem("slots", f"{slots} slots from {start} on; allowed: 1 or more")
+            problem("slots", f"a plan from {start} cannot have {slots} slots; allowed: 1 or more")
         buy, sell = prices.buy_micro_per_kwh, prices.sell_micro_per_kwh
         for name, values in (
             ("net_wh", net_wh),
@@ -222,7 +222,7 @@ class HomePlanner:
 
     def replace_setpoint(self, start_s: int, battery_wh: int) -> None:
         """Override the battery's planned energy in the next slot; its limits still apply."""
-        invariant(self._plan is not None, "a battery was steered before its household planned")
+        invariant(self._plan is not None, "a battery setpoint was replaced before the first plan")
         if self._plan is not None:
             wanted_wh = list(self._plan.wanted_wh)
             wanted_wh[self._number(start_s)] = battery_wh
@@ -261,7 +261,7 @@ class HomePlanner:
             that was due but is missing.
         """
         if load_wh < 0 or pv_wh < 0:
-            raise InvariantError(f"load {load_wh} Wh, generation {pv_wh} Wh")
+            raise InvariantError(f"load ({load_wh} Wh) or generation ({pv_wh} Wh) is negative")
         number = self._number(start_s)
         devices = self._dispatch(number, pv_wh - load_wh, unmatched_wh)
         slot, due_uwh = self._slots[number], self._due_uwh[number]
@@ -269,12 +269,12 @@ class HomePlanner:
 
     def _dispatch(self, number: int, base_wh: int, unmatched_wh: int) -> Dispatch:
         if self._plan is None:
-            raise InvariantError("a household delivered before it planned")
+            raise InvariantError("a slot was dispatched before the first plan")
         return dispatch(self._state, self._plan, number, self._slots[number], base_wh, unmatched_wh)
 
     def _number(self, start_s: int) -> int:
         """Return the plan index of the slot at `start_s`, which must be the next to deliver."""
         number = bisect_left(self._starts_s, start_s)
         if start_s != self._state.next_s or number >= len(self._slots):
-            raise InvariantError(f"the slot at {utc_text(start_s)} is not the next one of a plan")
+            raise InvariantError(f"the slot at {utc_text(start_s)} is not the next planned slot")
         return number

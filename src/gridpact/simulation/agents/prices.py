@@ -40,7 +40,7 @@ leftover_micro_per_kwh=200000)
     references = reference_micro_per_kwh or [-1] * len(prices)
     invariant(
         len(prices) == len(references) and len(prices) > 0,
-        f"{len(prices)} slots with {len(references)} trade prices",
+        f"expected one trade price for each of {len(prices)} slots, got {len(references)}",
     )
     buy, sell = [], []
     for slot, reference in zip(prices, references, strict=True):

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 _TAG = b"gridpact/quote/v1"
 SHADE_STEPS_PER_PERCENT = 10_000
-"""Shading is measured in millionths of the price band."""
+"""Steps of bid shading in 1 % of the price band; a step is a millionth of the band."""
 BAND_STEPS = 100 * SHADE_STEPS_PER_PERCENT
 """The full price band, in millionths."""
 ADAPTIVE_STEP = 2 * SHADE_STEPS_PER_PERCENT
@@ -74,7 +74,7 @@ class QuoteStrategies:
         self._max_percent = np.array([m.agent.shade_max_percent for m in members], np.int64)
         self._is_plugin = np.array([isinstance(m.agent.quoting, str) for m in members], np.bool_)
         self._adaptive = np.flatnonzero([m.agent.quoting is Quoting.ADAPTIVE for m in members])
-        # A shade is a learned part, which is 0 unless adaptive, plus a draw from some choices.
+        # A shade is the sum of a learned part (0 unless adaptive) and a random integer.
         self._choices = np.array([_count_choices(member) for member in members], np.int64)
         self._learned = np.zeros(len(members), np.int64)
         for row in self._adaptive.tolist():
@@ -89,7 +89,9 @@ class QuoteStrategies:
         if band <= 0:
             return QuoteColumns(*np.empty((5, 0), np.int64))
         if len(net_wh) != len(self._ids):
-            raise ValueError(f"{len(net_wh)} net energies for {len(self._ids)} members")
+            raise ValueError(
+                f"expected a net energy for each of {len(self._ids)} members, got {len(net_wh)}"
+            )
         rows = self._by_id[net_wh[self._by_id] != 0]
         energy_wh = net_wh[rows]
         ids = map(self._ids.__getitem__, rows.tolist())
@@ -157,7 +159,9 @@ def _adapt_shades(
 ) -> IntArray:
     wrong = (traded_wh < 0) | (traded_wh > ordered_wh)
     if wrong.any():
-        raise InvariantError(f"{traded_wh[wrong][0]} of {ordered_wh[wrong][0]} Wh traded")
+        raise InvariantError(
+            f"an order of {ordered_wh[wrong][0]} Wh cannot have traded {traded_wh[wrong][0]} Wh"
+        )
     # Without an order, the numerator is 0.
     change = ADAPTIVE_STEP * (2 * traded_wh - ordered_wh) // np.maximum(ordered_wh, 1)
     return np.minimum(np.maximum(shades + change, 0), max_percent * SHADE_STEPS_PER_PERCENT)
@@ -195,7 +199,7 @@ def quotes(
 
 
 def _count_choices(member: Member) -> int:
-    """Return the number of values, from 0, that the random part of a member's shade can take."""
+    """Return the exclusive upper bound of the random part of a member's bid shading."""
     match member.agent.quoting:
         case Quoting.TRUTHFUL | Quoting.ADAPTIVE:
             return 1
@@ -216,6 +220,6 @@ def _request_shade(member: Member, energy_wh: int, slot: Slot, chance: int) -> i
         *(energy_wh, slot.start_s, chance),
     )
     if not isinstance(shade, SupportsIndex) or not 0 <= int(shade) <= BAND_STEPS:
-        text = f"returned {shade!r}; allowed: a whole number from 0 to {BAND_STEPS:,}"
+        text = f"returned the shade {shade!r}; allowed: a whole number from 0 to {BAND_STEPS:,}"
         raise InputError([Problem(path, text)])
     return int(shade)

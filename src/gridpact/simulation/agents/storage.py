@@ -33,10 +33,10 @@ class Storage:
     gain_uwh: int
     """Drawable energy that one charged Wh adds: the round-trip efficiency in millionths."""
     min_uwh: int
-    """Drawable energy at `stored_min_wh`; `max_uwh` corresponds to `stored_max_wh`."""
+    """Drawable energy at the lowest allowed state of charge; `max_uwh` is that at the highest."""
     max_uwh: int
     kept: int
-    """Share of the energy above the minimum that a slot retains, as `kept` / `kept_of`."""
+    """`kept` / `kept_of` is the share of usable energy left after one slot of self-discharge."""
     kept_of: int
     cell_uwh: int
     """Drawable energy of one Wh in the cells."""
@@ -51,7 +51,10 @@ class Storage:
 
 
 class Step(NamedTuple):
-    """Result of one battery slot: 10^6 x charged = 10^6 x discharged + both losses + change."""
+    """A battery's energy flows in one slot.
+
+    In micro-Wh, charged energy equals discharged energy plus losses plus the change of the level.
+    """
 
     charged_wh: int
     discharged_wh: int
@@ -241,6 +244,9 @@ def floors_uwh(
 
 
 def missing_cell_wh(storage: Storage, stored_uwh: int, due_uwh: int) -> int:
-    """Return energy missing in the cells, rounded up; 0 if below one charged Wh."""
+    """Return how many Wh the cells are short of the target `due_uwh`, rounded up.
+
+    A shortfall that is smaller than the gain from charging 1 Wh counts as 0.
+    """
     missing_uwh = due_uwh - stored_uwh
     return ceil_divide(missing_uwh, storage.cell_uwh) if missing_uwh >= storage.gain_uwh else 0

@@ -79,19 +79,19 @@ class CarbonRun:
     def trace(self, index: int, flow: PowerFlow, delivered: Delivered) -> None:
         """Trace one delivered slot; it is skipped if its power flow did not converge."""
         if not flow.converged[0]:
-            self._without(index, "the network cannot carry its load")
+            self._skip_slot(index, "the network cannot carry its load")
             return
         members = [self._energies(row, delivered) for row in range(len(self.scenario.members))]
         length_s = self.profiles.slots[index].length_s
         try:
             traced = self._tracer.trace(length_s, flow, self._imports[index], members)
         except TracingError as error:
-            self._without(index, str(error))
+            self._skip_slot(index, str(error))
             return
         self.slots[index] = traced.slot
         if self.told:
             self._traced[index] = traced
-        self._keep_mix(index, traced)
+        self._record_mix(index, traced)
         for row, part in enumerate(traced.members):
             self.held_ug[row] += part.charged_ug - part.discharged_ug
 
@@ -121,7 +121,7 @@ class CarbonRun:
         for key, value in zip(keys, await engine.values(keys), strict=True):
             invariant(value is not None, f"{key} was rejected")
 
-    def _without(self, index: int, why: str) -> None:
+    def _skip_slot(self, index: int, why: str) -> None:
         start_s = self.profiles.slots[index].start_s
         self.untraced.append(f"no carbon in the slot of {utc_text(start_s)}: {why}")
 
@@ -130,7 +130,7 @@ class CarbonRun:
         load_wh = delivered.load_wh[row]
         charged_wh, discharged_wh = delivered.charged_wh[row], delivered.discharged_wh[row]
         generated_wh = delivered.net_wh[row] + load_wh + charged_wh - discharged_wh
-        invariant(min(load_wh, generated_wh) >= 0, f"row {row}: the energy is negative")
+        invariant(min(load_wh, generated_wh) >= 0, f"member {row} has negative load or output")
         discharged_uwh = discharged_wh * UWH_PER_WH
         total_uwh = discharged_uwh + delivered.left_uwh[row]
         share_ug = self.held_ug[row] * discharged_uwh // total_uwh if total_uwh else 0
@@ -139,15 +139,15 @@ class CarbonRun:
         discharged_ug = min(share_ug, discharged_wh * MG_PER_KWH_MAX)
         return MemberCarbon(load_wh, generated_wh, charged_wh, discharged_wh, 0, 0, discharged_ug)
 
-    def _keep_mix(self, index: int, found: TracedSlot) -> None:
+    def _record_mix(self, index: int, traced: TracedSlot) -> None:
         """Record the members' supply mix, and keep the trace with the largest intensity spread."""
-        mix = self._tracer.mix(found)
+        mix = self._tracer.mix(traced)
         self.import_share[:, index] = mix.import_share
         self.storage_share[:, index] = mix.storage_share
-        used = [part.load_wh > 0 for part in found.members]
+        used = [part.load_wh > 0 for part in traced.members]
         spread = float(np.std(mix.t_per_mwh[used])) if any(used) else 0.0
         if spread > self._most:
-            self.mixed, self._most = (index, found.trace), spread
+            self.mixed, self._most = (index, traced.trace), spread
 
 
 def _group_consecutive(indices: Sequence[int]) -> list[list[int]]:

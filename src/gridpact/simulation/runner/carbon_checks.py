@@ -1,4 +1,4 @@
-"""The simulated validators' own tracing of each day, from which the ledger gets their accuracy."""
+"""Independent carbon tracing by the simulated validators, whose accuracy the ledger rates."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 TRACER_MODULE = "gridpact.simulation.runner.carbon_validator"
 TRACER_SOCKET, GRID_FILE = "tracer.sock", "grid.json"
 TRACING_S = 120.0
-"""Real time that a validator has for a day; the simulated clock stands still meanwhile."""
+"""Wall-clock timeout for a validator to trace one day; the simulated clock pauses meanwhile."""
 
 
 class ValidatorGrid(msgspec.Struct, frozen=True):
@@ -67,7 +67,7 @@ class CarbonCheckRun:
         self._outbox.on_change()
 
     async def review(self, day: str) -> None:
-        """Warn about inaccurate validators, after the barrier that judged their reports."""
+        """Warn about inaccurate validators, after the barrier that evaluated their reports."""
         (stored,) = await self._outbox.engine.values([accuracy_key(self._outbox.market)])
         checks = [stored] if isinstance(stored, CarbonChecks) else []
         accuracy = compute_accuracy(checks, list(self._homes))

@@ -135,11 +135,11 @@ class CertificateRun:
         only_connection = member.registers and member.home is None and not member.plant.column
         submetered = self._policy.submetered and len(numbers) == 1 and not only_connection
         power_w = ceil_divide(peak_wh * SECONDS_PER_HOUR, self._scenario.slot_length_s)
-        devices = [self._owned("pv", row, number, submetered=submetered, p_max_w=power_w)]
+        devices = [self._build_device("pv", row, number, submetered=submetered, p_max_w=power_w)]
         battery = member.home.battery if member.home is not None else None
         if submetered and battery is not None and STORAGE in self._policy.scheme.technologies:
             devices.append(
-                self._owned(
+                self._build_device(
                     "battery",
                     row,
                     number,
@@ -151,7 +151,7 @@ class CertificateRun:
             )
         return devices
 
-    def _owned(
+    def _build_device(
         self,
         what: str,
         row: int,
@@ -295,15 +295,17 @@ class CertificateRun:
             if (record := state.get(key, Device)) is not None
         }
         if requests := plan_issuance(state, self._market, name, day, registered):
-            await self._outbox.send_sound(self._by(ISSUER, request) for request in requests)
+            await self._outbox.send_sound(
+                self._sign_request(ISSUER, request) for request in requests
+            )
             # The slots are already final; this only triggers a barrier.
             await self._outbox.move(slots, Phase.FINAL)
 
     async def _retire(self, day: str) -> None:
         """Retire each member's certificates against its consumption."""
-        holdings, uses = await self._of_members(day)
+        holdings, uses = await self._read_members(day)
         await self._outbox.send_sound(
-            self._by(name, request)
+            self._sign_request(name, request)
             for name, holding in holdings.items()
             if name in uses
             for request in build_retirement(self._policy.scheme, day, holding, {day: uses[name]})
@@ -311,7 +313,7 @@ class CertificateRun:
 
     async def _order(self, slots: Sequence[Slot], day: str, technology: str) -> bool:
         """Trade the remaining certificates, and return whether any order was submitted."""
-        holdings, uses = await self._of_members(day)
+        holdings, uses = await self._read_members(day)
         market, scheme = self._outbox.market, self._policy.scheme
         orders = orders_of(
             holdings, uses, technology=technology, certificate_wh=scheme.certificate_wh
@@ -342,7 +344,7 @@ class CertificateRun:
             if verdict == Verdict.ACCEPTED
         ]
         await self._note_payments(placed, day)
-        await self._take_back([(order.member, good) for order, good in placed])
+        await self._cancel_orders([(order.member, good) for order, good in placed])
         return True
 
     async def _note_payments(self, placed: Sequence[tuple[SlotOrder, str]], day: str) -> None:
@@ -361,7 +363,7 @@ class CertificateRun:
                     cost_nano if order.side == Side.BID else -cost_nano
                 )
 
-    async def _take_back(self, ordered: Sequence[tuple[str, str]]) -> None:
+    async def _cancel_orders(self, ordered: Sequence[tuple[str, str]]) -> None:
         """Cancel the unfilled orders of the given (member, instrument) pairs."""
         keys = [orders_key(member, REGISTER, good) for member, good in ordered]
         remaining = await self._outbox.engine.values(keys)
@@ -374,7 +376,7 @@ class CertificateRun:
             for order in book.orders
         )
 
-    async def _of_members(self, day: str) -> tuple[dict[str, Holding], dict[str, DailyUse]]:
+    async def _read_members(self, day: str) -> tuple[dict[str, Holding], dict[str, DailyUse]]:
         """Return the members' certificate holdings and consumption for a day."""
         names = [member.participant_id for member in self._scenario.members]
         holdings = await self._outbox.engine.values([holding_key(name, day) for name in names])
@@ -409,5 +411,5 @@ class CertificateRun:
             )
         )
 
-    def _by(self, sender: str, request: Request) -> Written:
+    def _sign_request(self, sender: str, request: Request) -> Written:
         return self._outbox.by(sender, request.kind, request.body, request.payload)

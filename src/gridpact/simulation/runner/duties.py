@@ -74,7 +74,7 @@ class SimulatedDuties:
         self._job = ""
         """Description of the solver's latest job."""
         self._solution: object = None
-        """Its result, or a `SolverJobError`."""
+        """Result of the solver's latest job, or a `SolverJobError`."""
         duties: list[tuple[str, Duty, Role | None]] = [
             (PRICE_AUTHORITY, self._set_tariffs, Role.PRICE_AUTHORITY),
             (OPERATOR, self._move_phases, Role.OPERATOR),
@@ -97,7 +97,7 @@ class SimulatedDuties:
         )
 
     async def open_day(self, slots: Sequence[Slot], tariffs: Sequence[SlotTariff]) -> None:
-        """Make a day the current one, and have it priced and opened."""
+        """Start a simulated day: set its tariffs and open its slots for orders."""
         self._slots, self._tariffs = slots, tariffs
         day = tariffs[0].billing_day
         self._plan = build_plan(self._market, day, slots, day_ahead=self._day_ahead)

@@ -131,8 +131,9 @@ def _use_members_as_validators(
     """
     names = [member.participant_id for member in scenario.members[: len(genesis.validators)]]
     if scenario.voting == DELEGATED and len(names) <= ELECTED_MIN:
-        text = f"voting is {DELEGATED!r}, and of {len(names)} validators {ELECTED_MIN} decide"
-        remedy = f"take {ELECTED_MIN + 1} or more, and as many participants"
+        text = f"voting = {DELEGATED!r} elects {ELECTED_MIN} validators, so {len(names)} candidates"
+        text += " are too few"
+        remedy = f"use at least {ELECTED_MIN + 1} validators and as many participants"
         raise InputError([Problem("--validators", f"{text}; {remedy}")])
     others = [party for party in genesis.parties if Role.VALIDATOR not in Role(party.roles)]
     validator_parties = [

@@ -78,7 +78,7 @@ class Lines:
         """Total time spent on power flows, in seconds."""
 
     def routes(self) -> RoutesPayload | None:
-        """Return `Router.routes`; None in scenarios without routing."""
+        """Return the data from which replicas recompute the paths; None without routing."""
         return None if self._router is None else self._router.routes(self._members)
 
     def carry(self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade]) -> Carried:
@@ -104,7 +104,7 @@ class Lines:
             )
             for trade in trades
         }
-        apply_limits = self._limited(slot, expected_wh, trades)
+        apply_limits = self._build_curtailer(slot, expected_wh, trades)
         undelivered, queue = curtail_and_route(requested, apply_limits, self._router, slot.length_s)
         paths = None
         if self._router is not None and queue is not None:
@@ -124,7 +124,7 @@ class Lines:
         self.spent_s += time.perf_counter() - started
         return Carried(cuts, paths)
 
-    def _limited(
+    def _build_curtailer(
         self, slot: Slot, expected_wh: Sequence[int], trades: Sequence[Trade]
     ) -> Callable[[Sequence[BusTrade]], Sequence[DeliverableTrade]]:
         """Return a function that curtails trades by power flow under the scenario's rule.
@@ -184,9 +184,11 @@ class Lines:
                 dataclasses.replace(violation, snapshot=first + violation.snapshot)
             )
         summaries = [
-            self._seen(slot.length_s / SECONDS_PER_HOUR, flow, row, tuple(by_slot[row]), cuts[row])
+            self._summarize_flow(
+                slot.length_s / SECONDS_PER_HOUR, flow, row, tuple(by_slot[row]), cuts[row]
+            )
             if flow.converged[row]
-            else self._collapsed(first + row, flow, row, cuts[row])
+            else self._summarize_collapse(first + row, flow, row, cuts[row])
             for row, slot in enumerate(slots)
         ]
         self.spent_s += time.perf_counter() - started
@@ -199,7 +201,7 @@ class Lines:
         """
         return self.connections.solve(self.model, [s.length_s for s in slots], net_wh, load_wh)
 
-    def _seen(
+    def _summarize_flow(
         self,
         hours: float,
         flow: PowerFlow,
@@ -224,7 +226,7 @@ class Lines:
             violations=found,
         )
 
-    def _collapsed(
+    def _summarize_collapse(
         self, index: int, flow: PowerFlow, row: int, cuts: tuple[TradeCut, ...]
     ) -> SlotGrid:
         """Summarize a slot whose power flow has no solution; the simulation continues."""

@@ -41,7 +41,7 @@ class Trade:
     buyer: int
     energy_wh: int
     price_sum_micro_per_kwh: int = 0
-    """Twice the price."""
+    """Twice the trade price, so that the midpoint of two quotes stays an integer."""
 
 
 class Agreed(NamedTuple):
@@ -94,7 +94,7 @@ class Outcome(NamedTuple):
 class Players(Protocol):
     """The simulated members of a run under one market mechanism.
 
-    Three further members are optional. `day_ahead = True` gives all slots of a day one gate.
+    Three further attributes are optional. `day_ahead = True` gives all slots of a day one gate.
     `deliver_offline(index)` simulates a slot in which nobody trades; a live market calls it after a
     restart for the slots that are past, and falls back to `deliver`.
     `list_registrations()` returns transactions to send after the members have been registered.

@@ -48,7 +48,7 @@ class Outbox(Submitter):
         self.advance: Callable[[Slot, Phase], Awaitable[None]]
         """Waits until the operator's duty has moved a slot to a phase; set by `DayTrader`."""
         self.solve: Callable[[Slot], Awaitable[object]]
-        """`SimulatedDuties.solve`; set by `DayTrader`."""
+        """Closes a slot's gate and returns the solver's result; set by `DayTrader`."""
 
     def _author(self, party: str) -> Author:
         return Author(party, partial(self.wallet.sign, party), partial(self.wallet.salt, party))

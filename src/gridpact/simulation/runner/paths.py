@@ -54,10 +54,10 @@ class Router:
         slots."""
 
     def route(self, trades: Sequence[BusTrade], slot_length_s: int) -> Routing:
-        """Find the paths of a slot's trades; each trade's `made` is its number."""
+        """Find the paths of a slot's trades, whose field `made` must hold the trade number."""
         routing = self._find(self.ways, trades, slot_length_s)
         fault = fault_of(self.ways.network, trades, routing.queue, slot_length_s)
-        invariant(fault is None, f"paths with a fault: {fault!r}")
+        invariant(fault is None, f"the computed paths are invalid: {fault!r}")
         return routing
 
     def routes(self, members: Iterable[Member]) -> RoutesPayload | None:
@@ -182,7 +182,7 @@ def route_slot(
 ) -> RoutedSlot:
     """Curtail and route trades on a network that carries nothing else.
 
-    `made` of a trade is its number.
+    The field `made` of each trade must hold its trade number.
 
     Raises:
         InputError: a trade's bus is not in the network, or HiGHS is needed and not installed.

@@ -126,7 +126,7 @@ class Population:
         return self._homes[row].planner if row in self._homes else None
 
     def movable_runs(self) -> list[tuple[int, Run, Sequence[int]]]:
-        """Return `HomePlanner.movable_runs` of all homes, each prefixed by the home's row."""
+        """Return (member's row, load, planned Wh) for each non-interruptible load yet to start."""
         return [
             (row, run, planned_wh)
             for row, home in self._homes.items()
@@ -134,7 +134,7 @@ class Population:
         ]
 
     def _path_wh(self, first: int, slots: int) -> IntArray:
-        """Return the seasonal naive forecast of net energy, or the actual values if certain."""
+        """Return the seasonal naive forecast, or the actual net energy under perfect foresight."""
         profiles = self._profiles
         if self._scenario.forecasting is Forecasting.CERTAIN:
             columns = slice(profiles.history + first, profiles.history + first + slots)

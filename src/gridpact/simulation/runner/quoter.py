@@ -28,7 +28,7 @@ class Quoter:
         return self._strategies.quote(np.asarray(wanted_wh, np.int64), prices, slot)
 
     def quote(self, index: int, wanted_wh: Sequence[int], prices: SlotPrices) -> list[PlacedOrder]:
-        """Return `quote_columns` as orders."""
+        """Return the members' quotes for a slot as a list of orders."""
         return self.quote_columns(index, wanted_wh, prices).list_orders(self._scenario.members)
 
     def learn(self, ordered_wh: Energies, traded_wh: Energies) -> None:

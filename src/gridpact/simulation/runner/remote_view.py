@@ -66,7 +66,10 @@ class RemoteView(LedgerView):
         raise UnfetchedError([key, *(f"{namespace}/{name}{slash}{suffix}" for name in owners)])
 
     def keys(self, prefix: str) -> list[str]:
-        """Return the members' entries in a namespace, or the price authority's latest claim."""
+        """Return the keys with a prefix, as far as they can be derived without a scan.
+
+        These are the members' keys, or that of the price authority's latest deferred transaction.
+        """
         candidates = [prefix + name for name in self._members]
         if prefix == "claim/":
             party = self.get(party_key(PRICE_AUTHORITY), Party)

@@ -78,7 +78,7 @@ class ResultBuilder:
         income: dict[bool, int] = {True: 0, False: 0}
         bills = self._bills(income)
         notes = self._credits(income)
-        outside = self._outside.values()
+        outside = self._baselines.values()
         base = {True: sum(sold for _, sold in outside), False: sum(paid for paid, _ in outside)}
         system, money_residual = self._accounts()
         trader, outcome = self.trader, self.trader.players.outcome()
@@ -110,7 +110,7 @@ class ResultBuilder:
             sizes=self.store.sizes(),
             timings_s=dict(outcome.timings_s),
             sources=self.profiles.sources,
-            remarks=(*ineffective, *outcome.remarks, *self.profiles.remarks, *self._left_out()),
+            remarks=(*ineffective, *outcome.remarks, *self.profiles.remarks, *self._list_skipped()),
             estimated=self._estimates.of_bills,
             certificates=self._certificates(),
             allowances=cycles,
@@ -143,7 +143,7 @@ class ResultBuilder:
             {name: SellerChoice(wish, name in green) for name, wish in stated.items()}
         )
 
-    def _left_out(self) -> list[str]:
+    def _list_skipped(self) -> list[str]:
         """Return warnings about the parts that the run had to skip."""
         collapsed = [
             slot.slot.start_s
@@ -153,7 +153,7 @@ class ResultBuilder:
         remarks = []
         if collapsed:
             slots = number_of(len(collapsed), "slot has", "slots have")
-            remarks.append(f"{slots} no power flow: the network cannot carry their load")
+            remarks.append(f"{slots} no power flow solution: the network cannot carry their load")
         policy = self.scenario.certificates
         if policy is not None:
             remarks.extend(uncertified_remarks(self.scenario.members, policy.scheme))
@@ -188,7 +188,7 @@ class ResultBuilder:
             if isinstance(entry.value, Bill):
                 _, participant, day = key.split("/")
                 lines = self._lines(key, participant, day, income)
-                baseline = sum(self._outside[participant, day])
+                baseline = sum(self._baselines[participant, day])
                 bills.append(BillResult(participant, day, entry.value, lines, baseline))
         return sorted(bills, key=lambda bill: (bill.day, bill.participant_id))
 
@@ -208,7 +208,7 @@ class ResultBuilder:
         if run is None:
             return None
         if not run.told:
-            return self._carbon_beside(run)
+            return self._summarize_unrecorded_carbon(run)
         entries = dict(self.store.entries())
         market = self.scenario.market_id
         slot_entries = [
@@ -249,7 +249,7 @@ class ResultBuilder:
             CarbonMix(run.import_share, run.storage_share, run.mixed),
         )
 
-    def _carbon_beside(self, run: CarbonRun) -> CarbonResult:
+    def _summarize_unrecorded_carbon(self, run: CarbonRun) -> CarbonResult:
         """Return the traced carbon of a market whose ledger does not record carbon."""
         names = (member.participant_id for member in self.scenario.members)
         held_ug = dict(zip(names, run.held_ug, strict=True))
@@ -269,7 +269,7 @@ class ResultBuilder:
         lines = self.store.read(series, BillLine)
         row = self._row[participant]
         for line in lines:
-            index = self._place[line.slot_start_s]
+            index = self._slot_indices[line.slot_start_s]
             income[self._sells(row, index, line.kind)] += line.amount_nano
             if line.kind == LineKind.PREMIUM:
                 self.premiums_nano += max(0, line.amount_nano)
@@ -285,7 +285,7 @@ class ResultBuilder:
         return bool(self._net[row, index] > 0)
 
     @cached_property
-    def _outside(self) -> dict[tuple[str, str], tuple[int, int]]:
+    def _baselines(self) -> dict[tuple[str, str], tuple[int, int]]:
         """Baseline amounts without a market, by participant and day.
 
         Each value is (retail cost of import, which is negative; feed-in revenue of export).
@@ -320,7 +320,7 @@ class ResultBuilder:
         return Estimates(self.profiles, self.slots)
 
     @cached_property
-    def _place(self) -> dict[int, int]:
+    def _slot_indices(self) -> dict[int, int]:
         """Index of each slot in the run, by its start time."""
         return {slot.slot.start_s: index for index, slot in enumerate(self.slots)}
 

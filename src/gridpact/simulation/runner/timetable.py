@@ -24,7 +24,7 @@ from gridpact.ledger.rules.timetable import DayPlan, TradingDay
 from gridpact.operations.view import LedgerView
 
 TARIFF_LEAD_S = 2
-"""Time by which the tariffs precede their day, which opens one second later."""
+"""Seconds before a day's start at which its tariffs are sent; the day opens one second later."""
 CLEARING_DELAY_S = 2
 """Time from the start of a slot until its clearing."""
 

@@ -23,7 +23,7 @@ TRADE_COLUMNS = (
 
 
 class TradeLog:
-    """Rows of integers, one after the other; a year as Python objects would take gigabytes.
+    """A run's orders and trades in flat integer arrays; objects would take gigabytes per year.
 
     Members are stored as their rows in the scenario, and the side is 1 for an offer.
     """

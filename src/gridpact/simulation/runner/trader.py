@@ -154,7 +154,7 @@ class DayTrader:
         return results
 
     async def open_day(self, number: int) -> None:
-        """Have a day of the run priced and opened; the first day is 0."""
+        """Set a day's tariffs and open its slots for orders; the first day is 0."""
         first, end = self.profiles.days[number]
         tariffs = list_tariffs(self.scenario, self.prices[first:end], number)
         await self.duties.open_day(self.profiles.slots[first:end], tariffs)
@@ -225,7 +225,7 @@ class DayTrader:
             await self.allowances.begin_day(number)
 
     async def _end_day(self, number: int) -> None:
-        """Submit a day's remaining readings and its carbon, and follow up once it is final."""
+        """Submit a day's remaining readings and carbon, finalize it, and settle certificates."""
         first, end = self.profiles.days[number]
         slots = self.profiles.slots[first:end]
         if self.metering.by_day:
@@ -378,7 +378,7 @@ class DayTrader:
     ) -> SlotResult:
         cut_wh = sum(cut.curtailed_wh for cut in cleared.cuts)
         is_curtailed = state.curtailed_wh == cut_wh or self._is_past(cleared.place)
-        invariant(is_curtailed, f"{state.curtailed_wh} of {cut_wh} Wh curtailed")
+        invariant(is_curtailed, f"the ledger curtailed {state.curtailed_wh} Wh, not {cut_wh} Wh")
         slot = self.profiles.slots[cleared.place]
         return summarize_slot(slot, state, cleared.delivered, shared, cleared.paths)
 

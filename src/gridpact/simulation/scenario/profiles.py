@@ -166,9 +166,9 @@ def _remedy(scenario: Scenario, season_days: int, start_s: int, end_s: int) -> s
 def _whole_days(
     scenario: Scenario, season_days: int, start_s: int, end_s: int
 ) -> tuple[date, date]:
-    """Return the first day with enough history in the span, and the day after the last full one.
+    """Return the first day that the profiles can simulate, and the day after the last such day.
 
-    If the span has no such day, the second date is not after the first.
+    A day needs `season_days` of history. If none has it, the second date is not after the first.
     """
     zone = parse_zone(scenario.time_zone)
     season = timedelta(days=season_days)

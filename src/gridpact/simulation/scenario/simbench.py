@@ -25,14 +25,14 @@ if TYPE_CHECKING:
 REFERENCE = "simbench:1-LV-rural2--0-sw"
 """Reference by which scenarios select this network."""
 START_S = 1451602800
-"""2016-01-01 00:00 in Germany: first instant of the profiles."""
+"""Start of the profiles in Unix seconds: 2016-01-01 00:00, German time."""
 INTERVAL_S = 900
 INTERVALS = 366 * 96
 END_S = START_S + INTERVALS * INTERVAL_S
-"""End of the last interval."""
+"""End of the profiles' last interval, in Unix seconds."""
 PROFILE_FILE = "profiles.npz"
 PPM_SECONDS_PER_WH = 10**6 * 3600
-"""W x ppm x s in one Wh."""
+"""Divisor that converts power (W) x share (ppm) x duration (s) to Wh."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +44,7 @@ class GridUnit:
     nominal_w: int
     """Power that corresponds to a profile value of one."""
     profile: str
-    """Column of the profiles."""
+    """Name of the load or generation profile that the unit follows."""
 
 
 def folder() -> Traversable:
@@ -156,9 +156,9 @@ def energy_wh(nominal_w: Sequence[int], share_ppm: IntArray) -> IntArray:
     """Energy of each interval in Wh, rounded down: nominal x share x 900 s / (10^6 x 3600 s).
 
     Args:
-        nominal_w: of M units, each below 2^31.
-        share_ppm: shape (M, intervals), below 2^31, so the product stays below 2^62; the factor of
-            time is cancelled against the denominator, which it divides.
+        nominal_w: nominal power of M loads or plants, each below 2^31.
+        share_ppm: power as a share of nominal, shape (M, intervals). Each is below 2^31, so that
+            the product with the nominal power fits 64 bits.
     """
     import numpy as np
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from gridpact.energy.tables.toml_table import TableReader
 
 LOWEST_RETAIL_MICRO_PER_KWH = 1000
-"""No grid sells energy for a thousandth of a unit of currency."""
+"""Lowest plausible retail price, 0.001 per kWh. A lower one was given in the wrong unit."""
 PRICE_KEYS = ("feed_in_micro_per_kwh", "retail_micro_per_kwh")
 
 
@@ -83,7 +83,7 @@ def read_tariff(
         region: the region to which the network fee is booked.
         slot_length_s: slot length; windows must start and end on slot boundaries.
         currency: currency of the prices, used to detect prices given in cents.
-        any_prices: whether it suffices that trading is worthwhile at some time of the week.
+        any_prices: accept prices at which trading does not pay, unless that holds all week.
     """
     base = Tariff(
         region=region,
@@ -107,7 +107,7 @@ def read_tariff(
     tight = [(row, prices) for row, prices in rows if not _allows_trading(base, prices)]
     if known and (not any_prices or len(tight) == len(rows)):
         for row, prices in tight:
-            _note_no_room(row, base, prices)
+            _report_empty_price_band(row, base, prices)
     table.finish()
     return replace(base, windows=tuple(windows))
 
@@ -151,7 +151,9 @@ def _check_cents(table: TableReader, prices: Tariff | TariffWindow, currency: st
     return in_cents
 
 
-def _note_no_room(table: TableReader, base: Tariff, prices: Tariff | TariffWindow) -> None:
+def _report_empty_price_band(
+    table: TableReader, base: Tariff, prices: Tariff | TariffWindow
+) -> None:
     retail, feed_in, fee = (
         price / MICRO_PER_CURRENCY
         for price in (

@@ -68,7 +68,7 @@ def test_a_cluster_that_loses_a_worker_comes_to_the_same(scenario, expected):
 def test_a_run_that_kills_its_workers_is_named_and_the_others_are_kept(scenario, tmp_path):
     with (
         cluster_of(2, failures=0) as (address, kill),
-        pytest.raises(InputError, match=r"seed = \d: killed its workers, most likely"),
+        pytest.raises(InputError, match=r"seed = \d: the workers died during this run"),
     ):
         gridpact.sweep(
             scenario,

@@ -200,22 +200,22 @@ def test_preview_has_no_xml_and_needs_no_account() -> None:
 @pytest.mark.parametrize(
     ("document", "words"),
     [
-        (replace(INVOICE, lines=()), "lines: none"),
+        (replace(INVOICE, lines=()), "has no lines"),
         (replace(INVOICE, due=date(2026, 1, 1)), "January 2026 is before the day of issue"),
         (replace(INVOICE, last_day=date(2026, 1, 1)), "is before the first day"),
         (replace(INVOICE, reference="x" * 141), "141 characters, but banks accept only 1 to 140"),
-        (replace(INVOICE, seller=replace(COMMUNITY, iban="")), "seller.iban: empty"),
+        (replace(INVOICE, seller=replace(COMMUNITY, iban="")), "seller.iban: is empty"),
         (
             replace(INVOICE, buyer=replace(MEMBER, iban="AT00")),
             "buyer.iban: 'AT00' is not a valid IBAN",
         ),
         (replace(INVOICE, buyer=replace(MEMBER, iban="AT48 3200 0000 1234 5864")), "written as"),
         (replace(SELF_BILLED, mandate=MANDATE), "direct debits are for invoices"),
-        (replace(INVOICE, buyer=replace(MEMBER, name=" ")), "buyer.name: empty"),
+        (replace(INVOICE, buyer=replace(MEMBER, name=" ")), "buyer.name: is empty"),
         (replace(INVOICE, buyer=replace(MEMBER, country="at")), "two capital letters"),
         (replace(INVOICE, buyer=replace(MEMBER, town="Li\x00nz")), "buyer.town: 'Li\\x00nz'"),
         (replace(INVOICE, buyer=replace(MEMBER, name="\U0010fffd")), "install a font"),
-        (replace(INVOICE, mandate=MANDATE, buyer=replace(MEMBER, iban="")), "to collect from"),
+        (replace(INVOICE, mandate=MANDATE, buyer=replace(MEMBER, iban="")), "collects from"),
         (replace(SELF_BILLED, seller=replace(MEMBER, tax_number="")), "seller.tax_number"),
         (taxed(INVOICE, vat_of("AT", "reverse_charge")), "buyer.vat_id"),
         (taxed(INVOICE, Vat("E")), "needs rate 0 and a reason"),
@@ -223,7 +223,7 @@ def test_preview_has_no_xml_and_needs_no_account() -> None:
             replace(
                 INVOICE, lines=(*taxed(INVOICE, vat_of("AT", "private")).lines, *INVOICE.lines)
             ),
-            "make two documents",
+            "on a separate document",
         ),
         (
             replace(INVOICE, lines=lines(("Strom", 1000, "kWh", -1, SMALL))),

@@ -66,7 +66,7 @@ def test_a_preview_has_the_currency_of_the_profile(tmp_path):
     options = ["--out", out, "--tax-profile", SWITZERLAND, "--fee", "2", "--price", "0.15 CHF"]
     arguments = ["community", "try", table, day_file(tmp_path, TODAY), *options]
     result = CliRunner().invoke(app, list(map(str, arguments)))
-    assert "they pay 5.20 CHF and get 1.20 CHF" in " ".join(result.output.split())
+    assert "members pay 5.20 CHF and receive 1.20 CHF" in " ".join(result.output.split())
     pages = [PdfReader(path).pages[0].extract_text() for path in out.glob("*.pdf")]
     for text in (result.output, *pages, *(path.read_text("utf-8") for path in out.glob("*.html"))):
         assert ("CHF" in text, "€" in text, "EUR" in text) == (True, False, False)

@@ -90,7 +90,7 @@ def test_bad_input_changes_nothing(folder, text, options):
 
 def test_a_dry_run_changes_nothing(folder):
     before = read_files(folder)
-    assert "carries 3 members, 3 documents" in run(
+    assert "carries over 3 members, 3 documents" in run(
         "community", "move", folder, *AUCTION, "--dry-run"
     )
     assert read_files(folder) == before
@@ -251,9 +251,9 @@ def test_an_unfinished_move_takes_other_validators_and_no_other_options(folder, 
     old, new = (apply(tmp_path / home, "werk", "--port", 7102) for home in ("old", "new"))
     require_rejected(folder, "only to an unfinished move", *AUCTION, "--replace-validators")
     run("community", "move", folder, *AUCTION, "--validator", old)
-    require_rejected(folder, "begun without --validator werk", *AUCTION, "--validator", new)
+    require_rejected(folder, "started without --validator werk", *AUCTION, "--validator", new)
     replacing = "--replace-validators", "--validator", new
-    require_rejected(folder, "begun without --slot-minutes 60", *replacing, "--slot-minutes", 60)
+    require_rejected(folder, "started without --slot-minutes 60", *replacing, "--slot-minutes", 60)
     (folder / "pbft.wal").write_bytes(b"of the first genesis")
     run("community", "move", folder, *replacing)
     assert not (folder / "pbft.wal").exists()

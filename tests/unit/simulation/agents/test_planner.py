@@ -409,11 +409,11 @@ def test_forecast_of_the_wrong_length_is_rejected_and_the_last_plan_holds() -> N
 def test_time_does_not_go_back() -> None:
     planner, _ = make_plan(HOME, [500, -500])
     planner.deliver(at(0), 0, 500)
-    with pytest.raises(InputError, match="plan forward only"):
+    with pytest.raises(InputError, match="not the start of an undelivered slot"):
         planner.plan(at(0), 1, [0], flat(1))
-    with pytest.raises(InputError, match="not the start of a slot"):
+    with pytest.raises(InputError, match="not the start of an undelivered slot"):
         planner.plan(at(1) + 60, 1, [0], flat(1))
-    with pytest.raises(InvariantError, match="not the next one"):
+    with pytest.raises(InvariantError, match="not the next planned slot"):
         planner.deliver(at(0), 0, 500)
     assert planner.stored_uwh == 500 * 10**6
 
@@ -437,7 +437,7 @@ def test_invalid_home_is_rejected_with_all_its_problems() -> None:
 
 
 def test_slot_beyond_the_plan_raises_invariant_error() -> None:
-    with pytest.raises(InvariantError, match="not the next one of a plan"):
+    with pytest.raises(InvariantError, match="not the next planned slot"):
         HomePlanner(HOME, FIRST).deliver(at(0), 0, 0)
 
 

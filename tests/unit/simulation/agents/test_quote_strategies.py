@@ -111,7 +111,7 @@ def test_shade_stays_between_zero_and_its_maximum() -> None:
 
 
 def test_trading_more_than_ordered_raises_invariant_error() -> None:
-    with pytest.raises(InvariantError, match="9 of 8 Wh"):
+    with pytest.raises(InvariantError, match="8 Wh cannot have traded 9 Wh"):
         next_shade(0, 25, 8, 9)
 
 

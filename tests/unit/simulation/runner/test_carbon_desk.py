@@ -77,7 +77,7 @@ def test_generation_is_derived_from_net_energy_and_load() -> None:
     )
     part = outbox(8_000_000)._energies(0, make_delivery(50, 100, 0, 150, 50))
     assert (part.generated_wh, part.discharged_wh, part.discharged_ug) == (0, 150, 6_000_000)
-    with pytest.raises(InvariantError, match="row 0: the energy is negative"):
+    with pytest.raises(InvariantError, match="member 0 has negative load or output"):
         outbox(0)._energies(0, make_delivery(-200, 100))
 
 

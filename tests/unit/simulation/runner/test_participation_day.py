@@ -102,5 +102,5 @@ def test_participation_scoring_makes_members_validators_with_equal_weights(tmp_p
 
 
 def test_four_members_are_too_few_to_elect_delegates(tmp_path: Path) -> None:
-    with pytest.raises(InputError, match=r"--validators: .* 4 validators 4 decide; take 5 or more"):
+    with pytest.raises(InputError, match=r"--validators: .* 4 candidates .*; use at least 5"):
         genesis_of(scenario_in(tmp_path, 'voting = "delegates"'), SimulatedKeys(7))

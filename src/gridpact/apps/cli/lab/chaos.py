@@ -135,6 +135,7 @@ def _print_report(report: FaultReport) -> None:
         typer.echo(f"kept: {kept}")
     if report.violations:
         typer.echo(
-            f"again: gridpact chaos --engine {report.engine} --validators {report.validators} "
-            f"--seed {report.seed} --first ROUND --rounds 1, and --faults as they were"
+            f"repeat it with: gridpact chaos --engine {report.engine} "
+            f"--validators {report.validators} --seed {report.seed} --first ROUND --rounds 1, "
+            "and the same --faults"
         )

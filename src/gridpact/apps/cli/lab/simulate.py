@@ -229,7 +229,7 @@ def _print_report(report: Report) -> None:
         )
     for heading, findings in (
         ("violations", report.violations),
-        ("not live after healing", report.liveness_failures),
+        ("no progress after the faults ended", report.liveness_failures),
         ("outside what the protocol tolerates", report.outside_model),
     ):
         if heading == "violations" or findings:

@@ -196,7 +196,7 @@ def offers(
     elif rows:
         _print_offers(rows, currency, zone)
     else:
-        typer.echo("no offer is open")
+        typer.echo("there are no open offers")
 
 
 def _print_offers(offer_rows: list[OfferRow], currency: str, zone: tzinfo) -> None:

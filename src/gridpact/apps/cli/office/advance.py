@@ -22,7 +22,7 @@ def advance(
     ],
     passphrase_file: Passphrase = None,
 ) -> None:
-    """Run a stepped rehearsal up to a day, jumping from one due moment to the next.
+    """Advance a stepped rehearsal's clock to a day, and do all market work that falls due.
 
     Example: `gridpact community advance sonnfeld 2026-12-01`
     """

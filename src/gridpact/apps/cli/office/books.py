@@ -140,7 +140,8 @@ def sales(
         ),
     ] = None,
     unpaid: Annotated[
-        list[str] | None, typer.Option(metavar="INVOICE", help="First take back that mark.")
+        list[str] | None,
+        typer.Option(metavar="INVOICE", help="First remove an invoice's mark as paid directly."),
     ] = None,
     as_json: Json = False,
 ) -> None:

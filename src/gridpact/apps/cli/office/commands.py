@@ -169,8 +169,8 @@ def import_(
     if plan.differences:
         readings = counted(len(plan.differences), "reading")
         typer.echo(
-            f"! billed as the grid operator split it; key {office.sharing_key} splits {readings} "
-            f"otherwise: {differences_file(office, plan)}"
+            f"! the grid operator's allocation is billed; the {office.sharing_key} key would "
+            f"allocate {readings} differently, see {differences_file(office, plan)}"
         )
     if not plan.tasks:
         typer.echo("nothing new")
@@ -186,7 +186,7 @@ def import_(
             typer.echo(f"this format is now confirmed for later files; to undo that: `{undo}`")
     if plan.days:
         sums = energy_text(plan.taken_wh), energy_text(plan.fed_in_wh)
-        typer.echo("members took {} and fed in {}".format(*sums))
+        typer.echo("members consumed {} and fed in {}".format(*sums))
     span = f", {plan.days[0]} to {plan.days[-1]}" if plan.days else ""
     days = counted(len(plan.days), "day")
     progress = "complete" if office.is_trading else "settled"
@@ -375,7 +375,7 @@ def forget(
         typer.echo(f"forgot {name} in the office's records, and closed the account")
         typer.echo("each validator now erases its copy; `community status` shows the progress")
         again = command_line("forget", folder, erasure.member)
-        typer.echo(f"`{again}` shows who has confirmed, also afterwards")
+        typer.echo(f"`{again}` lists the validators that have confirmed the erasure")
     for line in describe_erasures(office, erasure.member):
         typer.echo(line)
     if erasure.documents:
@@ -445,7 +445,7 @@ def tell_code(folder: Path, code: str) -> None:
 
 
 def ask(text: str) -> str:
-    """Ask a person for a secret.
+    """Prompt for a secret on the terminal.
 
     Raises:
         InputError: there is no terminal, as when a timer starts the command.
@@ -463,5 +463,5 @@ def ask(text: str) -> str:
 
 
 def ask_twice(text: str) -> str:
-    """Ask a person for a new passphrase."""
+    """Prompt for a new passphrase and its confirmation."""
     return str(typer.prompt(text, hide_input=True, confirmation_prompt="Again: ", prompt_suffix=""))

@@ -47,7 +47,7 @@ FirstDay = Annotated[
 @contract.command(name="list")
 def list_(
     folder: Folder,
-    member: Annotated[str, typer.Option(help="Show only this member's.")] = "",
+    member: Annotated[str, typer.Option(help="Show only this member's contracts.")] = "",
     as_json: Json = False,
 ) -> None:
     """List the open offers and all contracts.

@@ -232,8 +232,8 @@ def _print(result: Preview, out: Path, names: list[str]) -> None:
         for cents in (sum(gains), abs(kept), *owed)
     )
     members = f"{sum(gain > 0 for gain in gains)} of {counted(len(gains), 'member')}"
-    typer.echo(f"{result.days[0]} to {result.days[-1]}: {members} gain, all together {gained}")
-    typer.echo(f"they pay {pays} and get {gets}")
+    typer.echo(f"{result.days[0]} to {result.days[-1]}: {members} gain, in total {gained}")
+    typer.echo(f"members pay {pays} and receive {gets}")
     if kept:
         typer.echo(
             f"the community keeps {more}" if kept > 0 else f"! the community pays {more} on top"
@@ -242,7 +242,7 @@ def _print(result: Preview, out: Path, names: list[str]) -> None:
 
 
 def _summary(result: Preview, out: Path, names: list[str]) -> dict[str, Any]:
-    """Return a preview as JSON has it, with exact amounts."""
+    """Return the `--json` object of a preview, with exact amounts."""
     return {
         "folder": str(out),
         "pages": names,

@@ -146,12 +146,12 @@ def _continue(
         begun = [*kept, *(text for text in choices if text.startswith(_OF_THE_NODES))]
     if different := [text for text in choices if text not in begun]:
         text = (
-            f"its move was begun without {', '.join(different)}; finish it with "
+            f"its unfinished move was started without {', '.join(different)}; finish it with "
             f"`{command_line('move', folder)}`. Only the validators can still change, with "
             "--replace-validators"
         )
         raise InputError([Problem(str(folder), text)])
-    typer.echo(f"{folder}: continuing the move that was begun")
+    typer.echo(f"{folder}: continuing the unfinished move")
     consortium = options.read_founding(command, "").consortium if is_replacing else None
     for line in options.describe_validators(consortium) if consortium else ():
         typer.echo(line)
@@ -271,7 +271,7 @@ def _describe(office: Office, destination: Destination, plan: Plan) -> Iterator[
     members = sum(key.startswith("account/") for key in office.entries)
     documents = len(issued_documents(office))
     yield (
-        f"carries {counted(members, 'member')}, {counted(documents, 'document')} "
+        f"carries over {counted(members, 'member')}, {counted(documents, 'document')} "
         f"and {counted(len(office.open_days()), 'day')} that can still be corrected"
     )
     if closed := office.issued_periods():

@@ -155,7 +155,7 @@ def pay(
         data = {"refunds": [output.encode_item(item) for item in items]}
         lines = [*_make_printer(office).format_confirmations(items)]
     elif missing:
-        data, lines = _take_back(office, missing.name)
+        data, lines = _withdraw_file(office, missing.name)
     else:
         data, lines = _prepare(office)
     if as_json:
@@ -223,7 +223,7 @@ def _prepare(office: Office) -> Output:
     return data, lines
 
 
-def _take_back(office: Office, file: str) -> Output:
+def _withdraw_file(office: Office, file: str) -> Output:
     """Withdraw a file that the bank did not execute, and name the next step."""
     from gridpact.community.office import command_line
     from gridpact.community.payments.batches import take_back
@@ -231,7 +231,7 @@ def _take_back(office: Office, file: str) -> Output:
     payments, outdated = take_back(office, file)
     again = command_line("pay", office.folder)
     lines = [
-        f"taken back: {file}: {payments}",
+        f"withdrawn: {file}: {payments}",
         f"Do not send this file. `{again}` writes a new one, with new ids.",
     ]
     for number, period in outdated:

@@ -76,9 +76,9 @@ class Printer:
                 yield f"  suggestion: {self._name(item.reference)}, {amount} open"
         if questions:
             yield f"To book an entry: {self.command} --for {questions[0].entry.label}=INVOICE"
-            yield f"If it is for no invoice: {self.command} --ignore {questions[0].entry.label}"
+            yield f"If it pays no invoice: {self.command} --ignore {questions[0].entry.label}"
         if label := next((q.entry.label for q in questions if q.similar), None):
-            yield f"If its money was read before: {self.command} --duplicate {label}"
+            yield f"If it repeats an earlier entry: {self.command} --duplicate {label}"
 
     def format_refunds(self, refunds: Mapping[str, int]) -> Iterator[str]:
         """Yield the overpayments that wait for a confirmation."""

@@ -1,4 +1,4 @@
-"""`community schedule`: what the clearing tells a member to trade and to run."""
+"""`community schedule`: a member's trades and plant operation that result from clearing."""
 
 from __future__ import annotations
 

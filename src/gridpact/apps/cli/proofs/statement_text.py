@@ -93,9 +93,9 @@ def credit_command(ledger: str, bill: str, output: str) -> str:
     """Return the command that proves the credit note to a bill, or that there is none.
 
     Args:
-        ledger: its folder.
+        ledger: the ledger's folder.
         bill: the bill's key in the state.
-        output: where the proof goes.
+        output: the proof file to write.
     """
     from gridpact.ledger.rules.keys import credit_key
 
@@ -139,7 +139,7 @@ def _print_credit(key: str, credit: CreditNote, currency: str) -> int:
     typer.echo(
         f"corrected bill of {participant} for {day}: {due_text(corrected_nano, currency)}\n"
         f"as it was issued: {due_text(credit.billed_nano, currency)}\n"
-        f"what changed, + for more {'to get' if corrected_nano > 0 else 'to pay'}:"
+        f"changes (+ means more {'to receive' if corrected_nano > 0 else 'to pay'}):"
     )
     sign = 1 if corrected_nano > 0 else -1
     # Corrections change no deposits, so this sum of a credit note has damages and fines alone.

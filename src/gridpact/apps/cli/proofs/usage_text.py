@@ -83,12 +83,12 @@ def measured_texts(key: str, measured: MeasuredDay) -> Iterator[str]:
     yield f"final readings of {participant} on {day}; times are those of this computer's zone:"
     for index, start_s in enumerate(measured.starts_s):
         texts = [
-            f"{reading.register} took {reading.taken_wh[index]} Wh"
+            f"{reading.register} imported {reading.taken_wh[index]} Wh"
             for reading in measured.registers
             if reading.taken_wh[index]
         ]
         texts += [
-            f"{reading.register} gave {reading.given_wh[index]} Wh, "
+            f"{reading.register} exported {reading.given_wh[index]} Wh, "
             f"{reading.certified_wh[index]} certified"
             for reading in measured.registers
             if reading.given_wh[index]

@@ -16,7 +16,7 @@ LARGEST_PROOF_BYTES = 2**26
 
 
 def _make_root_optional(context: typer.Context, validators: Path | None) -> Path | None:
-    """Ask for no record where validators are named."""
+    """Make `--root` optional if `--validators` is given."""
     if validators is not None:
         context.default_map = {**(context.default_map or {}), "root": ""}
     return validators

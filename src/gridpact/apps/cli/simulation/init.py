@@ -54,7 +54,13 @@ def init(
     """
     more = list(map(Path, context.args))
     if more and not source:
-        raise InputError([Problem("--from", f"{more[0]}: write --from before the meter files")])
+        raise InputError(
+            [
+                Problem(
+                    "--from", f"unexpected argument {more[0]}; write --from before the meter files"
+                )
+            ]
+        )
     _check(folder)
     findings: tuple[str, ...] = ()
     if source:

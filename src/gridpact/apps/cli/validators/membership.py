@@ -52,7 +52,10 @@ def join(
 
     source = genesis or (like and like / GENESIS)
     if source and read_genesis(source).seats:
-        text = "has seats, so use `gridpact community candidate` and `gridpact community join`"
+        text = (
+            "belongs to a network that admits validators by proposal; "
+            "use `gridpact community candidate` and `gridpact community join`"
+        )
         raise InputError([Problem(str(source), text)])
     if like is not None and genesis is None:
         member = make_newcomer(home, like, name, host, port)
@@ -62,8 +65,8 @@ def join(
         text = "give either --like to join a running network or --genesis to found one"
         raise InputError([Problem("join", text)])
     write_member(output, member)
-    typer.echo(f"{output}: for the operator of each validator: `gridpact admit FOLDER {output}`")
-    typer.echo(f"{home}: then start it: `gridpact node {home}`")
+    typer.echo(f"each validator's operator now runs `gridpact admit FOLDER {output}`")
+    typer.echo(f"then start the new validator with `gridpact node {home}`")
 
 
 def admit(
@@ -85,7 +88,7 @@ def admit(
     check_admits(home)
     member = replica.read_member(newcomer)
     replica.admit(home, member)
-    typer.echo(f"{home}: knows {member.name} at {member.host}:{member.port}")
+    typer.echo(f"{home}: added the peer {member.name} at {member.host}:{member.port}")
     if all(founder.party != member.name for founder in read_genesis(home / GENESIS).validators):
         text = f"! {member.name} has no seat, but will receive every order and reading"
         typer.echo(text, err=True)

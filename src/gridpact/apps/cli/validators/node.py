@@ -266,7 +266,7 @@ def accept(
         raise InputError(
             [Problem(str(statement), f"is not a key rotation statement: {error}")]
         ) from error
-    typer.echo(f"{accept_rotation(home, rotation)} has a new key for {home}")
+    typer.echo(f"{home}: accepted the new key of {accept_rotation(home, rotation)}")
 
 
 def _require_key_outside_ledger(signer_folder: Path) -> None:

@@ -34,7 +34,7 @@ class Quote(NamedTuple):
     price_micro_per_kwh: int
     """The lowest price at which the member sells, or the highest at which it buys."""
     energy_wh: int
-    """Positive sells, negative buys, and 0 places no order."""
+    """Energy to order: positive to sell, negative to buy, and 0 for no order."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,9 +46,9 @@ class LastResult:
     traded_wh: int
     """Energy that was matched, before curtailment and metering."""
     price_micro_per_kwh: int | None
-    """Mean price of the member's trades by energy, rounded down; None without a trade."""
+    """Volume-weighted mean price of the member's trades, rounded down; None without a trade."""
     market_price_micro_per_kwh: int | None
-    """The same over all members' trades."""
+    """Volume-weighted mean price of all members' trades; None without a trade."""
     metered_wh: int
     """Net energy through the member's connection."""
 
@@ -60,13 +60,16 @@ class QuoteContext:
     member: str
     """The member's id."""
     bus: str
-    """Its connection point; empty without a network."""
+    """The bus to which the member is connected; empty without a network."""
     slot: Slot
     """The delivery slot: `start_s` and `length_s`."""
     start: datetime
     """Start of the slot in the scenario's time zone."""
     tariff: SlotPrices
-    """`retail_micro_per_kwh`, `feed_in_micro_per_kwh` and `network_fee_micro_per_kwh`."""
+    """The slot's retail price, feed-in price and network fee.
+
+    Its fields are `retail_micro_per_kwh`, `feed_in_micro_per_kwh` and `network_fee_micro_per_kwh`.
+    """
     lowest_micro_per_kwh: int
     """Lowest allowed quote: the feed-in price plus the seller's share of the network fee."""
     highest_micro_per_kwh: int
@@ -74,11 +77,11 @@ class QuoteContext:
     forecast_wh: int
     """Expected net energy, including the battery's plan; positive is a surplus."""
     battery: Battery | None
-    """`capacity_wh`, `charge_w`, `discharge_w` and so on; None without a battery."""
+    """The member's battery, with `capacity_wh`, `charge_w` and `discharge_w`; None without one."""
     stored_wh: int
     """Usable energy in the battery at the start of the slot."""
     last: LastResult | None
-    """None in the first slot."""
+    """The member's result in the previous slot; None in the first slot."""
     rng: Random
     """The member's own random numbers, seeded by the scenario."""
 
@@ -134,7 +137,7 @@ class UserStrategies:
         return wanted_wh
 
     def reprice(self, orders: Iterable[PlacedOrder]) -> list[PlacedOrder]:
-        """Set the strategies' prices. They are also the limits, so no second stage exceeds them."""
+        """Apply each strategy's price to its order, as both quote and second-stage limit."""
         return [
             order
             if (price := self._prices.get(order.participant_id)) is None

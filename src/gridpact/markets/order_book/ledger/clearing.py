@@ -90,7 +90,8 @@ def clear_slot(
     placed, escrows, count = _open_orders(draft, market, start_s)
     bids, offers = placed[Side.BID], placed[Side.OFFER]
     if any(sum(order.energy_wh for _, order in side) > ENERGY_TOTAL_MAX for side in (bids, offers)):
-        bids, offers = [], []  # more than a clearing can add up: nobody trades, the slot goes on
+        # The total energy would overflow, so the slot clears without trades.
+        bids, offers = [], []
     name, members = book_name(market.market, start_s), standings(draft, escrows)
     terms = terms_of(market)
     book_terms = BookTerms(Slot(start_s, market.slot_length_s), slot.tariff, terms.payer)
@@ -101,7 +102,8 @@ def clear_slot(
     batch = ContractBatch(slot, terms.payer)
     batch.add(result.trades, bids, offers)
     if not fits_int64(batch.turnover_nano) and terms.payer is not FeePayer.EACH_BUYER:
-        batch = ContractBatch(slot, terms.payer)  # nobody trades; released chains refuse the phase
+        # The turnover would overflow, so nobody trades. Released chains reject the phase instead.
+        batch = ContractBatch(slot, terms.payer)
     for owner, escrow in escrows.items():
         new = batch.contracts.get(owner, [])
         needed = sum(

@@ -48,7 +48,7 @@ def confirm_contracts(
 
 
 class _Confirmed(NamedTuple):
-    """A slot's confirmed contracts and the energy that they leave."""
+    """A slot's contracts as far as meters confirm them, and the remaining metered energy."""
 
     division: Division
     residual_wh: dict[Side, dict[str, int]]

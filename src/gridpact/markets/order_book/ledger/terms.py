@@ -42,7 +42,7 @@ class Terms(NamedTuple):
         fee_nano = money_nano(fee_micro_per_kwh(self.payer, side, tariff), energy_wh)
         if side == Side.BID:
             return amount_nano + fee_nano
-        if self.settlement is Settlement.FIRM:  # what it does not deliver, it buys at retail
+        if self.settlement is Settlement.FIRM:  # a seller buys any shortfall at retail
             return money_nano(tariff.retail_micro_per_kwh, energy_wh) + fee_nano - amount_nano
         return max(0, fee_nano - amount_nano)
 

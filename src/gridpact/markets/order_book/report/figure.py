@@ -39,7 +39,7 @@ def order_book_figure(book: OrderBook, currency: str, *, at_the_curves: bool = T
         edge_note(f"Feed-in tariff {price_text(tariff.feed_in_micro_per_kwh)}", feed_in),
     ]
     layout["xaxis"] |= {
-        "title": title("Energy, added up (kWh)"),
+        "title": title("Cumulative energy (kWh)"),
         "range": [0, _drawn_wh(book) / WH_PER_KWH],
     }
     layout["yaxis"] |= {
@@ -50,7 +50,7 @@ def order_book_figure(book: OrderBook, currency: str, *, at_the_curves: bool = T
     if book.prices:
         height = book.prices[-1].price_micro_per_kwh / MICRO_PER_CURRENCY
         paid = _curve("Price of the trades", book.prices, "trade", currency, book.first_stage_wh)
-        paid["line"]["dash"] = "8px,5px"  # where bids are what is paid, both lines show
+        paid["line"]["dash"] = "8px,5px"  # in pay-as-bid it would hide the demand curve
         data += [paid, *_second_stage(book)]
         if at_the_curves:
             data = [_gain_area(book), *data, _meeting_point(book, height)]
@@ -85,7 +85,7 @@ def _curve(
     corners = _corners(queue, up_to_wh)
     texts = [
         f"{price_text(step.price_micro_per_kwh)} {currency}/kWh"
-        f"<br>{kwh_text(step.energy_wh, 3)} kWh, added up {kwh_text(step.until_wh, 3)} kWh"
+        f"<br>{kwh_text(step.energy_wh, 3)} kWh, cumulative {kwh_text(step.until_wh, 3)} kWh"
         for step in queue
         for _ in range(2)
     ]

@@ -83,8 +83,8 @@ class OrderBookReport(MarketReport):
             for number, gate in enumerate(gates, start=1)
         ]
         caption = (
-            "Of all slots together. Members come one after the other. What is left of an order "
-            "rests, and counts at its first gate."
+            "Totals over all slots. Members arrive one after another. The unfilled part of an "
+            "order stays in the book, and is counted only at the gate at which it was placed."
         )
         return [
             Section(

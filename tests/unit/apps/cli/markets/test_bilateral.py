@@ -275,7 +275,7 @@ class WrittenDeals(DealBench):
 
 def test_open_offers_are_listed_the_best_price_first(tmp_path: Path) -> None:
     bench = WrittenDeals(tmp_path / "ledger")
-    assert call("offers", tmp_path).out == "no offer is open\n"
+    assert call("offers", tmp_path).out == "there are no open offers\n"
     bench.accept(contract_offer(bench, "sol", 3_000, slots=2))
     bench.accept(contract_offer(bench, "bea", 1_500, side=Side.BID, price=500_000))
     bench.accept(contract_offer(bench, "bea", 2_000, price=450_000))

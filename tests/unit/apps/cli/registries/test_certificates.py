@@ -99,7 +99,7 @@ def test_a_claim_is_followed_to_its_reading(run: Path, tmp_path: Path) -> None:
     seen = call("verify", proof, "--root", root).out.splitlines()
     time = line.split("  ")[1]
     reading = next(text for text in seen if text.startswith(f"  {time}"))
-    assert f"device/{roof['device']} gave" in reading
+    assert f"device/{roof['device']} exported" in reading
     assert "by trade" in reading
 
 
