@@ -117,7 +117,7 @@ def test_without_its_signer_a_validator_ends(tmp_path: Path) -> None:
             assert signer is not None
             os.kill(signer.pid, signal.SIGKILL)
             async with asyncio.timeout(HANG_S):
-                with pytest.raises(SignerGoneError, match="the signer has ended"):
+                with pytest.raises(SignerGoneError, match="the signer process has exited"):
                     await validator.until_over()
         finally:
             await validator.close()

@@ -33,9 +33,14 @@ def _check_scheme(state: State, scheme: str, last: int) -> list[str]:
         name = f"allowances of {scheme}, cycle {number}"
         flows = cycle.flows
         if flows.residual or flows.received != flows.sent:
-            problems.append(f"{name}: {flows.residual} do not add up")
+            problems.append(
+                f"{name}: sources and uses differ by {flows.residual} allowances; "
+                f"{flows.received} were received and {flows.sent} sent"
+            )
         if flows.carried != banked:
-            problems.append(f"{name}: {flows.carried} carried, {banked} were banked")
+            problems.append(
+                f"{name}: {flows.carried} were carried over, but the previous cycle banked {banked}"
+            )
         banked = flows.banked
         if cycle.state != CycleState.CLOSED:
             open_flows = flows
@@ -44,14 +49,22 @@ def _check_scheme(state: State, scheme: str, last: int) -> list[str]:
         holding = state.entries[key].value
         if isinstance(holding, AllowanceHolding):
             if holding.flows.residual or not 0 <= holding.locked <= holding.flows.held:
-                problems.append(f"{key}: {holding.flows.residual} allowances do not add up")
+                problems.append(
+                    f"{key}: sources and uses differ by {holding.flows.residual} allowances; "
+                    f"{holding.locked} of the {holding.flows.held} held are locked"
+                )
             total = plus(total, **asdict(holding.flows))
     carried = open_flows.carried if open_flows is not NO_FLOWS else banked
     if (total.allocated, total.carried) != (open_flows.allocated, carried):
-        text = f"members have {total.allocated} + {total.carried}"
+        text = (
+            f"the members' allocated and carried-over allowances are {total.allocated} + "
+            f"{total.carried}"
+        )
         problems.append(f"allowances of {scheme}: {text}, not {open_flows.allocated} + {carried}")
     if total.received != total.sent:
-        problems.append(f"allowances of {scheme}: {total.received} received, {total.sent} sent")
+        problems.append(
+            f"allowances of {scheme}: members received {total.received}, but sent {total.sent}"
+        )
     return problems
 
 

@@ -5,10 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from gridpact.core.units import PERMILLE, ceil_divide, floor_divide, split_by_largest_remainder
+from gridpact.core.units import (
+    NANO_PER_MICRO,
+    PERMILLE,
+    ceil_divide,
+    floor_divide,
+    split_by_largest_remainder,
+)
 from gridpact.ledger.allowances.types import Duty, Flows, SchemeRules
 
-NANO_PER_MICRO = 1000
 FINE_MAX_NANO = 2**56
 """Cap on one member's fine per cycle (72 million currency units), so that an overflow cannot
 prevent a cycle from closing.

@@ -145,7 +145,7 @@ def _carry_over(draft: Draft, owner: str, scheme: str, outcome: CycleOutcome) ->
 
 
 def carbon_scores(holdings: Mapping[str, AllowanceHolding], unit_ug: int) -> dict[str, int | None]:
-    """Return W_ce of each member that was allocated allowances, in millionths of a point.
+    """Return the carbon score W_ce, in millionths of a point, of each member with an allocation.
 
     Source: [XIONG23], eq. (21), (22), as implemented by `ledger.settlement.scores.after_cycle`.
     """

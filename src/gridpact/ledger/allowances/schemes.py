@@ -231,7 +231,10 @@ def _used_wh(statement: CarbonStatement) -> int:
 
 
 def _previous_emissions_ug(draft: Draft, body: OpenCycle) -> Mapping[str, int] | Verdict:
-    """Return the rated share of the previous cycle's emissions; its days must be the reference."""
+    """Return each member's emissions in the previous cycle, times the allocation's rate.
+
+    The allocation is rejected unless its reference days are that cycle's days.
+    """
     allocation = body.allocation
     before = draft.get(cycle_key(body.scheme, body.cycle - 1), Cycle)
     if before is None or (before.first_day, before.last_day) != (

@@ -20,7 +20,7 @@ from gridpact.ledger.settlement.scores import Board
 
 
 def score_cycles(draft: Draft, _: Rules, board: Board) -> dict[str, ScoreParts]:
-    """Return the scores with W_ce taken from each scheme's last closed cycle.
+    """Return the scores with the carbon component W_ce from each scheme's last closed cycle.
 
     Source: [XIONG23], eq. (21), (22). Ours: a member of several schemes gets the mean.
     """
@@ -36,7 +36,7 @@ def score_cycles(draft: Draft, _: Rules, board: Board) -> dict[str, ScoreParts]:
 
 
 def _parts_of(draft: Draft, scheme: str) -> dict[str, int]:
-    """Return W_ce of every member with a quota; it is 0 until the member's first cycle closes."""
+    """Return the carbon score W_ce of each member with a quota; 0 until its first cycle closes."""
     number = draft.require(scheme_key(scheme), Scheme).cycle
     last = draft.get(cycle_key(scheme, number), Cycle)
     if last is None:

@@ -6,7 +6,7 @@ import msgspec
 
 from gridpact.core.codec import plus
 from gridpact.core.model import Verdict
-from gridpact.ledger.allowances.calculation import NANO_PER_MICRO
+from gridpact.core.units import NANO_PER_MICRO
 from gridpact.ledger.allowances.emissions import validate_cycle
 from gridpact.ledger.allowances.keys import REGISTER, cycle_key, holding_key, holding_of, scheme_key
 from gridpact.ledger.allowances.types import (
@@ -100,7 +100,7 @@ def _put(draft: Draft, owner: str, scheme: str, holding: AllowanceHolding) -> No
 
 
 def _unit_nano(_: Rules, draft: Draft, scheme: str) -> int | Verdict:
-    """Prices are micro-currency for one allowance. Rejections: UNKNOWN_GOOD."""
+    """Return the cost in nano of one allowance at a price of 1 micro. Rejections: UNKNOWN_GOOD."""
     return NANO_PER_MICRO if _exists(draft, scheme) else Verdict.UNKNOWN_GOOD
 
 

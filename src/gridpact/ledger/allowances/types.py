@@ -84,7 +84,9 @@ class SchemeRules(Wire, frozen=True):
     automatic: Flag
     """1 if outstanding units are surrendered from the holding automatically at the close."""
     shared: Flag
-    """1 if fines are distributed pro rata to lapsed allowances; 0 if they go to the market fund."""
+    """1 if members share the fines in proportion to their lapsed allowances; 0 if the fines go to
+    the market fund.
+    """
 
 
 class SetAllowanceRules(Wire, frozen=True):
@@ -121,7 +123,7 @@ class Allocation(Wire, frozen=True):
     rate: Quantity
     """Benchmark in mg/kWh or share of emissions in permille; 0 if the basis has no rate."""
     since_day: Day
-    """First reference day, up to `until_day`; the cycle's own days if the basis needs none."""
+    """First reference day; the cycle's own first day if the basis needs no reference days."""
     until_day: Day
 
 
@@ -286,7 +288,7 @@ class AllowanceStatement(Wire, frozen=True):
     share_nano: Natural
     """The member's share of the distributed fines."""
     score_micro: Natural | None
-    """W_ce in millionths of a point; None for a member without an allocation.
+    """Carbon score W_ce in millionths of a point; None for a member without an allocation.
 
     Source: [XIONG23], eq. (21), (22).
     """

@@ -36,7 +36,7 @@ class _Verifier:
         return key is not None and self.verify_key(key, data, signature)
 
     def verify_key(self, key: bytes, data: bytes, signature: bytes) -> bool:
-        """Return whether the holder of a key that the chain's validators certified signed."""
+        """Verify a signature with the key of a validator that joined after the registration."""
         return (len(key), len(signature)) == (32, 64) and self.signed(key, data, signature)
 
 
@@ -55,12 +55,12 @@ def can_prove(engine: str, validators: list[ChainValidator]) -> bool:
 
 
 def attested_block(child: SlaveChain, signed: bytes) -> tuple[int, bytes] | None:
-    """Return the height and block hash that a statement attests, without verifying signatures.
+    """Return the height and block hash that signed evidence attests, without verifying it.
 
     Args:
         child: the registered child chain.
-        signed: a block header, which attests the previous record, or an anchor envelope if the
-            chain has no registered validators.
+        signed: a block header, which attests the previous block's hash, or an anchor envelope if
+            the chain has no registered validators.
     """
     try:
         if child.validators:

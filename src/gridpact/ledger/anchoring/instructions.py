@@ -33,7 +33,7 @@ class InstructNodes(Wire, frozen=True):
     grid_company: Name
     """Party that requested the job on the master chain."""
     job: Natural
-    """Nonce of its request."""
+    """Nonce of the trace request on the master chain."""
     nodes: Annotated[list[Name], Meta(min_length=1, max_length=NODES_MAX)]
     """Functional nodes, which package loads, power and lines of their own part."""
     security: Name
@@ -41,7 +41,7 @@ class InstructNodes(Wire, frozen=True):
 
 
 class NotePackage(Wire, frozen=True):
-    """A node's part, or the package of the security node."""
+    """Records the hash of a functional node's part, or of the security node's package."""
 
     substation: Name
     instruction: Natural
@@ -51,7 +51,7 @@ class NotePackage(Wire, frozen=True):
 
 
 class NoteShare(Wire, frozen=True):
-    """The sender has received its share of the result."""
+    """Records the hash of the share of the result that the sender has received."""
 
     instruction: Natural
     share: Hash

@@ -1,6 +1,6 @@
 """Registration of child chains, anchoring of their blocks, and fork reports.
 
-Anchored ranges have no gaps, and at most one record is anchored per height. Only a chain's
+Anchored ranges have no gaps, and at most one block hash is anchored per height. Only a chain's
 anchoring party writes its anchors, so they apply immediately; registrations and fork reports are
 deferred to a barrier.
 
@@ -114,7 +114,7 @@ def anchor_blocks(call: Call, body: AnchorBlocks, payload: AnchorPayload) -> Ver
 
 
 def _contradicts(draft: Draft, child: SlaveChain, body: AnchorBlocks) -> bool:
-    """Return whether these blocks conflict with a record that is already anchored."""
+    """Return whether these blocks conflict with a block hash that is already anchored."""
     return _has_other_anchor(draft, body.chain, body.height, body.record) or (
         body.after == child.height and body.parent != child.record
     )
@@ -126,7 +126,7 @@ def _has_other_anchor(draft: Draft, chain: bytes, height: int, record: bytes) ->
 
 
 def report_fork(call: Call, body: ReportFork, payload: ForkPayload) -> Verdict:
-    """Submit evidence that a chain has two different records at an anchored height.
+    """Submit evidence that a chain has two different blocks at an anchored height.
 
     Rejections: UNKNOWN_CHAIN, CHAIN_FORKED, DECISION_UNPROVED, FORK_MISSING.
     """

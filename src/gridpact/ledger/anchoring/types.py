@@ -41,25 +41,25 @@ class AnchorBlocks(Wire, frozen=True):
     after: Natural
     """Height of the last anchored block; 0 when there is none."""
     parent: Hash
-    """Hash of the last anchored record, or the genesis hash."""
+    """Hash of the last anchored block, or the genesis hash."""
     height: Natural
     """Height of the last block of the range."""
     record: Hash
-    """Hash of that block's record, which commits to all earlier records through `parent`."""
+    """Hash of the last block of the range, which commits to all earlier blocks."""
 
 
 class AnchorPayload(Wire, frozen=True):
     """The evidence of an anchor."""
 
     records: list[Hash]
-    """All record hashes of the range in order, so that an audit can locate a rewritten block."""
+    """All block hashes of the range in order, so that an audit can locate a rewritten block."""
     header: bytes
-    """Header of the next block, whose commit certifies the last record; empty without proofs."""
+    """Header of the next block, whose commit certifies the last hash; empty without proofs."""
     proof: bytes
 
 
 class ReportFork(Wire, frozen=True):
-    """Reports a second record at an anchored height."""
+    """Reports a conflicting block at an anchored height."""
 
     chain: Hash
     submitted_ms: Natural
@@ -88,7 +88,7 @@ class SlaveChain(Wire, frozen=True):
 
     name: Name
     party: Name
-    """The party that anchors it."""
+    """The party that anchors the chain."""
     engine: Name
     validators: list[ChainValidator]
     deposit_nano: Natural
@@ -97,11 +97,11 @@ class SlaveChain(Wire, frozen=True):
     height: Natural
     """Height of the last anchored block; 0 before the first anchor."""
     record: Hash
-    """Hash of the last anchored record; the genesis hash before the first anchor."""
+    """Hash of the last anchored block; the genesis hash before the first anchor."""
     fork_height: Natural
     """Height of a reported fork; 0 if there is none."""
     fork_record: Annotated[bytes, Meta(max_length=32)]
-    """Hash of the conflicting record at that height."""
+    """Hash of the conflicting block at the height of the fork."""
 
 
 class Anchor(Wire, frozen=True):

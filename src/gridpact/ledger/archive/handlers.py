@@ -1,7 +1,8 @@
 """Transactions that move an invoiced period and its ended days out of the live state.
 
-Each moves one entry or a few per member and slot, so that no block holds up a gate. Both are
-deferred and rank late, so other deferred transactions still find what they were checked against.
+Each transaction moves only a few entries per member and slot, so that its block does not delay a
+gate closure. Both kinds run late at a barrier, so the entries against which other deferred
+transactions were validated are still in the state when those run.
 """
 
 from __future__ import annotations
@@ -117,7 +118,7 @@ def _list_issued(draft: Draft, period: str) -> list[str]:
 
 
 def check_day(rules: Rules, draft: Draft, market: str, day: str) -> Verdict:
-    """Check that nothing depends on a day. Rejections: ALREADY_ARCHIVED, DAY_IN_USE."""
+    """Check that a day can be archived. Rejections: ALREADY_ARCHIVED, DAY_IN_USE."""
     if is_day_archived(draft, market, day):
         return Verdict.ALREADY_ARCHIVED
     is_in_use = (
@@ -157,7 +158,7 @@ def apply_archive_day(claimed: Claimed, body: ArchiveDay, _: None) -> Verdict:
 
 
 def _list_slots(rules: Rules, draft: Draft, market: Market, day: str) -> list[int]:
-    """Return the starts of a day's slots, provided that they can never open again."""
+    """Return the start times of a day's slots; none if the market could open past slots again."""
     if draft.entry(schedule_key(market.market)) is None:  # only a schedule forbids past tariffs
         return []
     utc_day = range(midnight_s(day), midnight_s(day) + SECONDS_PER_DAY)
@@ -195,7 +196,7 @@ def _list_goods(rules: Rules, draft: Draft, market: str, day: str) -> Iterator[s
 
 
 def _add_day(spans: list[tuple[str, str]], day: str) -> list[tuple[str, str]]:
-    """Return the spans with one more day, joining those that touch."""
+    """Add a day to the ranges of archived days, merging ranges that become adjacent."""
     joined: list[tuple[str, str]] = []
     for first, last in sorted([*spans, (day, day)]):
         if joined and (date.fromisoformat(first) - date.fromisoformat(joined[-1][1])).days == 1:

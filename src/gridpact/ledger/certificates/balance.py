@@ -76,14 +76,15 @@ def _sums_that_differ(
             outstanding = totals.issued - totals.retired - totals.expired - totals.withdrawn
             in_holdings = held.pop((zone, totals.technology), 0)
             if in_holdings != outstanding and not (left and in_holdings < outstanding):
-                text = f"{in_holdings} certificates held, {outstanding} outstanding"
+                text = f"{in_holdings} certificates are held, but {outstanding} are outstanding"
                 problems.append(f"{key}, {totals.technology}: {text}")
     return problems + [f"certificates of {source}, {day}: never issued" for source in sorted(held)]
 
 
 def _beyond_metered(state: State, day: str) -> list[str]:
     return [
-        f"{measured_key(owner_of(key), day)}, {register.register}: certified exceeds metered"
+        f"{measured_key(owner_of(key), day)}, {register.register}: more energy is certified than "
+        "was metered"
         for key in state.group(f"measured/{day}")
         if isinstance(measured := state.entries[key].value, MeasuredDay)
         for register in measured.registers
@@ -119,7 +120,10 @@ def beyond_capacity(rules: Rules, state: State, days: Iterable[str]) -> list[str
                     continue
                 pairs = zip(register.certified_wh, lengths_s, strict=False)
                 if any(wh > output_max_wh(device.terms, length_s) for wh, length_s in pairs):
-                    problems.append(f"certificates of {name}, {day}: more than its capacity allows")
+                    problems.append(
+                        f"certificates of {name}, {day}: they cover more energy than the device's "
+                        "capacity allows"
+                    )
     return problems
 
 

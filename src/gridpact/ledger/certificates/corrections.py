@@ -275,7 +275,7 @@ def _with_grid(
     tariff: SlotTariff,
     reference: str,
 ) -> list[BillLine]:
-    """Return a member's grid lines, given its registers and its trades.
+    """Return a member's bill lines for grid import and export, given its registers and its trades.
 
     A member that exported less than it sold imports the shortfall from the grid, and one that
     imported less than it bought exports the surplus.

@@ -113,7 +113,7 @@ def is_enough(taken: Sequence[Bundle], counts: Sequence[int]) -> bool:
 
 
 def shortage(held: Sequence[Bundle], pick: Pick) -> Verdict:
-    """Return whether a pick falls short because certificates are locked or not held."""
+    """Return the rejection code for a pick that falls short: certificates locked, or not held."""
     freed = [msgspec.structs.replace(bundle, locked_by=FREE) for bundle in held]
     taken, _ = take(freed, pick.device, pick.counts)
     are_there = is_enough(taken, pick.counts)

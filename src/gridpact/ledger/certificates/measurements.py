@@ -41,7 +41,7 @@ from gridpact.ledger.settlement import choose_readings
 RegisterReadings = dict[str, dict[str, tuple[list[int], list[int]]]]
 """Import and export per slot, by owner and register."""
 NOTHING_MEASURED = MeasuredDay([], [], [], [], [], [], [])
-"""A day before its first final slot."""
+"""The empty readings of a day that has no final slot yet."""
 
 
 def keep_final_slots(draft: Draft, rules: Rules, market: Market, starts: range) -> None:
@@ -169,7 +169,10 @@ def active_wh(device: Device, given_wh: Sequence[int], opened: Sequence[int]) ->
 
 
 def register_of(device_id: str, device: Device) -> str:
-    """Return the register that measures a device; meter ids have no slash, so none clashes."""
+    """Return the name of the register that measures a device.
+
+    A meter id contains no slash, so it never equals the name of a submeter's register.
+    """
     return f"device/{device_id}" if device.terms.submetered else device.terms.meter
 
 

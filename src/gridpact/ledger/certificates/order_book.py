@@ -92,7 +92,7 @@ def _require_good(rules: Rules, draft: Draft, name: str) -> _Good:
     """Return a good that has been ordered before and therefore must exist."""
     good = _find(rules, draft, name)
     if good is None:
-        raise InvariantError(f"there is no good {name}")
+        raise InvariantError(f"the good {name} has orders, but is not in the certificate registry")
     return good
 
 
@@ -144,10 +144,13 @@ def _unlock(rules: Rules, draft: Draft, owner: str, name: str, quantity: int) ->
 def _deliver(
     rules: Rules, draft: Draft, seller: str, buyer: str, name: str, quantity: int, _: int
 ) -> None:
-    """Give the buyer certificates that the seller has on offer."""
+    """Move sold certificates, which the seller's offers have locked, to the buyer."""
     taken = _take(draft, _require_good(rules, draft, name), seller, quantity, _is_on_offer)
     if _count(taken) != quantity:
-        raise InvariantError(f"{seller} has {_count(taken)} of {quantity} {name} on offer")
+        raise InvariantError(
+            f"{seller} sold {quantity} certificates of {name}, but only {_count(taken)} are "
+            "locked for its offers"
+        )
     _put(draft, buyer, taken, locked_by=FREE, sold=1)
 
 

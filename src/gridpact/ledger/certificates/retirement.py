@@ -214,7 +214,7 @@ def _write(
 
 
 def _charge(call: Call, storage: str, day: str, energies_wh: list[int]) -> None:
-    """Note that a storage was charged with certified energy."""
+    """Record that a storage device was charged with certified energy."""
     register = storage_register(call.draft, call.sender, storage, day)
     if register is not None:
         charged_wh = [sum(pair) for pair in zip(register.charged_wh, energies_wh, strict=True)]

@@ -13,7 +13,7 @@ from gridpact.ledger.settlement.scores import Board, after_certificates
 
 
 def score_certificates(draft: Draft, rules: Rules, board: Board) -> dict[str, ScoreParts]:
-    """Return the scores with W_gc set to each member's share of all valid certificates.
+    """Return the scores with the component W_gc: each member's share of all valid certificates.
 
     Expired days are pruned here, so time and state grow with the validity period rather than with
     the age of the ledger.

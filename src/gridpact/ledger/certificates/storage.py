@@ -10,10 +10,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from gridpact.core.model.certificates import Device, Registers
-from gridpact.core.units import floor_divide
-
-MILLION = 1_000_000
-"""Micro-Wh per Wh; at this resolution an efficiency in ppm needs no rounding."""
+from gridpact.core.units import UWH_PER_WH, floor_divide
 
 
 class StorageOutput(NamedTuple):
@@ -36,9 +33,10 @@ def certifiable_output(
     """
     free_wh, stored_uwh = [0] * len(starts_s), device.stored_uwh
     for index in sorted(range(len(starts_s)), key=starts_s.__getitem__):
+        # Wh times ppm is micro-Wh, so the efficiency needs no rounding.
         stored_uwh += register.charged_wh[index] * device.terms.efficiency_ppm
-        free_wh[index] = min(output_wh[index], floor_divide(stored_uwh, MILLION))
-        stored_uwh -= free_wh[index] * MILLION
+        free_wh[index] = min(output_wh[index], floor_divide(stored_uwh, UWH_PER_WH))
+        stored_uwh -= free_wh[index] * UWH_PER_WH
     return StorageOutput(free_wh, stored_uwh)
 
 

@@ -18,7 +18,7 @@ class OpenZone(Wire, frozen=True):
     market: Name
     zone: Name
     party: Name
-    """The issuer."""
+    """The party that issues the zone's certificates."""
     scheme: Scheme
     submitted_ms: Natural
 
@@ -142,7 +142,7 @@ class PremiumPayload(Wire, frozen=True):
     """The amount of a premium."""
 
     premium_micro_per_kwh: Quantity
-    """Premium; 0 withdraws it."""
+    """Surcharge that the sender pays for certified energy; 0 withdraws the premium."""
 
 
 class CorrectReading(Wire, frozen=True):

@@ -11,7 +11,7 @@ from gridpact.ledger.rules.genesis import Market
 from gridpact.ledger.settlement.carbon import contractual_ug, covered_wh
 
 NO_USE = DailyUse([], [], [], 0, 0, [])
-"""A day before its first final slot."""
+"""The empty usage statement of a day that has no final slot yet."""
 
 
 def write_use(
@@ -44,7 +44,7 @@ def write_use(
 
 
 def carbon_of_use_ug(market: Market, used_wh: Sequence[int], retired_wh: Sequence[int]) -> int:
-    """Return the contractual carbon of a day; 0 where the market has no carbon rules."""
+    """Return a member's market-based carbon of a day; 0 if the market has no carbon rules."""
     if market.carbon is None:
         return 0
     return sum(contractual_ug(*covered_wh(used_wh, retired_wh), market.carbon))

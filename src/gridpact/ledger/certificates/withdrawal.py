@@ -12,12 +12,11 @@ from itertools import zip_longest
 import msgspec
 
 from gridpact.core.model.certificates import FREE, Bundle, Device, Registers
-from gridpact.core.units import ceil_divide
+from gridpact.core.units import UWH_PER_WH, ceil_divide
 from gridpact.ledger.certificates.bundles import split
 from gridpact.ledger.certificates.devices import STORAGE
 from gridpact.ledger.certificates.holdings import bundles_of, put_bundles
 from gridpact.ledger.certificates.keys import device_key
-from gridpact.ledger.certificates.storage import MILLION
 from gridpact.ledger.certificates.zone_totals import Change, add_to_sums
 from gridpact.ledger.kernel import Draft
 
@@ -73,7 +72,7 @@ def withdraw(
             device,
             carried_wh=carried_wh,
             deficit_wh=deficit_wh,
-            stored_uwh=device.stored_uwh + back_wh * MILLION,
+            stored_uwh=device.stored_uwh + back_wh * UWH_PER_WH,
         ),
     )
     if any(wanted):

@@ -33,7 +33,7 @@ def residual_wh(sums: SourceSums, certificate_wh: int) -> int:
 
 
 def add_to_sums(draft: Draft, zone: str, day: str, technology: str, change: Change) -> None:
-    """Add to one technology of a zone's day."""
+    """Add a change to a zone's totals for one technology and day."""
     key = zone_day_key(zone, day)
     stored = draft.get(key, ZoneDay)
     sources = {source.technology: source for source in stored.sources} if stored is not None else {}

@@ -61,18 +61,18 @@ def _is_valid_scheme(scheme: Scheme) -> bool:
 def may_issue(rules: Rules, draft: Draft, zone: Zone, sender: str) -> bool:
     """Return whether a sender with the issuer role may act for a zone.
 
-    In a real market the issuers are the office and the nodes, which stand in for each other.
+    In a real market, the office and the validators all have that role, and any of them may act.
     """
     return zone.issuer == sender or is_real_market(draft, certified_market(rules, draft) or "")
 
 
 def certified_market(rules: Rules, draft: Draft) -> str | None:
-    """Return the market whose energy gets certificates; None where none does."""
+    """Return the market whose energy gets certificates; None if no market has a zone."""
     return next((market for market in rules.markets if draft.group(f"zone/{market}")), None)
 
 
 def zones_of(rules: Rules, draft: Draft) -> dict[str, list[Zone]]:
-    """Return the zones of the market whose energy gets certificates; empty where none does."""
+    """Return the certificate zones by market; empty if no market has a zone."""
     market = certified_market(rules, draft)
     if market is None:
         return {}
@@ -87,7 +87,7 @@ def require_zone(rules: Rules, draft: Draft, zone: str) -> Zone:
     """
     stored = zone_of(rules, draft, zone)
     if stored is None:
-        raise InvariantError(f"there is no zone {zone}")
+        raise InvariantError(f"the zone {zone} is referred to, but is not in the state")
     return stored
 
 

@@ -14,7 +14,10 @@ from gridpact.ledger.settlement.sharing import exchanged_wh
 
 
 def find_billing_violations(state: State, keys: Iterable[str]) -> list[str]:
-    """Describe the energy that is billed without being metered, delivered or the market's to bill.
+    """Return a message for each day or member whose billed energy is inconsistent.
+
+    No member may be billed for more than was metered, or for items that its own supplier bills, and
+    purchases must equal sales.
 
     Args:
         keys: the state keys that changed.

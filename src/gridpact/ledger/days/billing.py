@@ -50,7 +50,7 @@ _DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
 
 
 class _Billing(NamedTuple):
-    """The result of billing a day now."""
+    """The result of billing a day with the current readings."""
 
     totals: CommunityDay
     members: dict[str, MemberDay]
@@ -139,7 +139,7 @@ def _read_final_day(draft: Draft, market: Market, day: str) -> DayReadings | Ver
 def _hash_inputs(draft: Draft, market: str, readings: DayReadings) -> bytes:
     """Hash everything that can still change a final day's lines.
 
-    An office checks every open day after each import, and dividing them all again would be slow.
+    An office checks every open day after each import, and recomputing them all would be slow.
     """
     day = readings.prices.day
     traders = set(map(owner_of, draft.group(f"traded-day/{market}/{day}")))

@@ -1,4 +1,4 @@
-"""Division of a final day's energy by the latest readings, at the prices that were frozen."""
+"""Reallocation of a final day's energy by the latest readings, at the prices of its settlement."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from gridpact.ledger.settlement.remainder import match_pro_rata, price_remainder
 
 
 class Exchange(NamedTuple):
-    """Energy that a member bought or sold in a slot; amounts are + if the member receives them."""
+    """Energy that a member bought or sold in a slot; money that it receives is positive."""
 
     traded_wh: int
     traded_nano: int
@@ -51,7 +51,7 @@ class DividedDay(NamedTuple):
 
 
 def divide_day(draft: Draft, market: Market, day: DayReadings) -> DividedDay:
-    """Divide each slot of a final day, as it was settled and as it is known now."""
+    """Allocate the energy of a final day's slots twice: as settled, and by the latest readings."""
     traded = read_by_member(draft, "traded-day", market.market, day.prices.day, TradedDay)
     owners = sorted({*traded, *filter(day.takes_part, day.percents)})
     by_start = {
@@ -81,7 +81,7 @@ def divide_slot(
     tariff: SlotTariff,
     payer: FeePayer,
 ) -> dict[str, SlotShare]:
-    """Keep the trades that the energies still confirm, and share the rest at the frozen price.
+    """Keep the trades that the given energies cover, and share the rest at the settled price.
 
     With the recorded energies, the result equals the slot's settlement. It depends on no earlier
     correction, so returning to those energies undoes all corrections exactly.

@@ -1,8 +1,8 @@
 """Replacement of a member's lost key by the operator.
 
-The operator may replace a key that it holds in custody. Whoever has a member's own key can trade in
-its name, so replacing such a key needs a second approval, or a delay in which the member can object
-by rotating its key.
+The operator may replace a key that it holds in custody. A key that the member holds itself can
+trade in the member's name, so replacing such a key needs a second approval, or a delay in which the
+member can object by rotating its key.
 """
 
 from __future__ import annotations

@@ -45,7 +45,7 @@ def apply_membership(claimed: Claimed, body: SetMembership, payload: Membership)
 
 
 def _has_double_holder(draft: Draft, market: str) -> bool:
-    """Return whether a metering point takes part twice at the same time."""
+    """Return whether a metering point has two participations that overlap in time."""
     spans: dict[str, list[tuple[int, int]]] = defaultdict(list)
     for key in draft.group(f"membership/{market}"):
         for term in draft.require(key, Membership).participations:

@@ -25,7 +25,7 @@ class BillableEnergy(NamedTuple):
 
 
 NO_ENERGY = BillableEnergy(0, 0, 0, 0, estimated=1, by_device=0)
-"""The energy of a member without readings, which any file replaces."""
+"""Zero energy, for a member without readings; any imported reading replaces it."""
 
 
 class TradedSlot(Wire, frozen=True):
@@ -52,7 +52,7 @@ class TradedSlot(Wire, frozen=True):
 
 
 class TradedDay(Wire, frozen=True):
-    """A member's settled slots of one day, in chronological order. Corrections leave it alone."""
+    """A member's settled slots of one day, in chronological order. Corrections never edit it."""
 
     has_membership: Flag
     """1 if an office bills the member."""
@@ -68,13 +68,15 @@ class SlotPrice(Wire, frozen=True):
 
     start_s: Natural
     price_micro_per_kwh: Int64 | None
-    """Price of the remainder, which corrections keep; None if the tariff leaves no price band."""
+    """Price of the energy that was shared outside trades, which corrections reuse; None if the
+    tariff leaves no price band.
+    """
     shared_wh: Natural
     """All energy that members supplied to members, before corrections."""
 
 
 class DayPrices(Wire, frozen=True):
-    """The frozen prices and terms of a day, with its settled slots in chronological order."""
+    """The prices and terms under which a day was settled, with its slots in chronological order."""
 
     day: Name
     start_s: Natural
@@ -86,7 +88,7 @@ class DayPrices(Wire, frozen=True):
     payer: FeePayer
     slots: list[SlotPrice]
     billed_inputs: bytes
-    """Hash of the inputs with which the day was last billed; empty before."""
+    """Hash of the inputs with which the day was last billed; empty if it was never billed."""
 
 
 def traded_key(owner: str, market: str, day: str) -> str:

@@ -44,9 +44,11 @@ class Participation(Wire, frozen=True):
     since_s: Natural
     until_s: Natural
     percent: Annotated[int, Meta(ge=1, le=WHOLE_PERCENT)]
-    """Participation factor: the part of its feed-in and consumption in the community."""
+    """Participation factor: the percentage of the meter's feed-in and consumption that takes part
+    in the community.
+    """
     priority: Quantity
-    """Rank under the key PRIORITY; the smallest number is served first."""
+    """Rank under the sharing key PRIORITY; the smallest number is served first."""
 
 
 class Share(Wire, frozen=True):
@@ -54,7 +56,7 @@ class Share(Wire, frozen=True):
 
     meter: Name
     plant: Text
-    """The producing meter under the key PAIRS; empty for keys that split the total."""
+    """The producing meter under the sharing key PAIRS; empty for keys that split all feed-in."""
     since_s: Natural
     until_s: Natural
     share_ppm: Annotated[int, Meta(ge=0, le=1_000_000)]
@@ -125,7 +127,7 @@ class ReportDay(Wire, frozen=True):
     participant: Name
     day: Day
     version: PositiveQuantity
-    """The version, which must be higher than the stored one."""
+    """Version of the readings, which must be higher than the stored one."""
 
 
 class DayEnergy(Wire, frozen=True):
@@ -190,7 +192,7 @@ def join_marks(energy: DayEnergy, marks: DayMarks | None) -> MarkedEnergy:
 
 
 class SettleDay(Wire, frozen=True):
-    """Splits a day's energy and books it. It is repeated after any change to the day."""
+    """Allocates a day's shared energy and bills it. It is sent again after any change."""
 
     market: Name
     day: Day
@@ -233,7 +235,7 @@ class SettleTimedDay(SettleDay, frozen=True):
 
 
 class BillDay(Wire, frozen=True):
-    """Copies a final trading day onto a period's bills. It is repeated after any change."""
+    """Copies a final trading day onto a period's bills. It is sent again after any change."""
 
     market: Name
     day: Day
@@ -285,7 +287,7 @@ class Charge(Wire, frozen=True):
 
     text: Text
     amount_nano: Int64
-    """Positive if the member receives it."""
+    """Amount in nano-currency; positive if the member receives it."""
 
 
 class IssuedDocument(Wire, frozen=True):
@@ -294,7 +296,7 @@ class IssuedDocument(Wire, frozen=True):
     content: Hash
     """The hash of the document's JSON."""
     total_nano: Int64
-    """Positive if the member receives it."""
+    """Amount in nano-currency; positive if the member receives it."""
 
 
 class IssueDocuments(Wire, frozen=True):
@@ -313,7 +315,7 @@ class Issued(Wire, frozen=True):
     first_number: PositiveQuantity
     charges: list[Charge]
     documents: Annotated[list[IssuedDocument], Meta(max_length=4)]
-    """Empty if all lines of the bill are on documents of another period."""
+    """The invoices and credit notes; empty if documents of another period have all the lines."""
 
 
 class DocumentCount(Wire, frozen=True):

@@ -34,7 +34,7 @@ class GoodsOrderPayload(Wire, frozen=True):
     price_micro: Quantity
     """Price in micro-currency per allowance, or per kWh of certified energy."""
     quantity: PositiveQuantity
-    """Whole units."""
+    """Number of units to buy or sell."""
     submitted_ms: Natural
 
 

@@ -53,7 +53,7 @@ OPEN_MAX = 8
 RECENT_MAX = 32
 """Number of ended proposals that stay in the state. Older ones remain in the blocks."""
 PHASES_BEHIND_MAX = 32
-"""A validator has caught up if its ledger lacks at most so many barriers."""
+"""Maximum number of barriers by which a new validator may lag when it takes its seat."""
 
 
 def propose(call: Call, body: Propose, _: None) -> Verdict:
@@ -161,7 +161,10 @@ def enter_changes(draft: Draft, _: str, body: Enact) -> None:
 
 
 def is_overruled(changes: Changes, key: str, body: type[Wire]) -> bool:
-    """Return whether a deferred transaction would undo a new key, as the thief's rotation would."""
+    """Return whether a deferred key rotation is for a party whose key the changes replace.
+
+    Such a rotation may come from a thief of the old key, and would undo the replacement.
+    """
     return body is RotateKey and any(item.party == owner_of(key) for item in changes.keys)
 
 

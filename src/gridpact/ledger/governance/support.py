@@ -20,8 +20,8 @@ def check_support(rules: Rules, draft: Draft, transaction: Transaction, engine: 
     """Check that this replica could follow a requested change.
 
     A request for newer rules therefore commits only once a quorum runs software that has them.
-    From a sender who may not request it, it is an ordinary transaction that its handler rejects.
-    If replicas withheld their votes for that, any member could stall a rolling upgrade.
+    A request from an unauthorized sender passes this check, and its handler rejects it. If replicas
+    withheld their votes for such a request, any member could stall a rolling upgrade.
 
     Rejections: UNKNOWN_VERSION, SEATS_FIXED.
     """

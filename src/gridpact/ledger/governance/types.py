@@ -34,7 +34,7 @@ class Admission(Wire, frozen=True):
 
     seat: Seat
     public_key: PublicKey
-    """The key of its party, which signs its votes and duties."""
+    """Public key with which the new validator's party signs votes on proposals and duties."""
 
     def compute_fingerprint(self) -> str:
         """Return a short hash of all keys and the address, which people compare by telephone."""
@@ -119,7 +119,7 @@ class ChangeProposal(Wire, frozen=True):
     """Validators that have rejected the proposal, sorted by name like `approvals`."""
     outcome: Outcome
     replaced_terms: list[MarketTerms]
-    """The terms that held from the first proposed day on when the proposal was made."""
+    """The terms that the proposal would replace, as they were when it was made."""
 
     def is_open(self, time_s: int) -> bool:
         """Return whether the proposal can still be approved or enacted."""

@@ -117,8 +117,8 @@ def check_proof(proof: ProofFile, root: bytes) -> VerifiedProof:
         raise ProofError(f"the block record cannot be read: {error}") from error
     if record_hash(record) != root:
         raise ProofError(
-            f"the proof is about the record {record_hash(record).hex()}, "
-            f"not about the given root {root.hex()}"
+            f"the proof is for the block hash {record_hash(record).hex()}, not for the given root "
+            f"{root.hex()}"
         )
     if record.state_root != sha256(record.market_root + record.engine_root):
         raise ProofError("the record's state root is not that of its two roots")

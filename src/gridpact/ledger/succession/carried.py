@@ -13,7 +13,7 @@ from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.succession.types import HANDOVER, IMPORT, CarriedEntry, CarriedRow
 
 PARTIES = frozenset({"party", "metering"})
-"""Namespaces that travel in the public body of an import."""
+"""Namespaces whose entries are in the public body of an import, and not in its payload."""
 _CHAIN_NAMESPACES = frozenset(
     {
         "rules",
@@ -47,12 +47,12 @@ _MEMBER_ROLES = int(Role.MEMBER | Role.METER)
 
 
 class Selection(NamedTuple):
-    """The state keys that a move carries, and those that block it. All others stay behind."""
+    """The state keys that a successor chain receives, and those that prevent the handover."""
 
     carried: list[str]
-    """Keys in the order of their import."""
+    """Keys that the successor receives, in the order of their import."""
     obstacles: list[str]
-    """Keys that block the move: a successor cannot honour them, and they must not be lost."""
+    """Keys that prevent the handover: a successor cannot import them, and they must not be lost."""
 
 
 def select_entries(
@@ -81,9 +81,9 @@ def select_entries(
 def may_import(key: str, entry: Entry, namespaces: Mapping[str, Namespace]) -> bool:
     """Return whether any successor may receive an entry.
 
-    Validators agree to a genesis file that shows only a root, so the entries behind it must grant
-    no powers. Sealed entries other than secrets can describe several members, and the erasure of
-    one of them would not find the import.
+    Validators agree to a genesis file that shows only a root, so the imported entries must grant no
+    privileged roles. Sealed entries other than secrets are excluded because they can describe
+    several members, and erasing one of these members would miss the import transaction.
     """
     name = key.partition("/")[0]
     if isinstance(entry.value, Party):
@@ -111,7 +111,7 @@ def sort_keys(keys: Iterable[str], namespaces: Mapping[str, Namespace]) -> list[
 
 
 def compute_root(commitments: Sequence[tuple[str, bytes]], rest: bytes) -> bytes:
-    """Return the root of keys with their commitments, followed by entries with the root `rest`.
+    """Return the root of a list of entries, given its first ones and the root of the `rest`.
 
     The root is a hash chain, so each import is checked before it takes effect, however the
     entries are divided among transactions.

@@ -37,7 +37,10 @@ from gridpact.ledger.succession.types import (
 
 
 def check_open(entries: Mapping[str, Entry], kind: int) -> Verdict:
-    """Check that a chain takes a kind of transaction. Rejections: CHAIN_FROZEN, IMPORT_PENDING."""
+    """Reject all transactions on a frozen chain, and all but imports while one is pending.
+
+    Rejections: CHAIN_FROZEN, IMPORT_PENDING.
+    """
     if HANDOVER in entries:
         return Verdict.CHAIN_FROZEN
     if IMPORT in entries and kind != Kind.IMPORT_STATE:
@@ -48,7 +51,7 @@ def check_open(entries: Mapping[str, Entry], kind: int) -> Verdict:
 def freeze(call: Call, body: Freeze, _: None) -> Verdict:
     """End the chain, and replace the carried entries by their root.
 
-    They leave the state so that a member can later be erased from this chain without a block.
+    The entries leave the state, so that erasing a member later needs no block on this chain.
 
     Rejections: NOT_MOVABLE if the chain has several validators, or an entry cannot be carried.
     """
@@ -68,7 +71,7 @@ def freeze(call: Call, body: Freeze, _: None) -> Verdict:
 
 
 def import_state(call: Call, body: ImportState, payload: CarriedEntries) -> Verdict:
-    """Write the next carried entries, with their lines.
+    """Write the next carried entries, with the lines of any bills and statements among them.
 
     Rejections: IMPORT_WRONG unless an import is pending and these are exactly its next entries.
     """
@@ -118,7 +121,7 @@ def _write_row(call: Call, owner: str, row: CarriedRow) -> bool:
 
 
 def _write_lines(call: Call, owner: str, carried: CarriedEntry, entry: Entry) -> bool:
-    """Stage an entry's lines; return whether they are its own, and the entry is the owner's."""
+    """Stage an entry's lines; return whether they match the entry and it belongs to `owner`."""
     key = carried.key
     lines = [Document(owner, key, index, *line) for index, line in enumerate(carried.lines)]
     call.draft.documents.extend(lines)

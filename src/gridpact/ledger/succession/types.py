@@ -63,11 +63,13 @@ class ImportState(Wire, frozen=True):
     """Imports the next carried entries: first those of the body, then those of the payload."""
 
     participant: Text
-    """Owner of the payload's entries, whose erasure removes it; empty for public entries."""
+    """Member that owns the payload's entries; empty if they are public. Erasing this member deletes
+    the payload.
+    """
     parties: list[CarriedEntry]
     """Parties and meters, which an audit needs even after payloads were erased."""
     rest: Hash
-    """Root of the entries that follow."""
+    """Hash-chain root of the entries that remain to be imported after this transaction."""
 
 
 class CarriedEntries(Wire, frozen=True):

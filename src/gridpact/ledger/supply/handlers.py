@@ -1,7 +1,8 @@
 """Handlers of the transactions that members sign to make, change and end supply contracts.
 
-They take effect at once, so the first of two buyers gets an offer to anybody. The ledger has no
-calendar: the signer states the day, and the ledger only rejects one that its settlements disprove.
+They take effect at once, so an offer that is open to all goes to the first buyer that accepts. The
+ledger does not know today's date. The signer states it, and the ledger rejects it only if its
+settled days show that it is backdated.
 """
 
 from __future__ import annotations

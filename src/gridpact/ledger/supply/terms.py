@@ -9,7 +9,7 @@ from itertools import accumulate
 from gridpact.ledger.supply.types import WHOLE_PPM, SupplyContract, add_days
 
 INCREASE_NOTICE_DAYS = 31
-"""Least notice of a price increase: the month that Austrian and German law require."""
+"""Minimum notice of a price increase: the month that Austrian and German law require."""
 
 
 def compute_free_share_ppm(

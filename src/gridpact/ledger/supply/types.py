@@ -19,7 +19,7 @@ WHOLE_PPM = 10**6
 """The share that stands for all of a plant's feed-in."""
 NOTICE_DAYS_MAX = 366
 REQUEST_DAYS = 14
-"""Days for which a request to end can be signed, unless its last day is later."""
+"""Days within which the other party can agree to end a contract; longer if it ends later."""
 OPEN_END = "2199-12-31"
 """The last day of a contract without a fixed term, and the latest day that is accepted."""
 CONTRACTS_MAX = 2000
@@ -44,7 +44,7 @@ class SupplyTerms(Wire, frozen=True):
     first_day: Day
     last_day: Day
     notice_days: Annotated[int, Meta(ge=0, le=NOTICE_DAYS_MAX)]
-    """Whole days after the day of a notice on which the contract continues unchanged."""
+    """Notice period in whole days, counted from the day after notice is given."""
     buyer: Text
     """The only member who may accept; empty for an offer to anybody."""
     through_organiser: Flag
@@ -100,7 +100,7 @@ class EndNotice(ContractStep, frozen=True):
 
 
 class Signature(Wire, frozen=True):
-    """The signed transaction with which a party took a step."""
+    """Reference to the transaction with which a party offered, accepted or changed a contract."""
 
     party: Name
     day: Day
@@ -117,7 +117,7 @@ class PriceChange(Wire, frozen=True):
 
 
 class Ending(Wire, frozen=True):
-    """A party's signature on a last day."""
+    """A last day of supply, with the signature of the party that asked for it or agreed to it."""
 
     last_day: Day
     signature: Signature
@@ -137,7 +137,7 @@ class SupplyContract(Wire, frozen=True):
     point: Text
     """The buyer's metering point; empty until the offer is accepted."""
     price_changes: list[PriceChange]
-    """In the order of their first days."""
+    """The announced prices, in the order of their first days."""
     endings: list[Ending]
     """The endings that took effect; one by agreement has an item for each party."""
     end_request: Ending | None
@@ -163,7 +163,7 @@ class SupplyContract(Wire, frozen=True):
         return self.accepted is not None and self.first_day <= day <= self.last_day
 
     def get_end_request(self, day: str) -> Ending | None:
-        """Return the request to end that the other party can sign on a day.
+        """Return the request to end the contract, if the other party can still agree on this day.
 
         It lapses, because a late signature would cancel energy that was supplied meanwhile.
         """

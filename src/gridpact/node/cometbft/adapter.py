@@ -261,7 +261,11 @@ class Adapter(CometbftLedger):
         if not request.txs:
             return accepted
         if self.is_in_transition:
-            _log.warning("proposal rejected", height=request.height, reason="weights are changing")
+            _log.warning(
+                "proposal rejected",
+                height=request.height,
+                reason="the voting weights are changing, so the block must be empty",
+            )
             return rejected
         await self._fetch(self._missing(request.txs), PROPOSAL_WAITS_S)
         if missing := self._missing(request.txs):
@@ -269,7 +273,11 @@ class Adapter(CometbftLedger):
             return rejected
         candidates = [self._candidate(raw) for raw in request.txs]
         if not self.application.process_proposal(self._proposal(request), candidates):
-            _log.warning("proposal rejected", height=request.height, reason="not by the rules")
+            _log.warning(
+                "proposal rejected",
+                height=request.height,
+                reason="the block violates the ledger's rules",
+            )
             return rejected
         # Invariant: payloads are durable before this validator votes for their block, so every
         # committed block can be executed from the disks of its voters.
@@ -287,12 +295,15 @@ class Adapter(CometbftLedger):
     async def _finalize_block(self, request: abci.RequestBlock) -> abci.ResponseFinalizeBlock:
         """Execute a decided block, waiting indefinitely for missing payloads."""
         if self._pending is not None and self._pending.hash != request.hash:
-            _log.warning("executed block left behind", height=self._pending.height)
+            _log.warning(
+                "discarding an executed block that was not committed", height=self._pending.height
+            )
             self._load()
         if self._pending is None:
             invariant(
                 request.height == self.height + 1,
-                f"CometBFT is at {request.height}, the ledger at {self.height}",
+                f"CometBFT finalizes block {request.height}, but the ledger's last block has the "
+                f"CometBFT height {self.height}",
             )
             await self._fetch(self._missing(request.txs), DECIDED_WAITS_S)  # usual in catching up
             while missing := self._missing(request.txs):

@@ -231,9 +231,18 @@ def check_init_chain(request: abci.RequestInitChain, genesis: Genesis) -> None:
         text = f"{request.chain_id!r} is not this chain, {chain_id(chain)!r}"
         problems.append(Problem("chain_id", text))
     if request.app_state_bytes != app_state(chain):
-        problems.append(Problem("app_state", f"is not {app_state(chain).decode()}"))
+        problems.append(
+            Problem(
+                "app_state", f"is not {app_state(chain).decode()}, the hash of the ledger's genesis"
+            )
+        )
     if request.initial_height != 1:
-        problems.append(Problem("initial_height", f"{request.initial_height} is not 1"))
+        problems.append(
+            Problem(
+                "initial_height",
+                f"is {request.initial_height} in CometBFT's genesis file, but must be 1",
+            )
+        )
     powers = sorted(validator.power for validator in request.validators)
     weights = sorted(validator.weight for validator in genesis.validators)
     if powers != weights:

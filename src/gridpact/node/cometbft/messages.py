@@ -281,10 +281,10 @@ def read_request(data: bytes) -> tuple[int, Message]:
     """
     fields = [(number, raw) for number, _, raw in fields_of(data) if isinstance(raw, bytes)]
     if len(fields) != 1:
-        raise WireError(f"a frame with {len(fields)} messages; exactly one is expected")
+        raise WireError(f"an ABCI frame contains {len(fields)} messages; exactly one is expected")
     number, raw = fields[0]
     if number not in REQUESTS:
-        raise WireError(f"a frame with the unknown message {number}")
+        raise WireError(f"an ABCI frame contains a request of the unknown type {number}")
     return number, decode(REQUESTS[number][0], raw)
 
 

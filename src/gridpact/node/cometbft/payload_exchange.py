@@ -120,6 +120,8 @@ class PayloadLink:
             elif channel in self.handlers:
                 self.handlers[channel](peer, data)
             else:
-                raise LinkError(Reason.MALFORMED, f"a frame on the unknown channel {channel}")
+                raise LinkError(
+                    Reason.MALFORMED, f"the peer sent a frame on the unknown channel {channel}"
+                )
         except CodecError as error:
             raise LinkError(Reason.MALFORMED, str(error)) from error

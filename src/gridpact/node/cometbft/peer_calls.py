@@ -20,7 +20,7 @@ from gridpact.node.cometbft.rpc import RpcClient, RpcError
 from gridpact.node.cometbft.snapshots import PROOF_BLOCKS, make_tick
 
 REQUEST, RESPONSE = 3, 4
-"""Channels of the payload link."""
+"""Channel numbers of requests and responses on the payload connection."""
 CAN_REPLAY = "can_replay"
 """Method that returns whether the peer has every block and payload since the genesis."""
 SNAPSHOT = "snapshot"

@@ -23,7 +23,7 @@ _log = structlog.get_logger(__name__)
 
 
 def open_roster(home: Path, settings: NodeSettings, genesis: Genesis) -> Roster:
-    """Return the peers that a folder last knew; raise InputError if its files are damaged."""
+    """Return the peers stored in a folder; raise InputError if its files are damaged."""
     members = [
         ReplicaMember(member.name, member.host, member.port, member.certificate, "")
         for member in (settings.member(), *settings.peers)
@@ -52,7 +52,7 @@ def list_nodes(settings: NodeSettings, roster: Roster) -> dict[str, str]:
 
 
 class SeatFollower:
-    """Connects new seats and cuts off removed ones."""
+    """Connects to validators that were admitted, and disconnects those that were removed."""
 
     def __init__(
         self, settings: NodeSettings, roster: Roster, adapter: Adapter, mesh: Mesh
@@ -63,7 +63,7 @@ class SeatFollower:
         self._dismissed_by: set[str] = set()
 
     def start(self, failed: Callable[[Exception], None]) -> None:
-        """Take over a mesh that has started; `failed` is called if this validator was removed."""
+        """Start managing the running peer mesh; `failed` is called if this validator is removed."""
 
         def on_dismissal(peer: str) -> None:
             self._dismissed_by.add(peer)

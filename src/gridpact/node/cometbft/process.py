@@ -122,7 +122,7 @@ class CometbftProcess:
                 continue
             pause_s = pause_after(self._ends)
             self._ends += 1
-            _log.warning("CometBFT is away", reason=self.trouble, pause_s=pause_s)
+            _log.warning("CometBFT is unavailable", reason=self.trouble, pause_s=pause_s)
             await asyncio.sleep(pause_s)
 
     async def _run(self) -> str:

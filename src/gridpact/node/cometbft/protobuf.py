@@ -97,10 +97,10 @@ def read_varint(data: bytes | bytearray, at: int) -> tuple[int, int] | None:
         value |= (byte & 0x7F) << 7 * i
         if byte < 0x80:
             if value >= _UINT64:
-                raise WireError(f"the number {value} does not fit 64 bits")
+                raise WireError(f"the varint {value} does not fit 64 bits")
             return value, at + i + 1
     if len(data) - at >= VARINT_BYTES_MAX:
-        raise WireError("a number is longer than ten bytes")
+        raise WireError("a varint is longer than the maximum of ten bytes")
     return None
 
 
@@ -177,7 +177,9 @@ def _items(field: Field, wire_type: int, raw: int | bytes, where: str) -> list[A
 def _value(field: Field, wire_type: int, raw: int | bytes, where: str) -> Any:
     """Convert a raw wire value to the field's type."""
     if (wire_type == _VARINT) != issubclass(field.kind, int) or wire_type in _FIXED:
-        raise WireError(f"{where}: wire type {wire_type} for {field.kind.__name__}")
+        raise WireError(
+            f"{where}: wire type {wire_type} is not valid for a field of type {field.kind.__name__}"
+        )
     if isinstance(raw, int):
         if field.kind is bool:
             return raw != 0
@@ -203,7 +205,7 @@ def fields_of(data: bytes) -> Iterator[tuple[int, int, int | bytes]]:
         key = _require_varint(data, at)
         number, wire_type, at = key[0] >> 3, key[0] & 7, key[1]
         if number == 0:
-            raise WireError("a field has the number 0")
+            raise WireError("a field has the number 0, but field numbers start at 1")
         if wire_type == _VARINT:
             value, at = _require_varint(data, at)
             yield number, wire_type, value
@@ -213,7 +215,7 @@ def fields_of(data: bytes) -> Iterator[tuple[int, int, int | bytes]]:
         elif wire_type in _FIXED:
             length = _FIXED[wire_type]
         else:
-            raise WireError(f"field {number} has the wire type {wire_type}")
+            raise WireError(f"field {number} has the unsupported wire type {wire_type}")
         if length > end - at:
             raise WireError(f"field {number} declares {length} bytes, but only {end - at} remain")
         raw = data[at : at + length]
@@ -224,5 +226,5 @@ def fields_of(data: bytes) -> Iterator[tuple[int, int, int | bytes]]:
 def _require_varint(data: bytes, at: int) -> tuple[int, int]:
     parsed = read_varint(data, at)
     if parsed is None:
-        raise WireError("the message is truncated inside a number")
+        raise WireError("the message is truncated inside a varint")
     return parsed

@@ -18,7 +18,7 @@ from gridpact.node.cometbft.rpc import RpcClient, RpcError
 LONG_OUTAGE_S = 90.0
 """Shortest outage that needs a restart; CometBFT's first twenty retries cover shorter ones."""
 GRACE_S = 20.0
-"""Time in which a peer that was restarted dials by itself."""
+"""Time to wait before a restart, in case the peer was itself restarted and reconnects first."""
 
 _log = structlog.get_logger(__name__)
 

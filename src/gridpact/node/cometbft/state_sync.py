@@ -96,12 +96,12 @@ class StateSync:
             if sum(answers.values()) >= needed:
                 break
             if len(answers) < needed:
-                self._report(f"waits for {needed} other validators to accept its connection")
+                self._report(f"waiting for {needed} other validators to accept its connection")
             elif not all(answers.values()) and (trusted := await self._find_trusted_block(needed)):
-                self._report("restores the ledger from a snapshot")
+                self._report("restoring the ledger from a snapshot")
                 return await self._begin(*trusted, restart)
             else:
-                self._report("waits for other validators to prepare a snapshot")
+                self._report("waiting for other validators to prepare a snapshot")
             await asyncio.sleep(ASK_AGAIN_S)
         self.trouble = ""
         return {}
@@ -171,7 +171,7 @@ class StateSync:
         restart()
 
     async def _forward(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Pass one HTTP request of the light client on to the source."""
+        """Forward one HTTP request of the light client to the peer that serves the state sync."""
         with (
             contextlib.closing(writer),
             contextlib.suppress(OSError, EOFError, asyncio.LimitOverrunError),

@@ -192,7 +192,9 @@ class CometbftValidator(Validator):
         def on_signer_exit() -> None:
             asyncio.get_running_loop().remove_reader(signer)
             self._on_failure(
-                SignerGoneError(f"{folder}: the signer has ended; see signer.log there")
+                SignerGoneError(
+                    f"{folder}: the signer process has exited; see signer.log in this folder"
+                )
             )
 
         self._signer = signer

@@ -23,7 +23,9 @@ def weight_changes(
         InvariantError: the set would be empty, a weight is below 1, or the total exceeds the limit.
     """
     if not wanted:
-        raise InvariantError("the last validator cannot leave")
+        raise InvariantError(
+            "the validator set would be empty; CometBFT needs at least one validator"
+        )
     if min(wanted.values()) < 1 or sum(wanted.values()) > TOTAL_WEIGHT_MAX:
         raise InvariantError(
             f"weights {sorted(wanted.values())} must each be at least 1, and at most "

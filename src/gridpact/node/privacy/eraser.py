@@ -30,7 +30,7 @@ from gridpact.node.storage.tables import store_errors
 ERASED = "erased.json"
 """File in a ledger's folder that lists the members whom this validator has erased."""
 RETRY_S = 2.0
-"""Pause while the engine's log or a reader of the store is awaited."""
+"""Pause before a retry if the engine's log cannot be purged yet or the store has a reader."""
 FAILURE_PAUSE_S = 300.0
 """Pause after a failure such as a full disk, since each attempt holds up the validator."""
 READER_WAIT_MS = 200
@@ -38,7 +38,7 @@ READER_WAIT_MS = 200
 SCAN_BATCH = 500
 """Number of transactions that are examined before other tasks may run."""
 REWRITE_BYTES_PER_S = 20 * 2**20
-"""A cautious estimate of how fast a store is rewritten, by which validators take turns."""
+"""Low estimate of the speed of rewriting a store, used to stagger the validators' rewrites."""
 
 _log = structlog.get_logger(__name__)
 
@@ -122,20 +122,20 @@ class Eraser:
             self._deleted.update(members)
 
     def _compute_turn_s(self, store: LedgerStore) -> float:
-        """Return how long to wait, so that the other validators go on while one rewrites."""
+        """Return this validator's delay before a rewrite, so that only one pauses at a time."""
         names = sorted(name for name, _ in self._engine.application.engine_state.validators)
         position = names.index(self._name) if self._name in names else 0
         return position * (store.folder / DATABASE).stat().st_size / REWRITE_BYTES_PER_S
 
 
 def _read_heights(store: LedgerStore) -> dict[str, int]:
-    """Return the block of each request, by member."""
+    """Return the block height of each erasure request, by member."""
     entries = store.read_entries(only=ERASURE_LEAF.name)
     return {owner_of(key): cast(ErasureRequest, entry.value).height for key, entry in entries}
 
 
 def _read_valid_list(store: LedgerStore) -> set[str]:
-    """Return the erased members, but none if an older database was put beside the list."""
+    """Return the members listed as erased; none if an older database has been restored since."""
     erased, heights, base = read_erased(store.folder), _read_heights(store), store.base()
     base_height = 0 if base is None else base.height
     if all(member in heights and heights[member] <= base_height for member in erased):

@@ -94,7 +94,7 @@ def remove_closed(folder: Path, participant: str) -> Forgotten:
 
 
 def remove_closed_from(ledger: LiveLedger, participant: str) -> Forgotten:
-    """Do `remove_closed` on an open ledger, between two blocks."""
+    """Erase a closed account's data from a ledger that is open; call it between two blocks."""
     # A frozen ledger has handed all accounts over to its successor.
     if ledger.application.state.entries.keys().isdisjoint({closure_key(participant), HANDOVER}):
         raise InputError([Problem(participant, "has an open account; close it first")])
@@ -171,7 +171,7 @@ def _close(
 
 
 def final_slot(entries: Mapping[str, Entry]) -> tuple[str, int]:
-    """Return the market and start of the last final slot, which a bare barrier refers to."""
+    """Return the market and start of the last final slot, for a barrier that changes no slot."""
     final = [
         (int(key.split("/")[2]), key.split("/")[1])
         for key, entry in entries.items()

@@ -52,8 +52,8 @@ def next_anchors(
     Raises:
         InputError: the ledger lacks the next block or differs from the anchored blocks.
     """
-    known = _record(child, anchored.height)
-    if known is None or _record(child, anchored.height + 1) is None:
+    known = _read_block_hash(child, anchored.height)
+    if known is None or _read_block_hash(child, anchored.height + 1) is None:
         text = (
             f"began with a snapshot and lacks block {anchored.height + 1}, the next to be "
             "anchored; anchor from a ledger that has it"
@@ -61,24 +61,24 @@ def next_anchors(
         raise InputError([Problem(str(child.folder), text)])
     if known != anchored.record:
         text = (
-            f"block {anchored.height} is not the one that is anchored, so nothing was sent; "
-            "`gridpact audit --anchored` says what was rewritten"
+            f"block {anchored.height} differs from the anchored block, so nothing was sent; "
+            "`gridpact audit --anchored` shows which block was rewritten"
         )
         raise InputError([Problem(str(child.folder), text)])
     chain, last = genesis_hash(child.genesis), child.height()
-    if anchored.validators:  # a commit proves only the previous block's record
+    if anchored.validators:  # a commit proves only the previous block's hash
         last -= 1
     anchors, after, parent = [], anchored.height, anchored.record
     while after < last:
         height = min(last, after + BLOCKS_MAX)
-        records = [record_hash(child.record(number)) for number in range(after + 1, height + 1)]
+        hashes = [record_hash(child.record(number)) for number in range(after + 1, height + 1)]
         header = proof = b""
         if anchored.validators:
             decision = prove_decision(child, height)
             header, proof = decision.header, decision.proof
-        body = AnchorBlocks(chain, after, parent, height, records[-1])
-        anchors.append((body, AnchorPayload(records, header, proof)))
-        after, parent = height, records[-1]
+        body = AnchorBlocks(chain, after, parent, height, hashes[-1])
+        anchors.append((body, AnchorPayload(hashes, header, proof)))
+        after, parent = height, hashes[-1]
     return anchors
 
 
@@ -97,7 +97,7 @@ def compare_anchors(child: LedgerStore, master: LedgerStore) -> tuple[int, str]:
     anchors = [
         height
         for height, anchor in _anchors(state, chain)
-        if _record(child, height) not in (None, anchor.record)
+        if _read_block_hash(child, height) not in (None, anchor.record)
     ]
     if anchors:
         return anchored.height, _difference(child, master, chain, anchors[0])
@@ -123,18 +123,18 @@ def fork_shown(
     """
     chain = genesis_hash(child.genesis)
     for height, anchor in _anchors(state, chain):
-        if _record(child, height) not in (None, b"", anchor.record):
+        if _read_block_hash(child, height) not in (None, b"", anchor.record):
             decision = prove_decision(child, height)
             return height, ReportFork(chain, 0), ForkPayload(decision.header, decision.proof)
-    text = "matches the anchored records, so there is no fork to report"
+    text = "matches the anchored block hashes, so there is no fork to report"
     raise InputError([Problem(str(child.folder), text)])
 
 
 def prove_anchored(child: LedgerStore, master: LedgerStore, claim: ProofFile) -> AnchoredFile:
-    """Extend a proof against a child chain's record to one against the master's last record.
+    """Extend a proof against a child chain's block hash to one against the master's last block.
 
     Raises:
-        InputError: the record's block is not anchored, or was rewritten after anchoring.
+        InputError: the proof's block is not anchored, or was rewritten after anchoring.
     """
     state, chain = dict(master.entries()), genesis_hash(child.genesis)
     anchored = _require_chain(state, chain, master)
@@ -149,7 +149,7 @@ def prove_anchored(child: LedgerStore, master: LedgerStore, claim: ProofFile) ->
         )
         raise InputError([Problem("--anchored", text)])
     height, anchor = later[0]
-    if _record(child, height) != anchor.record:
+    if _read_block_hash(child, height) != anchor.record:
         raise InputError([Problem("--anchored", _difference(child, master, chain, height))])
     records = [encode(child.record(number)) for number in range(claim_height + 1, height + 1)]
     proof = prove_state(master, anchor_key(chain, height))
@@ -177,7 +177,7 @@ def _anchors(state: Mapping[str, Entry], chain: bytes) -> list[tuple[int, Anchor
 def _difference(child: LedgerStore, master: LedgerStore, chain: bytes, height: int) -> str:
     """Describe the first differing block among those covered by the anchor at a height."""
     if height > child.height():
-        return f"block {child.height() + 1} is missing: {height} is anchored"
+        return f"block {child.height() + 1} is missing, although blocks up to {height} are anchored"
     for row in master.all_transactions():
         envelope = decode(Envelope, row.envelope)
         if envelope.kind != Kind.ANCHOR or row.verdict != Verdict.ACCEPTED:
@@ -185,18 +185,18 @@ def _difference(child: LedgerStore, master: LedgerStore, chain: bytes, height: i
         body = decode(AnchorBlocks, envelope.public)
         if (body.chain, body.height) != (chain, height) or row.sealed is None:
             continue
-        records = open_payload(AnchorPayload, row.sealed).records
-        for number, record in enumerate(records, body.after + 1):
-            own = _record(child, number)
-            if own is not None and own != record:
+        hashes = open_payload(AnchorPayload, row.sealed).records
+        for number, block_hash in enumerate(hashes, body.after + 1):
+            own = _read_block_hash(child, number)
+            if own is not None and own != block_hash:
                 return (
-                    f"block {number} was rewritten: its record is {own.hex()}, but the anchored "
-                    f"record is {record.hex()}"
+                    f"block {number} was rewritten: its hash is {own.hex()}, but the anchored "
+                    f"hash is {block_hash.hex()}"
                 )
-    return f"block {height}, or one before it, was rewritten: another record is anchored"
+    return f"block {height}, or one before it, was rewritten: a different block hash is anchored"
 
 
-def _record(store: LedgerStore, height: int) -> bytes | None:
+def _read_block_hash(store: LedgerStore, height: int) -> bytes | None:
     """Return a block hash: the genesis hash at height 0, and empty bytes beyond the tip.
 
     The result is None for a block before the snapshot from which the ledger was restored.

@@ -89,10 +89,7 @@ def audit_ledger(
         is_found |= _audit_predecessors(store, report, expected_root.lower(), progress)
         if expected_root and not is_found:
             last = report.record_hash or "missing"
-            text = (
-                f"no block has the expected record hash {expected_root.lower()}; the last one is "
-                f"{last}"
-            )
+            text = f"no block has the expected hash {expected_root.lower()}; the last one is {last}"
             report.violations.append(text)
     except (StoreError, InvariantError) as error:
         report.violations.append(f"replay stopped: {error}")
@@ -125,7 +122,7 @@ def _audit_predecessors(
 
 
 def _find_expected(store: LedgerStore, report: AuditReport, expected: str) -> bool:
-    """Find the expected record by following parent hashes back from the last block.
+    """Find the expected block by following parent hashes back from the last block.
 
     A match therefore counts only if all later blocks build on it.
     """
@@ -212,7 +209,7 @@ class _Replay:
             self.report_violation(f"block {height} is not the one that the snapshot was taken of")
         elif base is not None and base.height > height:
             text = f"payloads up to block {base.height} were removed since the snapshot"
-            self.report_violation(f"{text}; audit without it, then take a new one")
+            self.report_violation(f"{text}; audit without the snapshot, then take a new one")
         else:
             self.application.restore(since.entries.items(), height, record, stored.time_s)
             self.report.since_height = height
@@ -317,7 +314,7 @@ class _Replay:
             self.counts["private_payloads"] += bool(transaction.envelope.payload_hash)
             if judge_payload(transaction, sealed, self.application.rules) != Verdict.ACCEPTED:
                 self.report_violation(
-                    f"{name}: payload is missing or is not the one the envelope names"
+                    f"{name}: payload is missing or does not match the hash in the envelope"
                 )
             (key, _, _), good = next(answers)
             candidates.append(Candidate(transaction, sealed, key, good))

@@ -15,7 +15,7 @@ class PredecessorAudit:
     height: int | None
     """Number of its blocks; None if the folder is missing, so that nothing was checked."""
     expected_height: int = 0
-    """Height of the expected record in this ledger; 0 if it is not among its blocks."""
+    """Height of the block with the expected hash; 0 if this ledger has no such block."""
 
 
 @dataclass(slots=True)
@@ -39,7 +39,7 @@ class AuditReport:
     """Versions of gridpact that wrote the blocks, as recorded in the ledger."""
     violations: list[str] = field(default_factory=list)
     expected_height: int = 0
-    """Height of the expected record; 0 if none was given or no block matches."""
+    """Height of the block with the expected hash; 0 if none was given or no block matches."""
     predecessors: list[PredecessorAudit] = field(default_factory=list)
     """The frozen ledgers that this one continues, the latest first."""
 

@@ -1,7 +1,7 @@
 """Commit proofs: stored beside the blocks, exported to a file and verified without the ledger.
 
 Validators sign a block's header, which contains its parent's hash. The commit of a block therefore
-proves its parent's record. With the validators' keys, a verifier obtains a trusted block hash
+proves its parent's hash. With the validators' keys, a verifier obtains a trusted block hash
 against which all other proofs can be checked.
 """
 
@@ -36,7 +36,7 @@ class DecisionFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     format: Literal["gridpact-decision"]
     version: Literal[1]
     record: bytes
-    """The encoded record that is proved."""
+    """Encoded record of the block that is proved."""
     header: bytes
     """Encoded header of the next block, whose commit is the evidence."""
     proof: bytes
@@ -115,7 +115,7 @@ def _why_unproved(engine: str) -> str:
         return f"{engine} leaves no proofs in the ledger"
     if protocol_of(engine).finality is Finality.CRASH:
         return f"the validators of {engine} trust each other and sign no commit proofs"
-    return "this validator got blocks from another one's ledger, not from the protocol"
+    return "this validator copied blocks from another validator's ledger, without their proofs"
 
 
 def decision_bytes(file: DecisionFile) -> bytes:
@@ -135,11 +135,14 @@ def check_decision(data: bytes, trusted: TrustAnchor) -> Record:
     except (msgspec.MsgspecError, CodecError, UnicodeDecodeError, RecursionError) as error:
         raise ProofError(f"not a commit proof: {error}") from error
     if record.genesis != trusted.chain:
-        raise ProofError(f"the record belongs to another chain, {record.genesis.hex()}")
+        raise ProofError(f"the block belongs to another chain, {record.genesis.hex()}")
     if (header.height, header.parent) != (record.height + 1, record_hash(record)):
-        raise ProofError("the committed block does not name the record as its parent")
+        raise ProofError("the committed block does not have the proved block as its parent")
     if not ENGINES[trusted.engine].protocol:
-        raise ProofError(f"commits of {trusted.engine} are proved by its own light clients")
+        raise ProofError(
+            f"commit proofs of {trusted.engine} cannot be verified here; use that engine's own "
+            "light client"
+        )
     protocol = protocol_of(trusted.engine)
     subject = header_hash(header)
     if not protocol.proves(file.proof, subject, trusted.chain, trusted.members, trusted.keys):

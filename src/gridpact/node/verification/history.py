@@ -140,7 +140,7 @@ class PublicHistory:
                 return
         if self.last_hash != self.base.record:
             self.report_violation(
-                f"block {self.base.height}: its record hash differs from that of the base"
+                f"block {self.base.height}: its block hash differs from that of the base"
             )
         computed = {key: entry.value for key, entry in self._state.entries.items()}
         stored = {
@@ -228,12 +228,16 @@ class PublicHistory:
                 self.report_violation(f"{name}: {transaction.name}")
                 return None
             if row.id != transaction.id:
-                self.report_violation(f"{name}: its id is {transaction.id.hex()}")
+                self.report_violation(
+                    f"{name}: is stored under a wrong id; its id is {transaction.id.hex()}"
+                )
             if row.sealed is not None:
                 self.payloads += 1
                 verdict = judge_payload(transaction, row.sealed, self.application.rules)
                 if verdict != Verdict.ACCEPTED or not row.sealed:
-                    self.report_violation(f"{name}: payload is not the one the envelope names")
+                    self.report_violation(
+                        f"{name}: payload does not match the hash in the envelope"
+                    )
             elif transaction.envelope.payload_hash:
                 self.pruned += 1
             read.append(transaction)

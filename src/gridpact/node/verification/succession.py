@@ -19,7 +19,7 @@ def check_link(successor: Genesis, predecessor: LedgerStore) -> Iterator[str]:
     """
     link, tip = successor.succession, predecessor.tip()
     if link is None or link.chain != genesis_hash(predecessor.genesis):
-        yield "it is not the chain that its successor names"
+        yield "it is not the predecessor that its successor's genesis names"
         return
     if tip is None or tip[1] != successor.previous:
         yield f"its last block is not {successor.previous.hex()}, which its successor names"

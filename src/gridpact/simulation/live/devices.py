@@ -71,7 +71,7 @@ class LiveDevices:
         }
 
     async def _silent(self, start_s: int, outside: list[str]) -> list[str]:
-        """Return the members in `outside` whose device sent no reading for the slot."""
+        """Return the members with an external meter whose device sent no reading for the slot."""
         keys = [position_key("readings", name, self._market, start_s) for name in outside]
         values = await self._engine.values(keys)
         return [

@@ -61,7 +61,9 @@ class Anchorers:
         values = await self.driver.values(list(self._keys.values()))
         for (name, ledgers), entry in zip(self._ledgers.items(), values, strict=True):
             if not isinstance(entry, SlaveChain):
-                raise InvariantError(f"{name} is not registered")
+                raise InvariantError(
+                    f"the child chain of {name} is not registered on the parent chain"
+                )
             heights[name] = entry.height
             if whole:
                 await until_proved(ledgers[0])

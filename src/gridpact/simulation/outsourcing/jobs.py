@@ -125,9 +125,9 @@ class RatesFile(msgspec.Struct, frozen=True):
     salt: str
     """64 random hexadecimal digits, so that the hash reveals nothing about the rates."""
     loads: list[tuple[str, float]]
-    """(bus, rate of its load)."""
+    """Pairs of a bus and the carbon rate of its load."""
     branches: list[tuple[str, float, float]]
-    """(branch, rate entering it, rate lost in it)."""
+    """Each branch with the carbon rate that enters it and the rate that is lost in it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -42,15 +42,15 @@ class FlowPart(msgspec.Struct, frozen=True, tag=True):
 
     buses: list[str]
     sources: list[tuple[str, str, int, float, float]]
-    """(bus, id, `SourceKind`, MW, t/MWh)."""
+    """One (bus, id, `SourceKind`, power in MW, intensity in t/MWh) for each source."""
     loads: list[tuple[str, str, int, float]]
-    """(bus, id, `LoadKind`, MW)."""
+    """One (bus, id, `LoadKind`, power in MW) for each load."""
     lines: list[tuple[str, str, str, float, float]]
-    """(bus, id, bus at the other end, MW into the branch here, MW into it there)."""
+    """One (bus, id, other bus, MW entering at this bus, MW entering at the other) per branch."""
 
     @property
     def branches(self) -> Iterator[tuple[str, str, str]]:
-        """Yield (id, bus, bus at the other end)."""
+        """Yield the id and the two buses of each branch."""
         return ((name, bus, far) for bus, name, far, *_ in self.lines)
 
     def at(self, buses: Collection[str]) -> FlowPart:
@@ -98,7 +98,7 @@ class GridPart(msgspec.Struct, frozen=True, tag=True):
 
     @property
     def branches(self) -> Iterator[tuple[str, str, str]]:
-        """Yield (id, bus, bus at the other end)."""
+        """Yield the id and the two buses of each branch."""
         for line in self.network.lines:
             yield line.line_id, line.from_bus, line.to_bus
         for unit in self.network.transformers:

@@ -166,7 +166,7 @@ def _erase_from_page(page: str, participant: str) -> str:
         del figures[name]
         page = re.sub(
             rf'<figure><div id="plot-{re.escape(name)}".*?</figure>',
-            "<p>The plot here named a member who was forgotten.</p>",
+            "<p>This plot was removed because it named a member whose data were erased.</p>",
             page,
             flags=re.DOTALL,
         )

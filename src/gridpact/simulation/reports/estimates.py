@@ -9,7 +9,7 @@ from gridpact.core.text.times import duration_text
 
 MARK = "\N{ALMOST EQUAL TO}"
 """Symbol shown beside every amount that is based on an estimate."""
-MARK_EXPLAINED = f"{MARK}: rests in part on estimated readings."
+MARK_EXPLAINED = f"{MARK}: based in part on estimated readings."
 
 
 def estimates_by_member(result: RunResult) -> dict[str, Estimated]:
@@ -47,14 +47,13 @@ def estimates_text(estimated: Estimated, slot_length_s: int) -> str:
     )
     if estimated.own_slots:
         sentences.append(
-            f"Your meter has no measured reading of {counted(len(estimated.own_slots), 'slot')} "
-            f"of {length}: "
-            f"{energy_text(own_wh)} are billed by estimate."
+            f"Your meter has no measured reading for {counted(len(estimated.own_slots), 'slot')} "
+            f"of {length}: {energy_text(own_wh)} on this bill are estimated."
         )
     if estimated.others_slots:
         sentences.append(
-            f"In {counted(len(estimated.others_slots), 'slot')} of {length} the reading of another "
-            f"member is an estimate, which moved your share: {energy_text(others_wh)}"
-            " of yours depend on it."
+            f"In {counted(len(estimated.others_slots), 'slot')} of {length} another member's "
+            f"reading is an estimate, which affects your share: {energy_text(others_wh)} on this "
+            "bill depend on it."
         )
     return " ".join(sentences)

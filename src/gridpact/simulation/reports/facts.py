@@ -86,7 +86,8 @@ def _collect_physical_facts(result: RunResult) -> dict[str, str]:
         out_wh = sum(home.discharged_wh for home in result.homes)
         facts["Homes"] = (
             f"{counted(len(result.homes), 'member')} with batteries, loads or vehicles; batteries "
-            f"took {energy_text(into_wh)}, gave {energy_text(out_wh)}; {shortfalls_text(result)}"
+            f"charged {energy_text(into_wh)}, discharged {energy_text(out_wh)}; "
+            f"{shortfalls_text(result)}"
         )
     carbon = carbon_totals(result)
     if carbon is not None:
@@ -98,21 +99,21 @@ def _collect_physical_facts(result: RunResult) -> dict[str, str]:
         premiums_nano = result.certificates.premiums_nano
         if premiums_nano:
             paid = money_with_code(premiums_nano, result.scenario.currency)
-            facts["Premiums"] = f"{paid} paid by members for certificates of others"
+            facts["Premiums"] = f"{paid} paid by members to take over other members' certificates"
     if result.allowances:
         facts["Allowances"] = allowances_sentence(result)
     errors = result.forecast
     if errors.values:
         skill = real_text(100 * errors.skill, 1, signed=True)
         facts["Forecast"] = (
-            f"{real_text(errors.mae_wh, 1)} Wh off in a mean slot, "
-            f"{real_text(errors.naive_mae_wh, 1)} Wh naive; skill {skill}{NO_BREAK}%"
+            f"mean absolute error {real_text(errors.mae_wh, 1)} Wh, naive "
+            f"{real_text(errors.naive_mae_wh, 1)} Wh; skill {skill}{NO_BREAK}%"
         )
     if result.credits:
         change = sum(credit.note.change.total_nano for credit in result.credits)
         facts["Corrections"] = (
             f"{credits_sentence(result)}, by "
-            f"{money_with_code(change, result.scenario.currency, signed=True)} together"
+            f"{money_with_code(change, result.scenario.currency, signed=True)} in total"
         )
     return facts
 
@@ -121,7 +122,7 @@ def origins_sentence(result: RunResult) -> str:
     """Describe the local and the certified share of the energy bought from members."""
     bought_wh = sum(origin.bought_wh for origin in result.origins)
     near = percent_text(sum(origin.near_wh for origin in result.origins), bought_wh)
-    sentence = f"{near} of what members bought came from their own area"
+    sentence = f"{near} of the energy bought from members came from the buyer's own area"
     if result.certificates is None:
         return sentence
     green = percent_text(sum(origin.green_wh for origin in result.origins), bought_wh)

@@ -29,7 +29,7 @@ from gridpact.simulation.reports.totals import accounts_of, as_shown, bill_digit
 ROWS_SHOWN = 10
 """Rows shown per table; the complete tables are in separate files."""
 _ELSEWHERE = (
-    "Plots and everything else are in `report.html`, all rows in `tables/*.parquet`, "
+    "The plots and the full report are in `report.html`. All rows are in `tables/*.parquet`, "
     "`bills.csv` and `slots.csv`."
 )
 _SPECIAL = re.compile(r"([\\`*_{}\[\]<>|~$&])")
@@ -60,12 +60,12 @@ def report_markdown(result: RunResult) -> str:
         f"# {escaped(heading_of(result))}",
         *(escaped(sentence) for sentence in sentences if sentence),
         _format_table([Heading(heading[0], holds="words"), *map(Heading, heading[1:])], rows),
-        _format_table([Heading("What", holds="words"), Heading("How much", holds="words")], facts),
+        _format_table([Heading("Item", holds="words"), Heading("Value", holds="words")], facts),
         *_format_grid(result),
         *_format_bills(result),
         *_format_top_rows("Corrections", *corrected_bills(result, {})),
         *_format_warnings(result),
-        "## Check it",
+        "## How to verify the ledger",
         *(
             [f"{command.purpose}:\n\n    {command.line}" for command in checking_commands(result)]
             or [NO_LEDGER]
@@ -117,7 +117,7 @@ def _format_grid(result: RunResult) -> list[str]:
     ]
     return [
         *_format_top_rows(
-            "Branches loaded most",
+            "Most heavily loaded branches",
             [Heading("Branch", holds="words"), Heading("Highest loading", "%")],
             branches,
         ),
@@ -134,7 +134,7 @@ def _format_bills(result: RunResult) -> list[str]:
     """List the members with the largest and smallest gains."""
     accounts = sorted(accounts_of(result), key=lambda rounded: -rounded.difference_nano)
     digits = bill_digits(result)
-    title = "Bills, best difference first"
+    title = "Bills, largest gain first"
     if len(accounts) > ROWS_SHOWN:
         half = ROWS_SHOWN // 2
         title += f": the first and the last {half} of {len(accounts):,}"

@@ -80,7 +80,7 @@ class MarketReport:
     """Label on bills for `lost_deposits_nano`."""
     fees = "Network fees"
     """Label on bills for `fees_nano`."""
-    corrected = "later readings took the place of those that were used"
+    corrected = "later readings replaced the ones that had been billed"
     """Explanation of why credit notes were issued."""
     gains_omit_premiums = False
     """Whether `gains_nano` leaves out the certificate premiums that are on the bills."""
@@ -95,7 +95,7 @@ class MarketReport:
     def why_worse(self) -> str:
         """Explanation of how a bill can be worse than without the market."""
         if self.result.scenario.settlement is Settlement.METERED:
-            return "readings came later than the day was settled, or a deposit was lost"
+            return "readings arrived after the day was settled, or a deposit was lost"
         return (
             "they traded on forecasts that their meters did not confirm and settled the rest with "
             "the grid"
@@ -146,8 +146,8 @@ class MarketReport:
         net_nano = {name: nano - costs_nano[name] for name, nano in self.gains_nano().items()}
         winners = text_of(winners_headline(net_nano, self.member, self.currency))
         return (
-            "With these amounts, against the same members without a market, allowances or "
-            f"certificates: {winners[0].lower()}{winners[1:]}"
+            "Including these amounts, and compared with the same members without a market, "
+            f"allowances or certificates: {winners[0].lower()}{winners[1:]}"
         )
 
     def bills_text(self) -> str:
@@ -156,7 +156,7 @@ class MarketReport:
         gained, lost, _ = sides_of(gains_nano)
         words = (
             f"{count_text(len(gained))} of {counted(len(gains_nano), self.member)} pay less, or "
-            "get more, than without the market"
+            "receive more, than without the market"
         )
         if gained:
             words += f", up to {money_with_code(max(gained), self.currency)}"
@@ -170,7 +170,7 @@ class MarketReport:
     def comparison(self, account: Account, digits: int) -> str:
         """Compare a member's bill with the bill for the same readings without the market."""
         shown = as_shown(account, digits)
-        verb = "cost" if shown.baseline_nano < 0 else "brought"
+        verb = "cost" if shown.baseline_nano < 0 else "earned"
 
         def money(nano: int) -> str:
             return f"{money_fixed(abs(nano), digits)}{NO_BREAK}{self.currency}"
@@ -186,7 +186,7 @@ class MarketReport:
         if change > 0:
             return f"{words}The market left you {amount} better off."
         return (
-            f"{words}The market left you {amount} worse off. That happens to members because "
+            f"{words}The market left you {amount} worse off. Members can lose because "
             f"{self.why_worse}."
         )
 
@@ -198,8 +198,9 @@ class MarketReport:
         length_s = self.result.scenario.slot_length_s
         part = "a small part" if length_s <= QUARTER_S else "a part"
         return (
-            f"What you took and what you fed in within the same {duration_text(length_s)} both "
-            f"count, so {part} of what you got from members can be your own energy."
+            f"Your consumption and your feed-in within the same {duration_text(length_s)} are "
+            f"counted separately, so {part} of the energy that you bought from members can be "
+            "your own."
         )
 
     def own_contracts(self, participant: str, digits: int) -> Html:
@@ -286,7 +287,7 @@ class MarketReport:
         shared = [slot.shared for slot in self.result.slots if slot.shared is not None]
         agreed_wh = sum(sharing.contracted_wh for sharing in shared)
         if shared and agreed_wh < totals.traded_wh:
-            parts = f"{kwh_text(agreed_wh)} kWh in {trades}, the rest shared by meters"
+            parts = f"{kwh_text(agreed_wh)} kWh in {trades}, the rest shared after metering"
             traded = f"{kwh_text(totals.traded_wh)} kWh, {share}: {parts}"
         facts = {"Traded": traded, "Mean price": f"{price}; {tariffs_text(totals)}"}
         _, highest = fees = totals.network_fee_micro_per_kwh
@@ -328,18 +329,19 @@ class MarketReport:
             case FeePayer.SELLER:
                 return f" plus {fee}, which the seller pays, and below the retail tariff"
             case FeePayer.SHARED:
-                return f" and below the retail tariff, by half {fee} each"
+                return f" and below the retail tariff, each with a margin of half {fee}"
             case _:
-                return f" and, with {fee} that the buyer adds, below the retail tariff"
+                return f" and below the retail tariff minus {fee}, which the buyer pays"
 
     def words(self) -> dict[str, str]:
         """Return glossary entries for the terms in this market's sections."""
         return {
-            "Seller, buyer": "A member is a seller in the slots in which its meter fed energy in, "
-            "a buyer in all others.",
-            "Without the market": "The same readings, all energy sold at the feed-in tariff and "
-            "bought at the retail tariff.",
-            "Traded": "What members got from members. The rest is settled with the grid.",
+            "Seller, buyer": "A member counts as a seller in the slots in which it fed energy in, "
+            "and as a buyer in all others.",
+            "Without the market": "The same readings, with all energy sold at the feed-in tariff "
+            "and bought at the retail tariff.",
+            "Traded": "Energy that members received from other members. The rest is settled with "
+            "the grid.",
         }
 
     def summary(self) -> dict[str, object]:

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def sum_off_bill_costs_nano(result: RunResult, *, with_premiums: bool = False) -> Counter[str]:
-    """Return each member's net cost of allowances, their fines and certificates; + is paid.
+    """Return each member's net cost of allowances, fines and certificates; positive if it pays.
 
     Args:
         with_premiums: adds certificate premiums, for gains that are not computed from bills.
@@ -31,7 +31,7 @@ def sum_off_bill_costs_nano(result: RunResult, *, with_premiums: bool = False) -
 
 
 def describe_off_bill_money(result: RunResult, *, with_premiums: bool = False) -> str:
-    """Name the amounts that the gains leave out; empty if none reaches the smallest coin."""
+    """Return a sentence on the amounts that the gains exclude; empty if all round to 0.00."""
     cycles, certificates = result.allowances, result.certificates
     amounts_nano = {
         "allowance fines": sum(cycle.fines_nano for cycle in cycles),
@@ -47,4 +47,4 @@ def describe_off_bill_money(result: RunResult, *, with_premiums: bool = False) -
     if not parts:
         return ""
     listed = " and ".join(filter(None, (", ".join(parts[:-1]), parts[-1])))
-    return f"This leaves out {listed}."
+    return f"This excludes {listed}."

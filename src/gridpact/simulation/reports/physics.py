@@ -13,6 +13,7 @@ from gridpact.core.model.grid import LimitKind, Violation
 from gridpact.core.registry import MARKETS, Feature
 from gridpact.core.text.amounts import counted, energy_text, fixed, real_text
 from gridpact.core.text.formatting import NO_BREAK
+from gridpact.core.units import UG_PER_G, UG_PER_KG
 from gridpact.simulation.reports.export.carbon_columns import (
     CARBON_SLOTS,
     CARBON_STATEMENTS,
@@ -109,7 +110,7 @@ def _describe_curtailment(result: RunResult, totals: GridTotals) -> str:
         f"the highest loading was {real_text(totals.loading_max_percent, 1)}{NO_BREAK}%, "
         f"at {totals.loading_max_branch}"
         if totals.loading_max_percent is not None
-        else "no rating of a line is known"
+        else "no line has a known rating"
     )
     if totals.cuts or totals.curtailed_wh:
         at = f", most at {totals.most_cut_at}" if totals.most_cut_at else ""
@@ -144,13 +145,13 @@ def violation_text(violation: Violation) -> str:
         return f"no solution: the grid cannot carry the load{at}"
     if violation.kind == LimitKind.LOADING:
         return (
-            f"{violation.element} carries {real_text(violation.value, 1)}{NO_BREAK}%, "
-            f"above {real_text(violation.limit, 1)}{NO_BREAK}%"
+            f"{violation.element} is loaded to {real_text(violation.value, 1)}{NO_BREAK}%, above "
+            f"{real_text(violation.limit, 1)}{NO_BREAK}%"
         )
     side = "below" if violation.kind == LimitKind.UNDERVOLTAGE else "above"
     return (
-        f"{violation.element} has {real_text(violation.value, 4)}{NO_BREAK}pu, "
-        f"{side} {real_text(violation.limit, 4)}{NO_BREAK}pu"
+        f"{violation.element} is at {real_text(violation.value, 4)}{NO_BREAK}pu, {side} "
+        f"{real_text(violation.limit, 4)}{NO_BREAK}pu"
     )
 
 
@@ -173,21 +174,21 @@ def forecast_sentence(result: RunResult) -> str:
     if not errors.values:
         return ""
     words = (
-        "On average a member's forecast missed the energy of a slot by "
+        "The mean absolute error of a member's forecast for one slot was "
         f"{real_text(errors.mae_wh, 0)}{NO_BREAK}Wh"
     )
-    yardstick = "by taking the same slot of an earlier day"
+    yardstick = "the naive forecast (the same slot of an earlier day)"
     if isnan(errors.skill):
-        return f"{words}; {yardstick} there would have been no miss."
+        return f"{words}; {yardstick} would have had no error."
     percent = f"{real_text(abs(100 * errors.skill), 1)}{NO_BREAK}%"
     if percent == f"0.0{NO_BREAK}%":
         same = (
-            ", which is how it was made"
+            ", which is the method that this run used"
             if result.scenario.forecasting == Forecasting.SEASONAL_NAIVE
             else ""
         )
-        return f"{words}, as much as {yardstick}{same}."
-    return f"{words}, {percent} {'less' if errors.skill > 0 else 'more'} than {yardstick}."
+        return f"{words}, the same as that of {yardstick}{same}."
+    return f"{words}, {percent} {'less' if errors.skill > 0 else 'more'} than that of {yardstick}."
 
 
 def credits_sentence(result: RunResult) -> str:
@@ -205,7 +206,7 @@ def credits_sentence(result: RunResult) -> str:
 def shortfalls_text(result: RunResult) -> str:
     """Describe the number of household shortfalls."""
     count = sum(len(home.shortfalls) for home in result.homes)
-    return counted(count, "shortfall") if count else "nothing was short"
+    return counted(count, "shortfall") if count else "no shortfalls"
 
 
 @dataclass(frozen=True, slots=True)
@@ -246,9 +247,9 @@ def carbon_sentence(totals: CarbonTotals) -> str:
         other_flows += f", stored {mass_text(totals.stored_ug)}"
     contractual_ug = totals.contractual_bought_ug + totals.contractual_supplied_ug
     has_statements = totals.contractual_bought_wh + totals.contractual_supplied_wh > 0
-    by_contract = f"; by contract {mass_text(contractual_ug)}" if has_statements else ""
+    by_contract = f"; market-based {mass_text(contractual_ug)}" if has_statements else ""
     return (
-        f"by power flow {mass_text(totals.load_ug)} in what members used "
+        f"location-based {mass_text(totals.load_ug)} for members' consumption "
         f"({intensity_text(totals.load_ug, totals.load_wh)}), {other_flows}{by_contract}"
     )
 
@@ -259,7 +260,7 @@ def mass_text(carbon_ug: int) -> str:
     >>> mass_text(170_234_576_449).split(), mass_text(5_400_000).split()
     (['170.23', 'kg'], ['5.40', 'g'])
     """
-    unit, name = (10**9, "kg") if abs(carbon_ug) >= 10**9 else (10**6, "g")
+    unit, name = (UG_PER_KG, "kg") if abs(carbon_ug) >= UG_PER_KG else (UG_PER_G, "g")
     return f"{fixed(carbon_ug, unit, 2)}{NO_BREAK}{name}"
 
 

@@ -16,9 +16,9 @@ from gridpact.simulation.reports.export.columns import GRID_SLOTS, SLOTS
 from gridpact.simulation.reports.export.tables import START, frame_of
 
 SLOTS_DRAWN_MAX = 1344
-"""Two weeks of quarter hours; beyond it single slots are thinner than a line."""
+"""Maximum number of slots drawn one by one (two weeks); longer runs are drawn by day."""
 LOADING = "loading_max_percent"
-_BY_DAY = "Each step is a day, with tariffs as means; the CSV has every slot."
+_BY_DAY = "Each step is one day and shows mean tariffs; the CSV has every slot."
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -115,7 +115,9 @@ def build_timeline(scenario: Scenario, slots: pl.DataFrame, grid: pl.DataFrame) 
     title, note = f"Local time ({scenario.time_zone})", ""
     if any(offset_of(start) != fixed_zone for start in starts):
         title = f"Time in {fixed_zone}"
-        note = f"Clocks in {scenario.time_zone} change on the way; the plots stay in {fixed_zone}."
+        note = (
+            f"Clocks in {scenario.time_zone} change during the run; the plots stay in {fixed_zone}."
+        )
     return Timeline(_aggregate_steps(slots, grid), False, title, note, slots.select(START, "at"))
 
 

@@ -22,7 +22,7 @@ from gridpact.simulation.reports.totals import Totals
 ENDS_SHOWN = 5
 """Number of members listed at each end of the ranking."""
 COIN_DIGITS = 2
-"""Decimals of the smallest coin."""
+"""Number of decimals to which a result is rounded before it counts as a gain or a loss."""
 
 
 class Sides(NamedTuple):
@@ -46,7 +46,7 @@ def change_of(gain_nano: int) -> int:
 
 
 def sides_of(gains_nano: Iterable[int]) -> Sides:
-    """Divide gains into those above zero, those below, and those too small to count."""
+    """Group members' results into gains, losses, and amounts that round to 0.00."""
     sides: dict[int, list[int]] = {1: [], -1: [], 0: []}
     for nano in gains_nano:
         sides[change_of(nano)].append(nano)
@@ -61,11 +61,11 @@ def winners_headline(
     everybody = counted(len(gains_nano), noun)
     if not gained and not lost:
         why = f": {why_none}." if why_none else "."
-        return joined("Nobody gained by the market, and ", tag("b", "nobody lost"), why)
+        return joined("Nobody gained from the market, and ", tag("b", "nobody lost"), why)
     won, paid = (tag("b", money_with_code(abs(sum(side)), currency)) for side in (gained, lost))
     if len(gained) == len(gains_nano) > 1:
         everyone = f"Both {noun}s" if len(gained) == 2 else f"All {everybody}"
-        return joined(everyone, " gained, ", won, " together.")
+        return joined(everyone, " gained, ", won, " in total.")
     parts = [joined(tag("b", count_text(len(gained))), f" of {everybody} gained ", won)]
     if not gained:
         count = count_text(len(lost))
@@ -73,7 +73,7 @@ def winners_headline(
     elif lost:
         parts.append(joined(tag("b", count_text(len(lost))), " lost ", paid))
     if as_before:
-        parts.append(joined(count_text(as_before), " as before"))
+        parts.append(joined(count_text(as_before), " unchanged"))
     return joined(parts[0], *(joined(", ", part) for part in parts[1:]), ".")
 
 

@@ -27,7 +27,10 @@ RATES = {
 }
 """Keys that apply to only one allocation method."""
 PER_DAY_MAX = 10**5
-"""Keeps years of allowances for 10,000 members within a scheme; for more, raise `unit_g`."""
+"""Maximum allowances per member and day, so that years of them for 10,000 members fit a scheme.
+
+Larger budgets need a larger `unit_g`.
+"""
 CYCLE_DAYS_MAX = 366
 RATE_MAX = 3_000_000
 HISTORY_MAX = 2_000

@@ -22,7 +22,7 @@ _OTHERS = ("submetered", "official_every", "premium_micro_per_kwh", "premium_eve
 def read_certificates(table: TableReader, members: Collection[Member]) -> CertificatePolicy | None:
     """Read the policy; None if the table names no scheme."""
     if not table.has("scheme"):
-        table.refuse(_OTHERS, "name a scheme first")
+        table.refuse(_OTHERS, "[certificates] has no scheme")
         if any(member.preference.green for member in members):
             table.problem(
                 "scheme",
@@ -37,7 +37,11 @@ def read_certificates(table: TableReader, members: Collection[Member]) -> Certif
     premium_micro_per_kwh = table.integer("premium_micro_per_kwh", 0, PREMIUM_MAX_MICRO, default=0)
     premium_every = table.integer("premium_every", 1, EVERY_MAX, default=3)
     if any(member.participant_id == ISSUER for member in members):
-        table.problem("scheme", f"a participant has the id {ISSUER!r} of the issuer; rename it")
+        table.problem(
+            "scheme",
+            f"the id {ISSUER!r} is reserved for the certificate issuer; rename the participant "
+            "that has it",
+        )
     if not table.faulty("scheme"):
         table.remark(*uncertified_remarks(members, scheme))
     table.finish()

@@ -35,11 +35,13 @@ POLICY_KEYS = (
 """Keys that apply only if the scenario has a network."""
 VM_MIN_PU = (0.5, 0.99)
 VM_MAX_PU = (1.01, 1.5)
-"""The band is at least 0.01 pu wide on each side, because severities are relative to it."""
+"""Ranges of the voltage limits. Both stay 0.01 pu from nominal, because the severity of a violation
+is relative to that distance.
+"""
 LOADING_MAX_PERCENT = (1.0, 1000.0)
 POWER_FACTOR_PERMILLE = (500, 1000)
 LEDGER_ID = re.compile(r"[ -~]{1,100}")
-"""IDs that the ledger can record as the location of a curtailment: half of a `codec.Text`."""
+"""Pattern of the bus and branch IDs that the ledger can record as the site of a curtailment."""
 
 
 @dataclass(frozen=True, slots=True)

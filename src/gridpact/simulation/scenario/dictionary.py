@@ -20,7 +20,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.energy.metering.file_format import UNITS
 
 DICTIONARY = Path("scenario")
-"""Stands for the file of a dictionary: messages name it, and paths start at the current folder."""
+"""Placeholder file name of a dictionary in messages. Its paths start at the current folder."""
 FRAME = "profiles.frame"
 """The key of the data frame, and the name of its file in messages and manifests."""
 DATE_KEYS = frozenset({"first_day", "from", "to", "commissioned"})
@@ -62,7 +62,9 @@ def _convert_value(key: str, value: Any) -> Any:
 def _write_frame(table: dict[str, Any], file: Path) -> dict[str, Any]:
     """Write the frame of a [profiles] table, and return the table that describes the file."""
     problems = {
-        key: "has no meaning beside a data frame; remove it" for key in FILE_KEYS if key in table
+        key: "applies only to files, not to a data frame; remove it"
+        for key in FILE_KEYS
+        if key in table
     }
     if "unit" not in table:
         problems["unit"] = f"is missing, and is never guessed; add one of: {', '.join(UNITS)}"

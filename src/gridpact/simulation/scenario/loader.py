@@ -55,7 +55,7 @@ DAYS_MAX = 366
 SLOT_LENGTH_MIN_S = 60
 ORDERS_PER_SLOT_MAX = 100
 SEALED_DEPOSIT_MAX_MICRO = 10**12
-"""A million units of currency for each order."""
+"""Maximum deposit per sealed order: a million units of currency."""
 BUILTIN = ("rural-day",)
 """Scenarios that ship with the package."""
 TIES = {"pro_rata": TieRule.PRO_RATA, "time": TieRule.TIME}
@@ -294,7 +294,7 @@ def _read_tolerance(market: TableReader, *, scored: bool) -> int:
     """Read the tolerated share of undelivered contract energy, which needs member scores."""
     score_settings = market.given("scores"), market.given("participation_permille")
     if not (scored or any(score_settings) or market.given("voting") in {"scores", "delegates"}):
-        market.refuse(("tolerance_permille",), "members have no scores without scores = true")
+        market.refuse(("tolerance_permille",), "members are scored only with scores = true")
     return market.integer("tolerance_permille", 0, PERMILLE, default=SCORE_TOLERANCE_PERMILLE)
 
 

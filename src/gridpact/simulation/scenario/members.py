@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
 ID_MAX = 48 - len(METER_SUFFIX)
 MONEY_MAX_MICRO = 10**15
-"""A thousand million units of currency."""
+"""Maximum deposit or credit limit: a thousand million units of currency."""
 DEPOSITS_MAX_MICRO = INT64_MAX // 1000
 """Largest total of deposits that fits the ledger's integers in nano-currency."""
 SEASON_DAYS_MAX = 28
@@ -156,7 +156,7 @@ def read_members(
         members = tuple(_read_member(row, offered, common, settings) for row in rows)
         refuse_shared(rows, ("id",), "is the id of", "ids are unique: rename one")
         remedy = "a meter can belong to only one member: correct the name"
-        refuse_shared(rows, ("load", "pv", "import", "export"), "is taken by", remedy)
+        refuse_shared(rows, ("load", "pv", "import", "export"), "is used by", remedy)
     if members and all(row.sound for row in rows):
         _check_homes_wanted(top, agents, members)
     deposits_micro = sum(member.account.deposit_micro for member in members)
@@ -257,8 +257,8 @@ def _check_homes_wanted(top: TableReader, agents: TableReader, members: tuple[Me
     if top.has("battery") and all(home.battery is None for home in homes):
         top.problem(
             "battery",
-            "no participant has it; allowed: with members that own generation or say own_battery "
-            "= true; give one of them pv or own_battery, or remove [battery]",
+            "no participant has this battery, which applies only to members with generation or "
+            "own_battery = true; give a member pv or own_battery, or remove [battery]",
         )
     if not homes:
         agents.refuse(

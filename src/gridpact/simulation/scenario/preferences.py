@@ -23,7 +23,7 @@ def read_preference(row: TableReader, usual: tuple[int, int]) -> Preference:
     allowed = f"a name of up to {AREA_MAX} printable ASCII characters"
     area = row.text("area", allowed, default="")
     if not area.isascii() or not area.isprintable() or len(area) > AREA_MAX:
-        row.problem("area", f"{area!r} is not {allowed}, which the ledger holds; rename it")
+        row.problem("area", f"{area!r} is not {allowed}; rename it")
     default = next(word for word, flags in PREFERS.items() if flags == usual)
     near, green = row.choice("prefers", PREFERS, default=default)
     if near and not area and row.has("prefers") and not row.faulty("area", "prefers"):

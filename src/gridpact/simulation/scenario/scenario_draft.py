@@ -35,9 +35,9 @@ class Participant:
     is_solar: bool
     """Whether the export occurs only by day."""
     first_day: date | None
-    """Set if the readings begin later than the scenario."""
+    """First day of the member's readings, if they begin after the scenario's first day."""
     last_day: date | None
-    """Set if they end earlier."""
+    """Last day of the member's readings, if they end before the scenario's last day."""
 
     def to_toml(self) -> list[str]:
         """Return the lines of the table."""

@@ -158,7 +158,10 @@ SETTINGS = (
         lambda s: s.voting != FIXED,
         (
             _engine_ignores_weights,
-            _when(lambda s: s.days == 1, "votes change after a day, and the run has only one"),
+            _when(
+                lambda s: s.days == 1,
+                "voting weights change at the end of a day, and the run has only one",
+            ),
         ),
     ),
     _Row("market.voting", lambda s: s.voting == DELEGATED, (_CONTRACTS,), " elects by name: "),
@@ -327,7 +330,7 @@ def list_idle_settings(result: RunResult) -> list[str]:
     if result.certificates is not None and not result.certificates.premiums_nano:
         reason = (
             "members pay a premium only for granular certificates that replace uncertified "
-            "energy, and nobody could"
+            "energy, and no member could buy any"
         )
         if _has_premium(scenario):
             warnings.append(f"{_PREMIUM}{NO_EFFECT}{reason}")

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.scenario.scenario_draft import Participant
 
 LINES_MAX = 12
-"""Maximum number of lines about files or doubts; further ones are only counted."""
+"""Maximum number of lines about files or warnings; further ones are only counted."""
 
 
 def truncate_lines(lines: Sequence[str]) -> list[str]:

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 VARIANTS_MAX = 10_000
 Changes = dict[str, object]
-"""Values by field."""
+"""Override values, by the path of the scenario field."""
 
 
 @dataclass(frozen=True, slots=True)

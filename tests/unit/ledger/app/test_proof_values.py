@@ -206,7 +206,7 @@ def test_no_part_of_a_transaction_proof_can_be_changed(proofs: Proofs) -> None:
 
 def test_proof_is_bound_to_one_record(proofs: Proofs) -> None:
     proof = state_proof(proofs.record, proofs.state("party/bob"))
-    with pytest.raises(ProofError, match="not about the given root"):
+    with pytest.raises(ProofError, match="not for the given root"):
         check_proof(proof, bytes(32))
     forged = msgspec.structs.replace(proofs.record, market_root=bytes(32))
     with pytest.raises(ProofError, match="not that of its two roots"):

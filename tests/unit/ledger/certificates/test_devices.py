@@ -173,4 +173,5 @@ def test_an_auditor_sees_certificates_beyond_the_capacity(monkeypatch: pytest.Mo
         bench.accept(bench.issue(3_000))
         bench.barrier()
     problems = beyond_capacity(bench.application.rules, bench.application.state, [DAY])
-    assert problems == [f"certificates of roof, {DAY}: more than its capacity allows"]
+    text = "they cover more energy than the device's capacity allows"
+    assert problems == [f"certificates of roof, {DAY}: {text}"]

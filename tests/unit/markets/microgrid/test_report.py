@@ -215,7 +215,7 @@ def test_texts_use_the_terms_of_microgrids() -> None:
     assert "Mean price" not in facts
     assert "; renewables 0.6 kWh; " in facts["Consumption"]
     page = parse_report(result)
-    assert "their renewables gave 0.6 kWh" in words(page, "energy")
+    assert "their renewables produced 0.6 kWh" in words(page, "energy")
     assert trace(figures_of(page)["energy"], "Renewables")["y"][1] == 0.6
     assert "Every bid, reading and payment" in words(page, "ledger")
 
@@ -245,7 +245,7 @@ def test_page_has_the_sums_of_the_day() -> None:
 
 def test_page_begins_with_traded_energy_and_savings() -> None:
     (title,) = page_of().all("h1")
-    assert plain(title.text) == "Both microgrids gained, 0.40 EUR together."
+    assert plain(title.text) == "Both microgrids gained, 0.40 EUR in total."
     assert brought(page_of()) == "Microgrids sold each other 4.0 kWh, which saved 0.40 EUR."
     assert brought(page_of(IDLE, TRADED)) == brought(page_of())
     assert brought(page_of(IDLE)) == "Microgrids sold each other nothing."

@@ -306,7 +306,7 @@ def test_request_out_of_order_is_an_error(dialogue: Dialogue) -> None:
     dialogue.begin()
     with pytest.raises(InputError, match="no block"):
         dialogue.commit()
-    with pytest.raises(InvariantError, match="CometBFT is at 5"):
+    with pytest.raises(InvariantError, match="CometBFT finalizes block 5"):
         dialogue.finalize(abci.RequestBlock((), b"", 5))
 
 

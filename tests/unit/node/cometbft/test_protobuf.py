@@ -108,13 +108,13 @@ def test_unknown_fields_are_skipped_and_the_last_value_counts() -> None:
     [
         ("0a", "truncated"),
         ("0a05aa", "declares 5 bytes, but only 1 remain"),
-        ("0801", "wire type 0 for str"),
-        ("0d01020304", "wire type 5 for str"),
+        ("0801", "wire type 0 is not valid for a field of type str"),
+        ("0d01020304", "wire type 5 is not valid for a field of type str"),
         ("0aff", "truncated"),
         ("0a01ff", "not UTF-8"),
         ("0b", "wire type 3"),
         ("0201", "number 0"),
-        ("0a" + "80" * 10 + "01", "longer than ten"),
+        ("0a" + "80" * 10 + "01", "maximum of ten"),
         ("0a" + "ff" * 9 + "02", "64 bits"),
     ],
 )

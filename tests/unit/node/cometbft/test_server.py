@@ -160,10 +160,10 @@ def test_a_stream_of_single_bytes_has_the_same_answers(tmp_path: Path) -> None:
     ("data", "words"),
     [
         (varint(2**20 + 1), "a frame of 1048577 bytes exceeds the limit of 1048576"),
-        (b"\xff" * 10, "longer than ten"),
+        (b"\xff" * 10, "maximum of ten"),
         (varint(2) + b"\x0a\x05", "declares 5 bytes, but only 0 remain"),
         (varint(0), "0 messages"),
-        (varint(2) + b"\x22\x00", "unknown message 4"),
+        (varint(2) + b"\x22\x00", "unknown type 4"),
         (varint(4) + b"\x0a\x00\x12\x00", "2 messages"),
         (varint(3) + b"\x0a\x01\x0a", "truncated"),
     ],

@@ -61,7 +61,7 @@ class Network:
 
         async def run():
             task = asyncio.create_task(self.sync.prepare(lambda: None))
-            while not task.done() and "waits" not in self.sync.trouble:  # noqa: ASYNC110
+            while not task.done() and "waiting" not in self.sync.trouble:  # noqa: ASYNC110
                 await asyncio.sleep(0)
             self.sync.close()
             return task.result() if task.done() else self.sync.trouble
@@ -91,8 +91,10 @@ def test_blocks_are_replayed_if_enough_peers_have_them_all(newcomer, giver):
 
 
 def test_one_peer_is_not_trusted(newcomer, giver):
-    assert "waits for 2" in Network(newcomer, giver, a=Cometbft(2, BLOCK)).prepare()
-    assert "waits" in Network(newcomer, giver, a=Cometbft(2, BLOCK), b=Cometbft(2, FORK)).prepare()
+    assert "waiting for 2" in Network(newcomer, giver, a=Cometbft(2, BLOCK)).prepare()
+    assert (
+        "waiting" in Network(newcomer, giver, a=Cometbft(2, BLOCK), b=Cometbft(2, FORK)).prepare()
+    )
 
 
 def test_state_sync_trusts_the_block_that_more_than_a_third_confirm(newcomer, giver):

@@ -162,7 +162,7 @@ def _signed_by(signers: list[int]) -> Callable[[DecisionFile, DecisionFile], Dec
 @pytest.mark.parametrize(
     ("forged", "words"),
     [
-        (_other_record, "does not name the record"),
+        (_other_record, "does not have the proved block"),
         (_other_header, "do not form a quorum"),
         (_other_proof, "do not form a quorum"),
         (_no_proof, "do not form a quorum"),
@@ -195,7 +195,7 @@ def test_another_chain_engine_or_file_proves_nothing(folder: Path, trusted: Trus
             TrustAnchor(trusted.chain, "raft", trusted.members, trusted.keys),
             "quorum of raft",
         ),
-        (TrustAnchor(trusted.chain, "cometbft", trusted.members, trusted.keys), "light clients"),
+        (TrustAnchor(trusted.chain, "cometbft", trusted.members, trusted.keys), "light client"),
     ):
         with pytest.raises(ProofError, match=words):
             check_decision(data, changed)

@@ -96,9 +96,9 @@ def test_curtailment_is_not_a_breach_of_contract(deals_run: RunResult) -> None:
 
 def test_a_member_sees_its_contracts_and_why_it_pays(deals_run: RunResult) -> None:
     ann = member_text(deals_run, "ann")
-    assert "Damages and fines are included: contracts that were not kept" in ann
+    assert "Damages and fines are included: contracts that you or others did not fulfil" in ann
     assert "0.0297 EUR against you" in ann
-    assert "readings that came after" not in ann
+    assert "that arrived after" not in ann
     match = re.search(r"Your contracts.*?Damages and fines\S+", ann)
     assert match is not None
     assert match[0] == (
@@ -118,7 +118,7 @@ def test_late_readings_and_damages_are_told_apart(deals_run: RunResult) -> None:
     late = BillLine(START_S, LineKind.GRID_IMPORT, 1, "ben.meter/v2", 50, 600_000, -15_000_000)
     notes = (deals_run.credits[0], note("ben", damages(1), late))
     ben = member_text(dataclasses.replace(deals_run, credits=notes), "ben")
-    assert "readings that came after the bill was issued" in ben
+    assert "that arrived after the bill was issued" in ben
     assert "0.0150 EUR against you" in ben
     assert "0.0270 EUR in your favour" in ben
 

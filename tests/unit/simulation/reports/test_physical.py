@@ -91,7 +91,7 @@ def test_grid_without_ratings_says_so(full_run: RunResult) -> None:
         if slot.grid is not None
     )
     unrated = dataclasses.replace(quiet, slots=slots)
-    assert "no rating of a line is known" in grid_sentence(unrated)
+    assert "no line has a known rating" in grid_sentence(unrated)
     assert trace(figures_of(parse_report(unrated))["loading"], "Highest loading")["y"] == [None] * 4
 
 
@@ -147,14 +147,14 @@ def test_grid_section_lists_elements_trades_and_unsupported_parts(full_run: RunR
         "0.120",
         LINE,
     ]
-    assert f"{LINE} carries 104.2 %, above 100.0 %" in text
+    assert f"{LINE} is loaded to 104.2 %, above 100.0 %" in text
     assert "no solution: the grid cannot carry the load near bus-9" in text
     assert "curtailed by the same share" in text
     assert "3 <meters> of the file" in text
     assert "island of bus dead" in text
     assert "solved in 1 of 2 slots" in text
     assert "Losses0.012 kWh" in text
-    assert "From outside0.400 kWh, net" in text
+    assert "Net import0.400 kWh from the external grid" in text
 
 
 def test_rule_of_curtailment_is_the_scenarios(full_run: RunResult) -> None:
@@ -217,16 +217,16 @@ def test_homes_without_shortfalls_say_so(full_run: RunResult) -> None:
 @pytest.mark.parametrize(
     ("skill", "ending"),
     [
-        (0.125, "by 84 Wh, 12.5 % less than by taking the same slot of an earlier day."),
-        (-0.2, "by 84 Wh, 20.0 % more than by taking the same slot of an earlier day."),
-        (0.0, "as much as by taking the same slot of an earlier day, which is how it was made."),
-        (NAN, "by taking the same slot of an earlier day there would have been no miss."),
+        (0.125, "12.5 % less than that of the naive forecast (the same slot of an earlier day)."),
+        (-0.2, "20.0 % more than that of the naive forecast (the same slot of an earlier day)."),
+        (0.0, "(the same slot of an earlier day), which is the method that this run used."),
+        (NAN, "the naive forecast (the same slot of an earlier day) would have had no error."),
     ],
 )
 def test_forecast_in_one_line(full_run: RunResult, skill: float, ending: str) -> None:
     errors = dataclasses.replace(full_run.forecast, skill=skill)
     text = plain(forecast_sentence(dataclasses.replace(full_run, forecast=errors)))
-    assert text.startswith("On average a member's forecast missed the energy of a slot ")
+    assert text.startswith("The mean absolute error of a member's forecast for one slot was 84 Wh")
     assert text.endswith(ending)
 
 
@@ -234,7 +234,7 @@ def test_learned_forecast_is_not_called_naive(full_run: RunResult) -> None:
     scenario = dataclasses.replace(full_run.scenario, forecasting=Forecasting.LEARNED)
     errors = dataclasses.replace(full_run.forecast, skill=0.0)
     run = dataclasses.replace(full_run, scenario=scenario, forecast=errors)
-    assert "how it was made" not in forecast_sentence(run)
+    assert "that this run used" not in forecast_sentence(run)
     assert "boosted trees" in words(parse_report(run), "forecasts")
 
 
@@ -261,7 +261,7 @@ def test_corrections_lead_from_the_old_total_to_the_new(full_run: RunResult) -> 
     ]
     text = words(page, "corrections")
     assert "1 bill of 1 member was corrected after it was issued" in text
-    assert "from the grid, taken back" in text
+    assert "from the grid, reversed" in text
     assert "from the grid, corrected" in text
     assert "ben.meter/v2" in text
 
@@ -282,8 +282,8 @@ def test_bills_show_lost_deposits_only_where_one_was_lost(
 
 def test_spilled_pv_and_storage_are_reported(full_run: RunResult, trading_run: RunResult) -> None:
     text = words(parse_report(full_run), "energy")
-    assert "Batteries took in 0.200 kWh more than they gave back." in text
-    assert "0.040 kWh of sun were not fed in" in text
+    assert "Batteries absorbed 0.200 kWh more than they released." in text
+    assert "0.040 kWh of PV generation were curtailed" in text
     assert "Batteries" not in words(parse_report(trading_run), "energy")
 
 

@@ -76,19 +76,19 @@ def with_bills(result: RunResult, **differences: int) -> RunResult:
             {"ann": 50_000_000, "ben": 2_000_000_000, "cem": -10_000_000},
             "2 of 3 members gained 2.05 EUR, 1 lost 0.0100 EUR.",
         ),
-        ({"ann": 50_000_000, "ben": 5_000_000}, "Both members gained, 0.0550 EUR together."),
-        ({"ann": 50_000_000, "ben": 4_999_999}, "1 of 2 members gained 0.0500 EUR, 1 as before."),
+        ({"ann": 50_000_000, "ben": 5_000_000}, "Both members gained, 0.0550 EUR in total."),
+        ({"ann": 50_000_000, "ben": 4_999_999}, "1 of 2 members gained 0.0500 EUR, 1 unchanged."),
         (
             {"ann": 9_000_000_000, "ben": -1, "cem": -(10**9)},
-            "1 of 3 members gained 9.00 EUR, 1 lost 1.00 EUR, 1 as before.",
+            "1 of 3 members gained 9.00 EUR, 1 lost 1.00 EUR, 1 unchanged.",
         ),
         ({"ann": 5_000_000_000}, "1 of 1 member gained 5.00 EUR."),
         (
             {"ann": 0, "ben": -(10**9)},
-            "Nobody gained: 1 of 2 members lost 1.00 EUR, 1 as before.",
+            "Nobody gained: 1 of 2 members lost 1.00 EUR, 1 unchanged.",
         ),
-        ({"ann": 1, "ben": -1}, "Nobody gained by the market, and nobody lost."),
-        ({"ann": 0}, "Nobody gained by the market, and nobody lost."),
+        ({"ann": 1, "ben": -1}, "Nobody gained from the market, and nobody lost."),
+        ({"ann": 0}, "Nobody gained from the market, and nobody lost."),
     ],
 )
 def test_opens_with_gains_and_losses(
@@ -96,7 +96,7 @@ def test_opens_with_gains_and_losses(
 ) -> None:
     lines = render_table(with_bills(trading_run, **differences), 80, "ascii").splitlines()
     assert lines[:2] == ["", line]
-    why = "because readings came later"
+    why = "because readings arrived after"
     assert (why in " ".join(lines[2:6])) == (" lost " in line)
 
 
@@ -114,7 +114,7 @@ def test_says_why_nobody_gained(trading_run: RunResult) -> None:
     slots = slot(0, traded_wh=0), slot(1, traded_wh=0)
     run = dataclasses.replace(with_bills(trading_run, ann=0, ben=0), slots=slots)
     assert render_table(run, 100).splitlines()[1] == (
-        "Nobody gained by the market, and nobody lost: nobody fed energy in."
+        "Nobody gained from the market, and nobody lost: nobody fed energy in."
     )
 
 
@@ -200,10 +200,11 @@ def test_grid_curtailment_and_corrections_have_their_lines(full_run: RunResult) 
     for fact in (
         "0.988 to 1.012 pu, loading up to 104.2 %, losses 0.012 kWh; solved in 1 slot",
         f"0.120 kWh of 1 trade, most at {LINE}; 2 limits violated despite curtailment",
-        "2 members with batteries, loads or vehicles; batteries took 10.0 kWh, gave 9.0 kWh",
+        "2 members with batteries, loads or vehicles; batteries charged 10.0 kWh",
+        "discharged 9.0 kWh",
         "1 shortfall",
-        "84.0 Wh off in a mean slot, 96.0 Wh naive; skill +12.5 %",
-        "1 bill of 1 member was corrected after it was issued, by +0.0150 EUR together",
+        "mean absolute error 84.0 Wh, naive 96.0 Wh; skill +12.5 %",
+        "1 bill of 1 member was corrected after it was issued, by +0.0150 EUR in total",
         "power flow 750 ms",
     ):
         assert fact in text

@@ -87,7 +87,7 @@ def test_daily_slots_are_days(berlin: RunResult) -> None:
     assert [x[:10] for x in traded["x"]] == ["2016-03-25", "2016-03-26", "2016-03-27", "2016-03-28"]
     assert (traded["xperiod"], traded["y"]) == (24 * HOUR_MS, [0.5] * 4)
     assert prices["layout"]["xaxis"]["range"] == ["2016-03-25 00:00:00", "2016-03-29 00:00:00"]
-    assert "Each step is a day" not in words(parse_report(berlin), "prices")
+    assert "Each step is one day" not in words(parse_report(berlin), "prices")
 
 
 def test_the_page_names_the_slots_of_another_length(

@@ -174,4 +174,4 @@ def test_reports_show_the_cost_of_allowances(village: Village) -> None:
         if statement.participant_id == buyer.participant_id
     )
     page = MemberPages(result).page(buyer.participant_id)
-    assert f"Carbon allowances cost you {money_with_code(cost_nano, 'EUR')} besides" in page
+    assert f"carbon allowances cost you {money_with_code(cost_nano, 'EUR')}, including" in page

@@ -95,5 +95,5 @@ def test_run_reports_the_premiums_paid(tmp_path: Path) -> None:
         output
     )
     report = tmp_path / "run" / "report"
-    assert "paid by members for certificates" in report.with_suffix(".md").read_text()
+    assert "paid by members to take over" in report.with_suffix(".md").read_text()
     assert "premiums for certificates were paid" in report.with_suffix(".html").read_text()

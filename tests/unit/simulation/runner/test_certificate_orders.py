@@ -63,7 +63,7 @@ def test_spare_certificates_are_sold_on_the_order_book(tmp_path: Path) -> None:
     assert sum(nano for _, nano in paid) == 0
     for name, nano in paid:
         page = (out / "members" / f"{name}.html").read_text(encoding="utf-8")
-        assert ("sold brought you" in page, "bought cost you" in page) == (nano > 0, nano < 0)
+        assert ("sold earned you" in page, "bought cost you" in page) == (nano > 0, nano < 0)
     assert not any(isinstance(value, GoodsOrders) for value in values)
     assert not any(isinstance(value, Account) and value.escrow_nano for value in values)
     assert call("audit", out).code == 0

@@ -66,7 +66,7 @@ def test_ranking_is_reversed_without_a_tolerance_as_in_the_paper(tmp_path: Path)
 @pytest.mark.parametrize(
     ("keys", "told"),
     [
-        ("", "has no meaning here: members have no scores without scores = true; remove it"),
+        ("", "has no meaning here: members are scored only with scores = true; remove it"),
         ("scores = true\n", "1001 is not allowed; allowed: a whole number from 0 to 1000"),
     ],
 )

@@ -227,7 +227,7 @@ def test_keys_that_contradict_each_other(folder: Path) -> None:
 def test_unused_battery_table_is_rejected(folder: Path) -> None:
     (problem,) = problems(folder, common=BATTERY, anna="own_battery = false\n")
     assert problem.startswith(
-        "battery: no participant has it; allowed: with members that own gener"
+        "battery: no participant has this battery, which applies only to members with gener"
     )
 
 

@@ -438,12 +438,12 @@ CASES = [
     (
         'load = "load_b"',
         'load = "load_a"',
-        "participant[2].load: 'load_a' is taken by participant[1]",
+        "participant[2].load: 'load_a' is used by participant[1]",
     ),
     (
         'load = "load_b"',
         'load = "pv_a"',
-        "participant[2].load: 'pv_a' is taken by participant[1].pv",
+        "participant[2].load: 'pv_a' is used by participant[1].pv",
     ),
     (
         'load = "load_b"',

@@ -195,7 +195,7 @@ def test_the_headline_names_the_money_that_is_on_no_bill(run: Run) -> None:
     assert_money_is_reported(result)
     report = market_report(result)
     fines = money_with_code(sum(cycle.fines_nano for cycle in result.allowances), "EUR")
-    assert f"This leaves out {fines} of allowance fines" in text_of(report.winners())
+    assert f"This excludes {fines} of allowance fines" in text_of(report.winners())
     assert "nobody gained: 6 of 6 members lost" in report.off_bill_text()
     page = report_page(result)
     assert report.off_bill_text() in page

@@ -53,33 +53,33 @@ class Task(_Message, frozen=True, tag=1):
     nodes: int
     sources: int
     start: bytes
-    """int32, nodes + 1: where each column of A' starts."""
+    """Offset in `row` and `value` at which each column of A' starts; int32, nodes + 1 items."""
     row: bytes
-    """int32, ascending in each column."""
+    """Row index of each non-zero element of A'; int32, ascending in each column."""
     value: bytes
-    """float64."""
+    """Non-zero elements of the masked matrix A'; float64."""
     right: bytes
-    """float64, (nodes, sources)."""
+    """Masked right-hand side B'; float64, shape (nodes, sources)."""
     units: int
     curves: bytes
-    """float64, (units, 3)."""
+    """Masked coal curve coefficients K'; float64, shape (units, 3)."""
     powers: bytes
-    """float64, (units, 3)."""
+    """Masked power terms T'; float64, shape (units, 3)."""
     zeta: bytes
-    """float64, (units,)."""
+    """Masked factors zeta' of `MaskedCurves`; float64, shape (units,)."""
     theta: bytes
-    """float64, (units,)."""
+    """Masked factors theta' of `MaskedCurves`; float64, shape (units,)."""
 
 
 class Result(_Message, frozen=True, tag=2):
-    """X', w' and e'."""
+    """A provider's answer to a task: the masked solution X', coal rates w' and intensities e'."""
 
     solution: bytes
-    """float64, (nodes, sources)."""
+    """Masked solution X'; float64, shape (nodes, sources)."""
     coal: bytes
-    """float64, (units,)."""
+    """Masked coal rate w' of each unit; float64, shape (units,)."""
     carbon: bytes
-    """float64, (units,)."""
+    """Masked carbon intensity e' of each unit; float64, shape (units,)."""
 
 
 class Refused(_Message, frozen=True, tag=3):
@@ -135,7 +135,7 @@ def read_task(data: bytes) -> tuple[Task, MaskedProblem, MaskedCurves]:
         ("units", units, SOURCES_MAX),
     ):
         if not 0 <= count <= limit:
-            raise ProtocolError(f"{name} {count} is not allowed; allowed: 0 to {limit}")
+            raise ProtocolError(f"the task has {count} {name}; allowed: 0 to {limit}")
     start = _read_int32("start", task.start, nodes + 1)
     row = _read_int32("row", task.row, len(task.value) // 8)
     value = _read_float64("value", task.value, (len(row),))
@@ -161,7 +161,7 @@ def result_of(number: int, solution: FloatArray, coal: FloatArray, carbon: Float
 
 
 def read_result(data: bytes, task: Task) -> tuple[FloatArray, FloatArray, FloatArray]:
-    """Decode X', w' and e' for a task, checking their shapes but not their values.
+    """Decode the three arrays of a task's `Result`, checking their shapes but not their values.
 
     Raises:
         DeclinedError: the provider declined the task.
@@ -190,11 +190,11 @@ def _bytes(numbers: FloatArray) -> bytes:
 def _read_float64(name: str, data: bytes, shape: tuple[int, ...]) -> FloatArray:
     expected = 8 * int(np.prod(shape, dtype=np.int64))
     if len(data) != expected:
-        raise ProtocolError(f"{name} has {len(data)} bytes; allowed: {expected}")
+        raise ProtocolError(f"the array {name} has {len(data)} bytes; expected: {expected}")
     return np.frombuffer(data, dtype="<f8").reshape(shape).astype(np.float64)
 
 
 def _read_int32(name: str, data: bytes, count: int) -> np.ndarray[tuple[int], np.dtype[np.int32]]:
     if len(data) != 4 * count:
-        raise ProtocolError(f"{name} has {len(data)} bytes; allowed: {4 * count}")
+        raise ProtocolError(f"the array {name} has {len(data)} bytes; expected: {4 * count}")
     return np.frombuffer(data, dtype="<i4").astype(np.int32)

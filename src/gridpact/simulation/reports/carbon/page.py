@@ -38,7 +38,7 @@ by kind and buses reduced to minimum, mean and maximum, which bounds the memory 
 KIND_NAMES = {
     SourceKind.GENERATION: "Generation",
     SourceKind.IMPORT: "Import",
-    SourceKind.STORE: "Stores",
+    SourceKind.STORE: "Storage",
 }
 
 
@@ -171,22 +171,28 @@ def write_carbon_page(folder: Path, record: CarbonRecord) -> Path:
     when = ""
     if snapshot is not None and record.snapshots > 1:
         start = "" if snapshot.start_s is None else f", {start_text(int(snapshot.start_s[0]))}"
-        when = f" Drawn is the snapshot in which buses differ most, number {snapshot.first}{start}."
+        when = (
+            " The plot shows the snapshot in which the buses' intensities differ most: number "
+            f"{snapshot.first}{start}."
+        )
     step = " Each step is the mean of a day (UTC)." if record.by_day else ""
     texts = {
         "carbon-mix": ("Where power comes from", f"Power of each source.{step}"),
-        "carbon-intensity": ("Intensity over time", f"Of what leaves each bus.{step}"),
+        "carbon-intensity": (
+            "Intensity over time",
+            f"Carbon intensity of the power that leaves each bus.{step}",
+        ),
         "carbon-stores": (
-            "Stores",
-            f"What each store would give next, and what it holds, after each snapshot.{step}",
+            "Storage",
+            f"Carbon intensity and energy content of each storage unit after each snapshot.{step}",
         ),
         "carbon-map": (
             "Intensity by bus",
-            f"All that leaves a bus has the mix of all that enters it.{when}",
+            f"Power leaves a bus with the same mix of sources with which it enters.{when}",
         ),
         "carbon-flows": (
             "From sources to loads",
-            f"Power in MW; the same shares of each source's carbon go along.{when}",
+            f"Power in MW; each source's carbon is divided in the same proportions.{when}",
         ),
     }
     figures = [*series, *single]

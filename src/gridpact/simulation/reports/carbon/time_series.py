@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.reports.timeline import Timeline
 
 ROWS_DRAWN_MAX = 400
-"""Members whose intensity is drawn; more would be thinner than a line."""
+"""Maximum number of members in the intensity heatmap; more rows would be too thin to see."""
 CHOICE_VALUES_MAX = 40_000
 """Maximum members x steps for which the plot has a member menu; each needs four numbers."""
 MG_PER_G = 1000
@@ -97,12 +97,12 @@ def mix_figure(result: RunResult, timeline: Timeline, use: Use) -> Figure:
     everybody = use.together()
     intensity, *origins = _extract_plot_values(everybody, 0)
     data = [
-        steps(timeline, "From outside", outside, "grid", "%{y:.0f} g/kWh"),
-        steps(timeline, "Used", intensity, "trade", "%{y:.0f} g/kWh"),
+        steps(timeline, "Imports", outside, "grid", "%{y:.0f} g/kWh"),
+        steps(timeline, "Consumption", intensity, "trade", "%{y:.0f} g/kWh"),
     ]
     data[0]["line"]["dash"] = "dot"
     for name, values, colour in zip(
-        ("Used: members' generation", "Used: storages", "Used: from outside"),
+        ("From members' generation", "From storage", "From the external grid"),
         origins,
         ("pv", "bid", "grid"),
         strict=True,
@@ -122,7 +122,7 @@ def mix_figure(result: RunResult, timeline: Timeline, use: Use) -> Figure:
         layout["updatemenus"] = [_build_member_menu(timeline, names, use, everybody)]
     return Figure(
         name="carbon-mix",
-        label="Carbon intensity of what was used, and where it was from, over time",
+        label="Carbon intensity and sources of consumption over time",
         data=data,
         layout=layout,
         csv=table_csv(result, CARBON_SLOTS),
@@ -184,14 +184,14 @@ def store_figure(result: RunResult, timeline: Timeline) -> Figure | None:
     layout = two_panels(timeline)
     layout["yaxis"] |= {"domain": [0.42, 1], "title": title("g/kWh"), "rangemode": "tozero"}
     layout["yaxis2"] |= {"domain": [0, 0.34], "title": title("kg held"), "rangemode": "tozero"}
-    held = bars_of(timeline, "Held by storages", held_kg, "grid-light")
+    held = bars_of(timeline, "Carbon in storage", held_kg, "grid-light")
     held["hovertemplate"] = "%{y:.3f} kg"
     return Figure(
         name="carbon-storage",
-        label="Carbon intensity of what storages took in and gave back, and carbon they hold",
+        label="Carbon intensity of charging and discharging, and the carbon held in storage",
         data=[
-            steps(timeline, "Taken in", into, "trade", "%{y:.0f} g/kWh"),
-            steps(timeline, "Given back", out, "offer", "%{y:.0f} g/kWh"),
+            steps(timeline, "Charging", into, "trade", "%{y:.0f} g/kWh"),
+            steps(timeline, "Discharging", out, "offer", "%{y:.0f} g/kWh"),
             held,
         ],
         layout=layout,

@@ -26,7 +26,7 @@ REST_COLOUR = "grid-light"
 DRAWN_MAX = len(COLOURS)
 """Maximum number of series with their own colour; a plot's CSV has all of them."""
 SCALE = [[0.0, "@trade"], [0.5, "@pv"], [1.0, "@offer"]]
-"""Clean to dirty: green, yellow, red."""
+"""Colour scale from low to high carbon intensity: green, yellow, red."""
 COLOUR_BAR = {
     "title": {"text": "g/kWh", "font": {"color": "@muted"}},
     "tickfont": {"color": "@muted"},
@@ -197,7 +197,7 @@ def store_figure(
     }
     return Figure(
         name="carbon-stores",
-        label="Carbon intensity and content of each store over time",
+        label="Carbon intensity and content of each storage unit over time",
         data=data,
         layout=layout,
         csv=_csv(timeline.starts, "store", names, {"g_per_kwh": g_per_kwh, "held_wh": held_wh}),

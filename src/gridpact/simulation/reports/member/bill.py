@@ -33,8 +33,8 @@ class Due:
     minus: str
 
 
-TO_PAY = Due("To pay", -1, "Minus: you get it.")
-TO_GET = Due("You get", 1, "Minus: you pay it.")
+TO_PAY = Due("To pay", -1, "Negative amounts are in your favour.")
+TO_GET = Due("You get", 1, "Negative amounts are charged to you.")
 
 
 class Part(NamedTuple):
@@ -111,9 +111,9 @@ def own_supplier(account: Account, currency: str, digits: int) -> Html:
     rest_nano = without_grid_nano(account, digits)
     return tag(
         "p",
-        f"If you have a supplier of your own: you {'pay' if rest_nano >= 0 else 'get'} ",
+        f"If you have your own supplier, you {'pay' if rest_nano >= 0 else 'get'} ",
         tag("b", money_fixed(abs(rest_nano), digits), NO_BREAK, currency),
-        " here; the part with the grid is settled there.",
+        " here and settle the grid energy with that supplier.",
     )
 
 
@@ -174,5 +174,5 @@ def _format_price(part: Part) -> str:
 def _render_supplier_note(group: Group, due: Due) -> Html:
     """Render the note that a member's own supplier may settle the grid energy."""
     verb = "pay" if (group.sum_nano >= 0) == (due is TO_PAY) else "get"
-    words = f"If you have a supplier of your own, you {verb} this part there."
+    words = f"If you have your own supplier, you {verb} this part through that supplier."
     return tag("tr", tag("td", words, colspan="4"), class_="note")

@@ -106,23 +106,27 @@ def _render_distances(title: str, distances: Distances) -> Html:
     total = kwh_text(sum(distances.energy_wh.values()), 2)
     groups = distances.groups()
     if not groups:
-        few = f"With fewer than {NEIGHBOURS_MIN} neighbours, distances would tell who they are."
+        few = (
+            f"Distances are not shown for fewer than {NEIGHBOURS_MIN} neighbours, because they "
+            "could identify them."
+        )
         return tag("section", tag("h2", title), tag("p", f"Agreed: {total}{NO_BREAK}kWh. {few}"))
     rows = [
         (_format_path_length(low, high), kwh_text(energy_wh, 2)) for low, high, energy_wh in groups
     ]
     headings = (
-        Heading("Lines and transformers on the way", holds="words"),
+        Heading("Lines and transformers on the path", holds="words"),
         Heading("Agreed", "kWh"),
     )
     return tag(
         "section",
         tag("h2", title),
-        wide_table(title, headings, rows, ("Together", total)),
+        wide_table(title, headings, rows, ("Total", total)),
         tag(
             "p",
-            "Energy agreed with members, by the way that loses least and has room; the bill has "
-            f"what meters confirmed. Each row adds up {NEIGHBOURS_MIN} neighbours or more.",
+            "The table shows the energy agreed with members, routed over the available path with "
+            "the lowest losses. The bill covers only the energy that the meters confirmed. Each "
+            f"row combines at least {NEIGHBOURS_MIN} neighbours.",
             class_="note",
         ),
     )
@@ -151,10 +155,12 @@ def origins_section(result: RunResult, participant: str) -> Html:
         )
     together = [] if shares else _describe_shares(result.origins, participant, wanted, "their")
     if together:
-        words.append(f"Of what all members bought from each other, {' and '.join(together)}.")
+        words.append(
+            f"Of the energy that all members bought from each other, {' and '.join(together)}."
+        )
     return tag(
         "section",
-        tag("h2", "Near and green energy" if "green" in wanted else "Near energy"),
+        tag("h2", "Local and green energy" if "green" in wanted else "Local energy"),
         tag("p", " ".join(words)),
     )
 
@@ -192,7 +198,7 @@ def _hides_all(groups: Iterable[Hashable]) -> bool:
 
 
 INTERNAL = (
-    "These are certificates of your community. No official guarantees of origin stand behind them."
+    "These certificates are issued by your community. They are not official guarantees of origin."
 )
 
 
@@ -225,7 +231,11 @@ def green_section(result: RunResult, participant: str) -> Html:
             "that nobody else can claim. ",
             INTERNAL,
         ),
-        tag("p", f"This proves {period_text(best.day)}, slot by slot:", class_="proves")
+        tag(
+            "p",
+            f"These commands prove the matching for {period_text(best.day)}, slot by slot:",
+            class_="proves",
+        )
         if commands
         else Html(),
         command_list((entry.purpose, entry.line) for entry in commands),
@@ -237,11 +247,11 @@ def _render_certificate_cost(paid_nano: int, currency: str) -> Html:
     """State the net cost of certificate trades, which is not on the bill; empty if it is zero."""
     if not paid_nano:
         return Html()
-    words = "you bought cost you" if paid_nano > 0 else "you sold brought you"
+    words = "you bought cost you" if paid_nano > 0 else "you sold earned you"
     return tag(
         "p",
-        f"Certificates that {words} {money_with_code(abs(paid_nano), currency)} besides. That is "
-        "not part of this bill: it was booked on your account.",
+        f"In addition, certificates that {words} {money_with_code(abs(paid_nano), currency)}. "
+        "This amount was posted to your account and is not part of this bill.",
     )
 
 
@@ -281,7 +291,9 @@ def energy_bars(periods: Sequence[Account]) -> Html:
         tag("span", "members", class_="members"),
         " ",
         tag("span", "grid", class_="grid"),
-        tag("div", "Above the line what you took, below it what you gave."),
+        tag(
+            "div", "Energy that you drew is above the axis, and energy that you fed in is below it."
+        ),
     )
     return tag("figure", drawn, legend)
 

@@ -63,12 +63,12 @@ MONTH_LETTERS = len("2016-06")
 
 
 READINGS = (
-    "Corrections are included: readings that came after the bill was issued, yours or those of "
-    "others, changed it by"
+    "Corrections are included: readings that arrived after the bill was issued, from your meter "
+    "or others, changed it by"
 )
 CONTRACTS = (
-    "Damages and fines are included: contracts that were not kept, by you or by others, changed "
-    "the bill after it was issued by"
+    "Damages and fines are included: contracts that you or others did not fulfil changed the "
+    "bill after it was issued by"
 )
 PREMIUMS = "Premiums for certificates are included: they changed the bill after it was issued by"
 REASONS = {**dict.fromkeys(PENALTIES, CONTRACTS), LineKind.PREMIUM: PREMIUMS}
@@ -126,7 +126,7 @@ class MemberPages:
                 self._market.own_contracts(participant, self._digits),
                 tag(
                     "section",
-                    tag("h2", "For comparison, not to pay"),
+                    tag("h2", "For comparison only"),
                     tag("p", self._market.comparison(account, self._digits)),
                     class_="comparison",
                 ),
@@ -142,17 +142,17 @@ class MemberPages:
     def _composition(self, account: Account, due: Due, groups: Sequence[Group]) -> Html:
         """Render the breakdown of the bill, whose displayed parts sum to the total."""
         exact = f"{money_exact(due.sign * account.total_nano)}{NO_BREAK}{self._currency}"
-        notes = f"Parts are rounded so that they add up; exactly, it is {exact}."
+        notes = f"The items are rounded so that they add up. The exact total is {exact}."
         if any(part.shown_nano < 0 for group in groups for part in group.parts):
             notes = f"{due.minus} {notes}"
         if account.fees_nano:
-            notes += f" Network fee of energy between members: {self._market.fee_payer}."
+            notes += f" Network fee on energy traded between members: {self._market.fee_payer}."
         own_energy = self._market.own_energy(account)
         estimated = self._estimates.get(account.participant_id)
         guessed = estimated_kinds(estimated) if estimated else frozenset()
         return tag(
             "section",
-            tag("h2", "What it is made of"),
+            tag("h2", "Breakdown"),
             parts_table(groups, due, guessed, self._currency, self._digits),
             tag("p", notes, class_="note"),
             tag("p", own_energy, class_="note") if own_energy else Html(),
@@ -184,11 +184,11 @@ class MemberPages:
         if not cost_nano:
             return Html()
         amount = money_with_code(abs(cost_nano), self._currency)
-        words = "cost you" if cost_nano > 0 else "brought you"
+        words = "cost you" if cost_nano > 0 else "earned you"
         return tag(
             "p",
-            f"Carbon allowances {words} {amount} besides, fines included. That is not part of "
-            "this bill: it was booked on your account.",
+            f"In addition, carbon allowances {words} {amount}, including any fines. This amount "
+            "was posted to your account and is not part of this bill.",
         )
 
     def _energy(self, account: Account, due: Due) -> Html:

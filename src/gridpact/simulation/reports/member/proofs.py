@@ -54,7 +54,11 @@ def proofs_section(result: RunResult, papers: Sequence[Paper], digits: int) -> H
     first, *others = (_render_proof(result, paper, digits) for paper in papers[:PAPERS_SHOWN_MAX])
     rest = Html()
     if others:
-        cut = "" if len(papers) <= PAPERS_SHOWN_MAX else "For later days put their date in."
+        cut = (
+            ""
+            if len(papers) <= PAPERS_SHOWN_MAX
+            else "For a later day, use the same commands with its date."
+        )
         rest = tag(
             "details",
             tag("summary", counted(len(others), "more proof")),
@@ -82,7 +86,7 @@ def _render_proof(result: RunResult, paper: Paper, digits: int) -> Html:
     return joined(
         tag(
             "p",
-            f"This proves {period_text(paper.day)}{paper.state}: {due} ",
+            f"These commands prove the bill for {period_text(paper.day)}{paper.state}: {due} ",
             tag("b", amount, NO_BREAK, result.scenario.currency),
             class_="proves",
         ),

@@ -53,10 +53,10 @@ def allowances_section(result: RunResult) -> Section | None:
         Heading("Last day", holds="time"),
         *(
             Heading(title)
-            for title in ("Allocated", "Carried", "Traded", "Due", "Surrendered", "Missing")
+            for title in ("Allocated", "Carried over", "Traded", "Due", "Surrendered", "Missing")
         ),
         Heading("Lapsed"),
-        Heading("Kept"),
+        Heading("Banked"),
         Heading("Fines", currency),
     )
     rows = (
@@ -78,11 +78,12 @@ def allowances_section(result: RunResult) -> Section | None:
     body = joined(
         tag(
             "p",
-            f"One allowance permits {policy.unit_g} g of CO2: {allowances_sentence(result)}. "
-            "What allowances cost is charged to members' accounts and is on no bill.",
+            f"One allowance permits {policy.unit_g} g of CO2: {allowances_sentence(result)}. The "
+            "cost of allowances is charged to members' accounts and does not appear on their "
+            "bills.",
         ),
         wide_table("Carbon cycles", headings, rows),
-        rest_note(CYCLES_SHOWN, len(cycles), "run.json has all"),
+        rest_note(CYCLES_SHOWN, len(cycles), "run.json has all cycles"),
         saved_table(result, ALLOWANCE_STATEMENTS),
     )
     return Section("allowances", "Allowances", body)

@@ -88,7 +88,11 @@ def bills_table(
             aria_label="Bills by member",
         ),
         saved_table(result, BILLS),
-        tag("p", "In German or French Excel open bills.xlsx, not the CSV.", class_="note"),
+        tag(
+            "p",
+            "If your Excel uses a decimal comma, open bills.xlsx instead of the CSV file.",
+            class_="note",
+        ),
     )
 
 
@@ -104,18 +108,21 @@ def _search(count: int) -> Html:
 
 def _notes(result: RunResult) -> str:
     """Explain signs, marks and rounding of the amounts."""
-    notes = "Minus: the member pays. Plus: the member is paid."
+    notes = "The member pays negative amounts and receives positive ones."
     curtailed_wh = totals_of(result).curtailed_wh
     if curtailed_wh:
         notes += (
-            f" The {energy_text(curtailed_wh)} that the grid could not carry stand on the "
-            "bills of seller and buyer as not delivered, without an amount."
+            f" The {energy_text(curtailed_wh)} that the grid could not carry appear on the "
+            "sellers' and buyers' bills as not delivered, at no charge."
         )
     if result.estimated:
         notes += f" {MARK_EXPLAINED}"
     if result.credits:
-        notes += " Corrections are included; the bills as issued are under Corrections."
-    return f"{notes} Amounts are rounded one by one, so a column may differ from its sum."
+        notes += " Corrections are included; the original bills are in the section Corrections."
+    return (
+        f"{notes} Each amount is rounded separately, so a column may not add up exactly to its "
+        "total."
+    )
 
 
 def _headings(currency: str, fees: str, own: str) -> list[Html]:

@@ -39,12 +39,14 @@ if TYPE_CHECKING:
 
 MEMBERS_SHOWN = 20
 PHYSICAL = (
-    "By power flow: what leaves a bus has the mix of all that enters it, and each home is a bus of "
-    "its own. Homes near a PV plant use its energy, regardless of who bought it."
+    "Location-based emissions follow the power flow: the power that leaves a bus has the same "
+    "mix of sources as the power that enters it, and each household counts as a bus. Households "
+    "near a PV plant therefore use its energy, regardless of who bought it."
 )
 CONTRACTUAL = (
-    "By contract: what was bought of members has the factor of members' plants, what was bought "
-    "from outside that which its supplier states. Own sun was not bought and is not in it."
+    "Market-based emissions follow the contracts: energy bought from members has the emission "
+    "factor of members' plants, and energy from a supplier has the factor that the supplier "
+    "declares. Self-consumed generation is not included."
 )
 
 
@@ -62,12 +64,12 @@ def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
     if stated:
         use = use_of(result, timeline)
         over_time += [
-            ("Over time", mix_figure(result, timeline, use)),
-            ("Member by member, the lowest on top", member_figure(result, timeline, use)),
+            ("Intensity and sources over time", mix_figure(result, timeline, use)),
+            ("Intensity by member, lowest first", member_figure(result, timeline, use)),
         ]
     stores = store_figure(result, timeline)
     if stores is not None:
-        over_time.append(("In storages", stores))
+        over_time.append(("Carbon in storage", stores))
     moment, words = _draw_snapshot(result)
     body = joined(
         tag("p", _describe_totals(result, totals)),
@@ -83,7 +85,7 @@ def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
             joined(tag("h3", title), plot(figure, result.scenario.name))
             for title, figure in over_time
         ),
-        tag("h3", "Where members differ most") if moment else Html(),
+        tag("h3", "Slot with the largest differences between members") if moment else Html(),
         tag("p", words) if moment else Html(),
         *(plot(figure, result.scenario.name) for figure in moment),
         _render_members(result) if stated else Html(),
@@ -94,13 +96,15 @@ def carbon_section(result: RunResult, timeline: Timeline) -> Section | None:
 def _describe_totals(result: RunResult, totals: CarbonTotals) -> str:
     missing = len(result.slots) - totals.slots
     words = (
-        f"What members used caused {mass_text(totals.load_ug)} of CO2, "
-        f"{intensity_text(totals.load_ug, totals.load_wh)} on average; energy from outside had "
-        f"{intensity_text(totals.imported_ug, totals.imported_wh)}. In and out differ by "
-        f"{totals.residual_ug} \N{MICRO SIGN}g."
+        f"Members' consumption caused {mass_text(totals.load_ug)} of CO2, "
+        f"{intensity_text(totals.load_ug, totals.load_wh)} on average; imported energy had "
+        f"{intensity_text(totals.imported_ug, totals.imported_wh)}. The residual of the carbon "
+        f"balance is {totals.residual_ug} \N{MICRO SIGN}g."
     )
     if missing:
-        words += f" {counted(missing, 'slot')} could not be traced and have no carbon."
+        words += (
+            f" {counted(missing, 'slot')} could not be traced; the totals cover only the others."
+        )
     return words
 
 
@@ -108,21 +112,24 @@ def _render_physical_totals(totals: CarbonTotals) -> Html:
     rows = [
         ("Imported", mass_text(totals.imported_ug)),
         ("Emitted by members", mass_text(totals.generated_ug)),
-        ("Used", mass_text(totals.load_ug)),
+        ("Consumed", mass_text(totals.load_ug)),
         ("Lost in the network", mass_text(totals.lost_ug)),
         ("Stored", mass_text(totals.stored_ug)),
         ("Exported", mass_text(totals.exported_ug)),
     ]
-    return small_table("By power flow", rows)
+    return small_table("Location-based (by power flow)", rows)
 
 
 def _render_contractual_totals(totals: CarbonTotals) -> Html:
     bought, supplied = totals.contractual_bought_wh, totals.contractual_supplied_wh
     rows = [
-        (f"Bought of members, {kwh_text(bought)} kWh", mass_text(totals.contractual_bought_ug)),
-        (f"From outside, {kwh_text(supplied)} kWh", mass_text(totals.contractual_supplied_ug)),
+        (f"Bought from members, {kwh_text(bought)} kWh", mass_text(totals.contractual_bought_ug)),
+        (
+            f"Bought from suppliers, {kwh_text(supplied)} kWh",
+            mass_text(totals.contractual_supplied_ug),
+        ),
     ]
-    return small_table("By contract", rows)
+    return small_table("Market-based (by contract)", rows)
 
 
 def _draw_snapshot(result: RunResult) -> tuple[tuple[Figure, ...], str]:
@@ -133,9 +140,9 @@ def _draw_snapshot(result: RunResult) -> tuple[tuple[Figure, ...], str]:
     place, trace = carbon.mix.mixed
     when = slot_text(result.slots[place].slot, zone_of(result.scenario.time_zone))
     words = (
-        f"{when}, the slot in which members' intensities differ most. Each bus and each home has "
-        "the colour of its intensity; below, power from the largest sources to the largest loads "
-        "and to losses."
+        f"Members' carbon intensities differ most in the slot {when}. The map colours each bus "
+        "and household by its intensity. The diagram below it shows the power from the largest "
+        "sources to the largest loads and to losses."
     )
     return (map_figure(trace), sankey_figure(trace)), words
 
@@ -160,14 +167,14 @@ def _render_members(result: RunResult) -> Html:
     headings = (
         Heading("Member", holds="words"),
         Heading("Day", holds="time"),
-        Heading("Used", "kWh"),
-        Heading("Carbon", "by power flow"),
-        Heading("Intensity", "by power flow"),
-        Heading("From outside", "by contract, of use"),
-        Heading("Carbon", "by contract"),
+        Heading("Consumed", "kWh"),
+        Heading("Carbon", "location-based"),
+        Heading("Intensity", "location-based"),
+        Heading("From suppliers", "share of consumption"),
+        Heading("Carbon", "market-based"),
     )
     return joined(
-        tag("h3", "Whose use caused most"),
+        tag("h3", "Highest daily emissions by member"),
         wide_table("Carbon statements", headings, rows),
         rest_note(MEMBERS_SHOWN, len(statements)),
         saved_table(result, CARBON_STATEMENTS),

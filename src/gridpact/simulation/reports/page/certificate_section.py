@@ -52,12 +52,15 @@ def certificates_section(result: RunResult) -> Section | None:
     )
     sold = money_with_code(certificates.turnover_nano, result.scenario.currency)
     body = joined(
-        tag("p", f"{certificates_sentence(certificates)}. By hour of the day, over all days:"),
+        tag(
+            "p",
+            f"{certificates_sentence(certificates)}. The table sums all days by hour of the day.",
+        ),
         wide_table("Certificates by hour of the day", HEADINGS, rows),
         tag(
             "p",
-            f"On the order book members paid each other {sold} for certificates, which is on no "
-            "bill: it was booked on their accounts.",
+            f"Members paid each other {sold} for certificates on the order book. This amount was "
+            "posted to their accounts and does not appear on their bills.",
         )
         if certificates.turnover_nano
         else "",

@@ -49,8 +49,8 @@ def corrections_section(result: RunResult) -> Section | None:
     body = joined(
         tag(
             "p",
-            f"{credits_sentence(result)}: {market_report(result).corrected}{premiums}. "
-            "The bill itself stays as it was; a credit note says what changes.",
+            f"{credits_sentence(result)}: {market_report(result).corrected}{premiums}. The "
+            "original bills are unchanged, and a credit note records each correction.",
         ),
         wide_table("Credit notes", headings, rows[:NOTES_SHOWN]),
         rest_note(NOTES_SHOWN, len(result.credits)),
@@ -88,7 +88,7 @@ def _lines(credit: CreditResult, result: RunResult) -> Html:
     headings = (
         Heading("Slot", holds="time"),
         Heading("Line", holds="words"),
-        Heading("From", holds="words"),
+        Heading("Reference", holds="words"),
         Heading("Energy", "kWh"),
         Heading("Price", f"{currency}/kWh"),
         Heading("Amount", currency),
@@ -110,7 +110,7 @@ def _lines(credit: CreditResult, result: RunResult) -> Html:
         "details",
         tag("summary", label),
         wide_table(label, headings, rows),
-        rest_note(LINES_SHOWN, len(credit.lines), "tables/bill_lines.parquet has all"),
+        rest_note(LINES_SHOWN, len(credit.lines), "tables/bill_lines.parquet has all lines"),
     )
 
 
@@ -119,11 +119,11 @@ def line_text(line: BillLine) -> str:
     name = KIND_TEXTS.get(line.kind, line.kind.name.lower().replace("_", " "))
     if line.correction == 0:
         return name
-    return f"{name}, taken back" if line.correction < 0 else f"{name}, corrected"
+    return f"{name}, reversed" if line.correction < 0 else f"{name}, corrected"
 
 
 def _price(line: BillLine) -> str:
-    """Return half the sum of the two quotes; energy that was not delivered has no price.
+    """Format a line's price per kWh; empty for line kinds that have no price.
 
     >>> _price(BillLine(0, LineKind.SALE, 0, "", 1, 640_001, 0))
     '0.3200005'

@@ -137,7 +137,7 @@ def _row(headings: Sequence[Heading], row: Sequence[str]) -> Html:
     return tag("tr", *(tag("td", cell, class_=heading.holds or False) for heading, cell in cells))
 
 
-def rest_note(shown: int, whole: int, where: str = "the saved table has all") -> Html:
+def rest_note(shown: int, whole: int, where: str = "the exported table has all rows") -> Html:
     """Render a note that a table is truncated; empty if it is complete."""
     if whole <= shown:
         return Html()
@@ -176,7 +176,7 @@ def plot(figure: Figure, stem: str) -> Html:
 
 
 def plotted(name: str, title: str, words: str, figure: Figure, stem: str) -> Section:
-    """Make a section of a sentence and a plot."""
+    """Build a section that consists of one paragraph and a plot."""
     return Section(name, title, joined(tag("p", words), plot(figure, stem)), (figure,))
 
 
@@ -194,6 +194,6 @@ def csv_link(text: str, name: str) -> Html:
 def saved_table(result: RunResult, table: Table[Any]) -> Html:
     """Render a CSV link for a table, or name its Parquet file if it is too long to embed."""
     if len(frame_of(result, table)) > ROWS_MAX:
-        return tag("p", f"tables/{table.name}.parquet has all.", class_="note")
+        return tag("p", f"tables/{table.name}.parquet has all rows.", class_="note")
     name = f"{result.scenario.name}-{table.name.replace('_', '-')}.csv"
     return save_row(csv_link(table_csv(result, table), name))

@@ -11,7 +11,7 @@ from gridpact.simulation.reports.physics import forecast_sentence
 
 KIND_TEXTS = {
     Forecasting.SEASONAL_NAIVE: "seasonal naive: the same slot of an earlier day",
-    Forecasting.LEARNED: "learned: boosted trees on the history",
+    Forecasting.LEARNED: "learned: boosted trees trained on past readings",
     Forecasting.BACKTESTED: "backtested: the most accurate of three rules, as for real members",
 }
 
@@ -23,13 +23,14 @@ def forecasts_section(result: RunResult) -> Section | None:
         return None
     facts = {
         "Forecast": KIND_TEXTS[result.scenario.forecasting],
-        "Compared": f"{count_text(errors.values)} values: one per member and slot, net",
+        "Compared": f"{count_text(errors.values)} values of net energy, one per member and slot",
         "Mean absolute error": f"{real_text(errors.mae_wh, 1)}{NO_BREAK}Wh",
-        "Of the naive forecast": f"{real_text(errors.naive_mae_wh, 1)}{NO_BREAK}Wh",
+        "Same, for the naive forecast": f"{real_text(errors.naive_mae_wh, 1)}{NO_BREAK}Wh",
         "Skill": f"{real_text(100 * errors.skill, 1, signed=True)}{NO_BREAK}%; 100 is perfect, "
-        "0 as good as naive",
+        "and 0 equals the naive forecast",
         "Root mean square error": f"{real_text(errors.rmse_wh, 1)}{NO_BREAK}Wh",
-        "Bias": f"{real_text(errors.bias_wh, 1, signed=True)}{NO_BREAK}Wh; plus: forecast too high",
+        "Bias": f"{real_text(errors.bias_wh, 1, signed=True)}{NO_BREAK}Wh; positive if the "
+        "forecast was too high",
     }
     body = joined(tag("p", forecast_sentence(result)), pairs(facts), _quantiles(result))
     return Section("forecasts", "Forecasts", body)
@@ -50,7 +51,7 @@ def _quantiles(result: RunResult) -> Html:
     )
     headings = (
         Heading("Quantile"),
-        Heading("Meters at or below it"),
+        Heading("Readings at or below it"),
         Heading("Mean pinball loss", "Wh"),
     )
     return joined(tag("h3", "Quantiles"), wide_table("Quantiles", headings, rows))

@@ -70,7 +70,7 @@ CUT_HEADINGS = (
     Heading("Buyer", holds="words"),
     Heading("Traded", "kWh"),
     Heading("Curtailed", "kWh"),
-    Heading("Bound by", holds="words"),
+    Heading("Bottleneck", holds="words"),
 )
 MARGIN = 1.08
 """Axis headroom above the highest line."""
@@ -90,7 +90,7 @@ def grid_section(result: RunResult, timeline: Timeline) -> Section | None:
     if totals.converged_slots:
         words += (
             " One per unit (pu) is the nominal voltage; a loading of 100 % is the current that a "
-            "branch may carry for long."
+            "branch may carry continuously."
         )
     if not totals.converged_slots:
         body = joined(tag("p", words), _render_curtailments(result), _render_violations(result))
@@ -115,8 +115,12 @@ def _branches(result: RunResult) -> Html:
         for branch, loading in fullest_branches(result, PLACES_SHOWN)
     ]
     if not rows:
-        return tag("div", tag("h3", "Branches loaded most"), tag("p", "No rating is known."))
-    return small_table("Branches loaded most", rows)
+        return tag(
+            "div",
+            tag("h3", "Most heavily loaded branches"),
+            tag("p", "No branch has a known rating."),
+        )
+    return small_table("Most heavily loaded branches", rows)
 
 
 def _buses(result: RunResult) -> Html:
@@ -155,7 +159,8 @@ def _render_curtailments(result: RunResult) -> Html:
         tag("h3", "Curtailed trades"),
         tag(
             "p",
-            f"What the grid cannot carry is neither delivered nor paid{rule}. Largest first.",
+            f"Energy that the grid cannot carry is neither delivered nor paid for{rule}. The "
+            "largest curtailments come first.",
         ),
         wide_table("Curtailed trades", CUT_HEADINGS, rows[:ROWS_SHOWN]),
         rest_note(ROWS_SHOWN, len(rows)),
@@ -183,7 +188,9 @@ def _render_violations(result: RunResult) -> Html:
         )
     return joined(
         tag("h3", title),
-        tag("p", f"Based on metered energy, worst first. {why}"),
+        tag(
+            "p", f"The violations are computed from metered energy, and the worst come first. {why}"
+        ),
         wide_table(title, headings, rows),
         rest_note(ROWS_SHOWN, len(violations)),
         saved_table(result, VIOLATIONS),
@@ -201,12 +208,12 @@ def _facts(result: RunResult, grid: GridResult, totals: GridTotals) -> dict[str,
         "Limits": f"{real_text(limits.vm_min_pu, 2)} to {real_text(limits.vm_max_pu, 2)} pu, "
         f"loading {real_text(limits.loading_max_percent, 0)}{NO_BREAK}%",
         "Losses": energy_text(totals.losses_wh),
-        "From outside": f"{energy_text(totals.from_outside_wh)}, net",
+        "Net import": f"{energy_text(totals.from_outside_wh)} from the external grid",
     }
     if network is not None:
         facts["Curtailment"] = RULE_TEXTS[network.rule] if can_curtail(result) else NO_CURTAILMENT
     if grid.unsupported:
-        facts["Left out"] = _render_lines(grid.unsupported)
+        facts["Not modelled"] = _render_lines(grid.unsupported)
     if grid.unsupplied:
         facts["Without supply"] = _render_lines(grid.unsupplied)
     return facts
@@ -298,10 +305,11 @@ def paths_part(result: RunResult) -> Html:
     total_wh = sum(paths["energy_wh"])
     lost_uwh = sum(slot.paths.losses_uwh for slot in result.slots if slot.paths is not None)
     words = (
-        f"{energy_text(total_wh)} went over {counted(len(paths), 'path')}; the longest passes "
-        f"{count_text(max(paths['branches']))} of the network's branches. "
-        f"{percent_text(lost_uwh, total_wh * UWH_PER_WH)} is lost on the way. Paths share out the "
-        "room of the branches among trades; electricity itself flows as the power flow says."
+        f"{energy_text(total_wh)} were routed over {counted(len(paths), 'path')}; the longest "
+        f"passes {count_text(max(paths['branches']))} of the network's branches. "
+        f"{percent_text(lost_uwh, total_wh * UWH_PER_WH)} of this energy is lost in transit. "
+        "Paths only allocate branch capacity to trades; the physical flows are those of the "
+        "power flow calculation."
     )
     carried = (
         paths.filter(pl.col("branches") > 0)
@@ -318,5 +326,5 @@ def paths_part(result: RunResult) -> Html:
         tag("p", words),
         wide_table("Branches with most traded energy", headings, rows) if rows else Html(),
         # Not embedded as CSV: paths can list every branch, which would double the size of the page.
-        tag("p", f"tables/{PATHS.name}.parquet has all.", class_="note"),
+        tag("p", f"tables/{PATHS.name}.parquet lists all paths.", class_="note"),
     )

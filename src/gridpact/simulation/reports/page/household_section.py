@@ -45,8 +45,8 @@ COLUMNS: tuple[tuple[Heading, Callable[[HomeResult], int], int], ...] = (
     (Heading("Flexible loads", "kWh"), lambda home: home.flexible_wh, WH_PER_KWH),
     (Heading("Into vehicles", "kWh"), lambda home: home.vehicle_charged_wh, WH_PER_KWH),
     (Heading("Out of vehicles", "kWh"), lambda home: home.vehicle_discharged_wh, WH_PER_KWH),
-    (Heading("Spilled", "kWh"), lambda home: home.spilled_wh, WH_PER_KWH),
-    (Heading("Plans by rule"), lambda home: home.fallback_plans, 1),
+    (Heading("Generation curtailed", "kWh"), lambda home: home.spilled_wh, WH_PER_KWH),
+    (Heading("Fallback plans"), lambda home: home.fallback_plans, 1),
 )
 """Heading, value reader and divisor to the heading's unit, for each column."""
 
@@ -57,7 +57,7 @@ def homes_section(result: RunResult, timeline: Timeline) -> Section | None:
         return None
     moved = any(slot.stored_wh for slot in result.slots)
     figures = (storage_figure(result, timeline),) if moved else ()
-    words = f"{counted(len(result.homes), 'member')} can store energy or move when it is used."
+    words = f"{counted(len(result.homes), 'member')} can store energy or shift consumption in time."
     body = joined(
         tag("p", words),
         *(plot(figure, result.scenario.name) for figure in figures),
@@ -101,14 +101,14 @@ def _shortfalls(result: RunResult) -> Html:
     )
     headings = (
         Heading("Member", holds="words"),
-        Heading("What", holds="words"),
+        Heading("Device", holds="words"),
         Heading("Due", holds="time"),
         Heading("Missing", "kWh"),
     )
     return joined(
         tag("h3", "Shortfalls: energy that was due but not available"),
         wide_table("Shortfalls", headings, rows),
-        rest_note(SHORTFALLS_SHOWN, len(shortfalls), "tables/shortfalls.parquet has all"),
+        rest_note(SHORTFALLS_SHOWN, len(shortfalls), "tables/shortfalls.parquet has all rows"),
     )
 
 

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from gridpact.core.units import MS_PER_DAY
+from gridpact.core.units import MS_PER_DAY, MS_PER_S
 from gridpact.simulation.reports.timeline import Timeline, later
 
 _DAYS_NAMED_MAX = 7
@@ -118,7 +118,7 @@ def over_time(timeline: Timeline) -> Spec:
             for start, length_s in zip(timeline.starts, timeline.lengths_s, strict=True)
             for passed_s in range(0, length_s, unit_s)
         ],
-        "xperiod": 1000 * unit_s,
+        "xperiod": MS_PER_S * unit_s,
         "xperiod0": timeline.starts[0],
         "xperiodalignment": "middle",
     }
@@ -177,11 +177,11 @@ def _widths(timeline: Timeline) -> Spec:
     """Return bar widths; in a step of several periods, the first bar spans all of them."""
     share = 0.92 if len(timeline.steps) <= _BARS_APART_MAX else 1
     unit_s = timeline.unit_s
-    unit_ms = 1000 * unit_s
+    unit_ms = MS_PER_S * unit_s
     if timeline.even:
         return {"width": share * unit_ms}
     widths = [
-        0 if passed_s else 1000 * share * length_s
+        0 if passed_s else MS_PER_S * share * length_s
         for length_s in timeline.lengths_s
         for passed_s in range(0, length_s, unit_s)
     ]

@@ -27,8 +27,8 @@ def score_sections(result: RunResult) -> list[Section]:
     sections = []
     if result.scores and result.scores[-1].credit_micro:
         words = (
-            "Credit rises with contracts that are kept and falls with others, at the end of each "
-            "billing day."
+            "A member's credit score is updated at the end of each billing day. It rises with "
+            "fulfilled contracts and falls with unfulfilled ones."
         )
         figure = credit_figure(result.scores, labels_of(result))
         sections.append(plotted("credit", "Credit", words, figure, result.scenario.name))
@@ -48,9 +48,9 @@ def _weights(days: Sequence[RoundScores], labels: Mapping[str, str]) -> Section:
     headings += [Heading(member_name(name, labels)) for name in names]
     rows = [(day.day, *(str(day.weights.get(name, 0)) for name in names)) for day in days]
     words = (
-        "Members decide what is on the ledger, at first with one vote each. A higher score then "
+        "Members vote on the ledger's blocks, at first with one vote each. A higher score then "
         "gives more voting weight. The score is that of Xiong et al. (2023), which combines "
-        "credit, delivered energy and other parts."
+        "credit, delivered energy and other components."
     )
     table = wide_table("Voting weights", headings, rows)
     return Section("weights", "Voting weights", joined(tag("p", words), table))
@@ -84,8 +84,8 @@ def _delegates(result: RunResult) -> Section:
         "Only delegates sign blocks; until the first election, all validators are delegates. "
         "They are elected at the end of each billing day by the composite score of Wang et al. "
         "(2024), not by credit. Half of it rates how closely a member's meters matched its "
-        "contracts, so too much costs points as too little does. The other half rates the energy "
-        "that it delivered or consumed under contract."
+        "contracts, so a surplus costs points, as does a shortfall. The other half rates the "
+        "energy that it delivered or consumed under contract."
     )
     table = wide_table("Delegates and composite scores", headings, rows)
     return Section("delegates", "Delegates", joined(tag("p", words), table))

@@ -69,30 +69,29 @@ def energy_section(result: RunResult, market: MarketReport, figure: Figure) -> S
     words = f"Members consumed {kwh_text(totals.load_wh)} kWh"
     if only_connections(result.scenario.members):
         words = (
-            f"Members took {kwh_text(totals.load_wh)} kWh from the line and fed in "
+            f"Members drew {kwh_text(totals.load_wh)} kWh at their connections and fed in "
             f"{kwh_text(totals.pv_wh)} kWh"
         )
     elif totals.pv_wh:
-        words += f"; their {market.generation} gave {kwh_text(totals.pv_wh)} kWh"
+        words += f"; their {market.generation} produced {kwh_text(totals.pv_wh)} kWh"
     words += ". "
     words += _exchange(totals)
     if totals.stored_wh:
-        more = "took in" if totals.stored_wh > 0 else "gave back"
-        words += f" Batteries {more} {energy_text(abs(totals.stored_wh))} more than they "
-        words += "gave back." if totals.stored_wh > 0 else "took in."
+        more, less = ("absorbed", "released") if totals.stored_wh > 0 else ("released", "absorbed")
+        words += f" Batteries {more} {energy_text(abs(totals.stored_wh))} more than they {less}."
     if totals.spilled_wh:
         words += (
-            f" {energy_text(totals.spilled_wh)} of sun were not fed in: the lines could not carry "
-            "them, or export was limited."
+            f" {energy_text(totals.spilled_wh)} of PV generation were curtailed because of line "
+            "capacity or export limits."
         )
     return plotted("energy", "Energy", words, figure, result.scenario.name)
 
 
 def _exchange(totals: Totals) -> str:
     """Describe the import from and export to the grid."""
-    taken = f"took {kwh_text(totals.grid_import_wh)} kWh from the grid"
-    fed = f"fed {kwh_text(totals.grid_export_wh)} kWh into it"
-    who = "Beyond their trades they" if totals.traded_wh else "They"
+    taken = f"imported {kwh_text(totals.grid_import_wh)} kWh from the grid"
+    fed = f"exported {kwh_text(totals.grid_export_wh)} kWh"
+    who = "In addition to their trades, they" if totals.traded_wh else "They"
     return f"{who} {taken} and {fed}." if totals.grid_export_wh else f"{who} {taken}."
 
 
@@ -107,7 +106,7 @@ def ledger_section(result: RunResult, market: MarketReport) -> Section:
     ledger, currency = result.ledger, result.scenario.currency
     hashes = {
         "Blocks": count_text(ledger.height),
-        "Record hash": tag("code", ledger.record_hash),
+        "Block hash": tag("code", ledger.record_hash),
         "State root": tag("code", ledger.state_root),
         "Market state root": tag("code", ledger.market_state_root),
     }
@@ -121,17 +120,18 @@ def ledger_section(result: RunResult, market: MarketReport) -> Section:
     sizes = sorted(result.sizes.items())
     checks = command_list((command.purpose, command.line) for command in checking_commands(result))
     signed = (
-        f"Every {market.placed}, reading and payment is a signed transaction in a chain of blocks. "
-        "Anyone with the record hash can verify them without trusting the operator."
+        f"Every {market.placed}, reading and payment is a signed transaction in a chain of "
+        "blocks. Anyone with the hash of the last block can verify them without trusting the "
+        "operator."
     )
     body = joined(
         tag("p", NO_LEDGER if ledger.path is None else signed),
         pairs(facts),
-        Html() if ledger.path is None else joined(tag("h3", "Check it"), checks),
+        Html() if ledger.path is None else joined(tag("h3", "How to verify the ledger"), checks),
         tag(
             "div",
             small_table(
-                "Transactions by verdict",
+                "Transactions by result",
                 ((verdict_text(name), count_text(count)) for name, count in receipts),
             ),
             small_table(
@@ -151,9 +151,12 @@ def _deposits(result: RunResult) -> Html:
     accounts = [member.account for member in result.scenario.members]
     if not any(account.deposit_micro for account in accounts):
         return Html()
-    words = "bank: the deposits that members' accounts begin with, as a minus. They are on no bill."
+    words = (
+        "The negative balance of the account bank offsets the members' initial deposits, which "
+        "do not appear on any bill."
+    )
     if all(account.mode is AccountMode.POSTPAID for account in accounts):
-        words += " These members pay afterwards, so nobody paid or owes them."
+        words += " All members pay in arrears, so these deposits are only notional."
     return tag("p", words, class_="note")
 
 
@@ -179,10 +182,10 @@ def method_section(result: RunResult, market: MarketReport) -> Section:
         ),
     }
     words = market.words() | {
-        "Residual": "What is left when everything that must cancel out is added up: metered "
-        "energy against bills, and all accounts against each other.",
-        "Amounts": "Whole nano-currency on the ledger, rounded on this page only; the CSV files "
-        "are exact.",
+        "Residual": "The error of a balance, which must be zero. The energy residual compares "
+        "metered with billed energy, and the money residual is the sum of all accounts.",
+        "Amounts": "The ledger stores amounts as whole billionths (nano) of the currency. This "
+        "page rounds them; the CSV files are exact.",
     }
     remarks = [tag("li", remark) for remark in result.remarks]
     body = joined(

@@ -57,7 +57,7 @@ def test_audit_against_another_root_fails(finished_run: Run, root: str) -> None:
     other = root[:-1] + ("0" if root[-1] != "0" else "1")
     done = call("audit", finished_run.folder, "--root", other, "--json")
     assert (done.code, done.json["ok"]) == (1, False)
-    assert f"expected record hash {other}" in done.json["violations"][0]
+    assert f"expected hash {other}" in done.json["violations"][0]
     done = call("audit", finished_run.folder, "--root", root[:31])
     assert (done.code, "or the code on a document" in done.err) == (2, True)
 

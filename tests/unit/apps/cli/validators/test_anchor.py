@@ -63,13 +63,13 @@ def test_the_first_rewritten_block_is_named(anchored: Path) -> None:
     assert call("audit", "other", cwd=anchored).code == 0
     told = call("audit", "other", "--anchored", "master", cwd=anchored)
     assert told.code == 1
-    assert "violation: block 4 was rewritten: its record is" in told.err
+    assert "violation: block 4 was rewritten: its hash is" in told.err
     assert "up to block" not in told.out
     told = call("anchor", "other", "--to", "master", "--seed", 1, cwd=anchored)
     assert told.code == 2
-    assert "block 5 is not the one that is anchored" in told.err
+    assert "block 5 differs from the anchored block" in told.err
     told = call("audit", "short", "--anchored", "master", cwd=anchored)
-    assert "violation: block 4 is missing: 5 is anchored" in told.err
+    assert "violation: block 4 is missing, although blocks up to 5 are anchored" in told.err
 
 
 def prove(folder: Path, *what: str) -> str:
@@ -100,7 +100,7 @@ def test_a_transaction_in_the_middle_is_linked_to_the_anchored_block(anchored: P
     for change, reason in (
         ({"later": []}, "is not the anchor of block 4"),
         ({"claim": file["anchor"]}, "does not follow"),
-        ({"anchor": file["claim"]}, "is about the record"),
+        ({"anchor": file["claim"]}, "is for the block hash"),
     ):
         (anchored / "b.proof").write_bytes(msgspec.json.encode(file | change))
         told = call("verify", "b.proof", "--root", root, cwd=anchored)

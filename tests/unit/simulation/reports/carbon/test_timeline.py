@@ -171,7 +171,7 @@ def test_a_day_without_any_value_has_no_mean() -> None:
 def test_large_networks_are_drawn_by_kind(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(page, "APART_MAX", 1)
     mix, intensity, _ = record_series(4, 2).figures()
-    assert [trace["name"] for trace in mix.data] == ["Import", "Stores"]
+    assert [trace["name"] for trace in mix.data] == ["Import", "Storage"]
     names = [trace["name"] for trace in intensity.data]
     assert names == ["Lowest bus", "Mean of all consumption", "Highest bus"]
     low, mean, high = (np.array(trace["y"]) for trace in intensity.data)

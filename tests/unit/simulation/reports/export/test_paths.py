@@ -43,8 +43,10 @@ def routed_run(full_run: RunResult) -> RunResult:
 
 def test_the_report_shows_path_lengths_and_branches(routed_run: RunResult) -> None:
     text = words(parse_report(routed_run), "grid")
-    assert "0.380 kWh went over 2 paths; the longest passes 3 of the network's branches" in text
-    assert "1.0 % is lost on the way" in text
+    assert (
+        "0.380 kWh were routed over 2 paths; the longest passes 3 of the network's branches" in text
+    )
+    assert "1.0 % of this energy is lost in transit" in text
     assert LINE in text
 
 
@@ -115,5 +117,5 @@ def test_a_page_shows_distances_of_many(routed_run: RunResult) -> None:
         if "Where your energy came from" in section.text
     )
     text = plain(came.text)
-    assert "none: same connection point3.0013.00Together6.00" in text
+    assert "none: same connection point3.0013.00Total6.00" in text
     assert "seller" not in text

@@ -70,7 +70,7 @@ def test_separates_the_amount_due_from_the_comparison(trading_run: RunResult) ->
     assert due(ben) == "To pay 0.1950 EUR"
     (beside,) = ben.all("section", **{"class": "comparison"})
     assert plain(beside.text).startswith(
-        "For comparison, not to payWithout the market the same meter readings would have cost you "
+        "For comparison onlyWithout the market the same meter readings would have cost you "
         "0.1900 EUR. The market changed less than 0.01 EUR for you."
     )
     ann = page_of(trading_run, "ann")
@@ -79,7 +79,7 @@ def test_separates_the_amount_due_from_the_comparison(trading_run: RunResult) ->
     first, second = trading_run.bills
     lost = dataclasses.replace(second, baseline_nano=-100_000_000)
     ben = page_of(dataclasses.replace(trading_run, bills=(first, lost)), "ben")
-    assert "The market left you 0.0950 EUR worse off. That happens to members because " in plain(
+    assert "The market left you 0.0950 EUR worse off. Members can lose because " in plain(
         ben.all("main")[0].text
     )
 
@@ -124,7 +124,7 @@ def test_parts_add_up_as_they_are_shown(trading_run: RunResult) -> None:
     assert due(page) == "To pay 3.01 EUR"
     assert table == (
         "kWhEUR/kWhEURFrom members0.502.00801.01Network fees0.502.00801.00From the grid0.303.3467"
-        "1.00If you have a supplier of your own, you pay this part there.To pay3.01"
+        "1.00If you have your own supplier, you pay this part through that supplier.To pay3.01"
     )
 
 
@@ -144,22 +144,25 @@ def test_grid_energy_has_its_own_subtotal(trading_run: RunResult) -> None:
     page = page_of(run, "ben")
     assert due(page) == "To pay 7.70 EUR"
     assert (
-        "If you have a supplier of your own: you get 6.80 EUR here; the part with the grid is "
-        "settled there."
+        "If you have your own supplier, you get 6.80 EUR here and settle the grid energy "
+        "with that supplier."
     ) in plain(page.all("header")[0].text)
     (_, whole) = MEMBERS.rows(run)
     assert whole.to_pay_own_supplier_nano == -6_800_000_000
     sums = [row.text for row in page.all("tr", **{"class": "sum"})]
     assert sums == [f"With members{MINUS}7.10", "With the grid14.50"]
-    assert "you pay this part there" in page.all("table")[0].text
+    assert "you pay this part through" in page.all("table")[0].text
 
 
 def test_a_prosumer_is_told_that_it_may_buy_its_own_energy(trading_run: RunResult) -> None:
     ann, ben = trading_run.bills
     bill = msgspec.structs.replace(ben.bill, sold_wh=100)
     run = dataclasses.replace(trading_run, bills=(ann, dataclasses.replace(ben, bill=bill)))
-    assert "within the same 15 minutes both count" in page_of(run, "ben").all("main")[0].text
-    assert "both count" not in page_of(run, "ann").all("main")[0].text
+    assert (
+        "within the same 15 minutes are counted separately"
+        in page_of(run, "ben").all("main")[0].text
+    )
+    assert "are counted separately" not in page_of(run, "ann").all("main")[0].text
 
 
 def test_no_supplier_is_mentioned_without_grid_energy(trading_run: RunResult) -> None:
@@ -180,9 +183,11 @@ def test_estimates_are_marked_and_explained(trading_run: RunResult) -> None:
     assert "From the grid \N{ALMOST EQUAL TO}" in ben
     assert "From members \N{ALMOST EQUAL TO}" not in ben
     assert "9 June \N{ALMOST EQUAL TO}" in ben
-    assert "no measured reading of 2 slots of 15 minutes: 0.200 kWh are billed by estimate" in ben
+    assert (
+        "no measured reading for 2 slots of 15 minutes: 0.200 kWh on this bill are estimated" in ben
+    )
     assert "To members \N{ALMOST EQUAL TO}" in ann
-    assert "the reading of another member is an estimate, which moved your share" in ann
+    assert "another member's reading is an estimate, which affects your share" in ann
     assert "\N{ALMOST EQUAL TO}" not in page_of(trading_run, "ben").all("main")[0].text
 
 
@@ -196,8 +201,8 @@ def test_commands_prove_the_bill_and_its_correction(full_run: RunResult) -> None
     root = full_run.ledger.record_hash
     page = page_of(full_run, "ben")
     assert [plain(element.text) for element in page.all("p", **{"class": "proves"})] == [
-        "This proves 9 June after corrections: to pay 0.1800 EUR",
-        "This proves 9 June before corrections: to pay 0.1950 EUR",
+        "These commands prove the bill for 9 June after corrections: to pay 0.1800 EUR",
+        "These commands prove the bill for 9 June before corrections: to pay 0.1950 EUR",
     ]
     credit = "--state credit/ben/2016-06-09 -o ben-2016-06-09-corrected.proof"
     assert [element.text for element in page.all("pre")] == [
@@ -217,7 +222,7 @@ def test_every_day_has_a_proof_and_long_lists_are_truncated(trading_run: RunResu
         page = page_of(dataclasses.replace(trading_run, bills=bills), "ben")
         assert len(page.all("p", **{"class": "proves"})) == shown
         assert len(page.all("details")) == (count > 1)
-        assert ("For later days" in page.all("main")[0].text) == (count > shown)
+        assert ("For a later day" in page.all("main")[0].text) == (count > shown)
 
 
 def test_page_runs_and_loads_nothing(full_run: RunResult) -> None:

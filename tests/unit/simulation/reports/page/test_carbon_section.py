@@ -51,13 +51,13 @@ def test_location_based_and_market_based_carbon_are_separate(result: RunResult) 
     totals = carbon_totals(result)
     assert totals is not None
     page = part(result)
-    assert "By power flow" in page
-    assert "By contract" in page
+    assert "Location-based" in page
+    assert "Market-based" in page
     assert mass_text(totals.load_ug) in page
     assert mass_text(totals.contractual_supplied_ug) in page
     both = totals.load_ug + totals.contractual_bought_ug + totals.contractual_supplied_ug
     assert mass_text(both) not in page
-    assert "In and out differ by 0 \N{MICRO SIGN}g." in page
+    assert "The residual of the carbon balance is 0 \N{MICRO SIGN}g." in page
 
 
 def test_members_are_sorted_by_emissions(result: RunResult) -> None:
@@ -77,8 +77,8 @@ def test_the_page_links_the_part_and_draws_it(result: RunResult) -> None:
 
 def test_the_terminal_has_one_carbon_line(result: RunResult) -> None:
     facts = facts_of(result)
-    assert facts["Carbon"].startswith("by power flow ")
-    assert "; by contract " in facts["Carbon"]
+    assert facts["Carbon"].startswith("location-based ")
+    assert "; market-based " in facts["Carbon"]
     assert facts["Residuals"].endswith(", carbon 0 \N{MICRO SIGN}g")
 
 
@@ -103,10 +103,10 @@ def test_bars_sum_to_the_consumption(result: RunResult) -> None:
     bars = [trace["y"] for trace in figure.data if trace["type"] == "bar"]
     slots = [slot for slot in result.carbon.slots if slot is not None]
     assert np.sum(bars, axis=0) == pytest.approx([slot.load_wh / 1000 for slot in slots], abs=1e-6)
-    (used,) = (trace for trace in figure.data if trace["name"] == "Used")
+    (used,) = (trace for trace in figure.data if trace["name"] == "Consumption")
     expected = [slot.load_ug / slot.load_wh / 1000 for slot in slots]
     assert used["y"][1:-1] == pytest.approx(expected, abs=1e-3)
-    (outside,) = (trace for trace in figure.data if trace["name"] == "From outside")
+    (outside,) = (trace for trace in figure.data if trace["name"] == "Imports")
     assert {value for value in outside["y"] if value is not None} == {IMPORT / 1000}
 
 
@@ -158,7 +158,7 @@ def test_stored_carbon_is_charged_minus_discharged(result: RunResult) -> None:
     assert result.carbon is not None
     figure = store_figure(result, timeline_of(result))
     assert figure is not None
-    (held,) = (trace for trace in figure.data if trace["name"] == "Held by storages")
+    (held,) = (trace for trace in figure.data if trace["name"] == "Carbon in storage")
     assert held["y"][-1] == pytest.approx(sum(result.carbon.held_ug.values()) / 1e9)
     slots = [
         slot and msgspec.structs.replace(slot, charged_ug=0, discharged_ug=0)
@@ -177,7 +177,7 @@ def test_a_long_run_is_drawn_by_days(monkeypatch: pytest.MonkeyPatch, result: Ru
     figure = mix_figure(result, by_day, use_of(result, by_day))
     totals = carbon_totals(result)
     assert totals is not None
-    (used,) = (trace for trace in figure.data if trace["name"] == "Used")
+    (used,) = (trace for trace in figure.data if trace["name"] == "Consumption")
     assert used["y"][1] == pytest.approx(totals.load_ug / totals.load_wh / 1000, abs=1e-3)
 
 

@@ -73,7 +73,7 @@ def test_name_is_escaped_everywhere(trading_run: RunResult) -> None:
 def test_page_begins_with_gains_and_losses(trading_run: RunResult) -> None:
     page = parse_report(trading_run)
     (headline,) = page.all("h1")
-    assert plain(headline.text) == "1 of 2 members gained 0.0150 EUR, 1 as before."
+    assert plain(headline.text) == "1 of 2 members gained 0.0150 EUR, 1 unchanged."
     (named,) = page.all("div", **{"class": "winners"})
     assert named.text == "Gained mostann+0.0150Gained leastben0.0000"
     assert plain(page.all("p", **{"class": "lead brought"})[0].text) == (
@@ -221,8 +221,8 @@ def test_ledger_part_says_how_to_check(trading_run: RunResult) -> None:
 
 def test_deposits_that_nobody_paid_are_explained(trading_run: RunResult) -> None:
     ledger = words(parse_report(trading_run), "ledger")
-    assert "bank: the deposits that members' accounts begin with" in ledger
-    assert "nobody paid" not in ledger
+    assert "the account bank offsets the members' initial deposits" in ledger
+    assert "only notional" not in ledger
     for deposit_micro, explained in ((50_000_000, True), (0, False)):
         account = AccountPolicy(AccountMode.POSTPAID, 0, deposit_micro)
         members = tuple(
@@ -230,7 +230,7 @@ def test_deposits_that_nobody_paid_are_explained(trading_run: RunResult) -> None
         )
         scenario = dataclasses.replace(trading_run.scenario, members=members)
         run = dataclasses.replace(trading_run, scenario=scenario)
-        assert ("nobody paid or owes them" in words(parse_report(run), "ledger")) is explained
+        assert ("deposits are only notional" in words(parse_report(run), "ledger")) is explained
 
 
 def test_options_of_commands_stay_whole(trading_run: RunResult) -> None:
@@ -281,11 +281,12 @@ def test_energy_section_mentions_only_flows_that_occurred(
     trading_run: RunResult, empty_run: RunResult
 ) -> None:
     assert words(parse_report(trading_run), "energy").startswith(
-        "EnergyMembers consumed 2.0 kWh; their PV gave 0.6 kWh. Beyond their trades they took "
+        "EnergyMembers consumed 2.0 kWh; their PV produced 0.6 kWh. "
+        "In addition to their trades, they imported "
         "1.4 kWh from the grid."
     )
     assert words(parse_report(empty_run), "energy").startswith(
-        "EnergyMembers consumed 2.0 kWh. They took 2.0 kWh from the grid."
+        "EnergyMembers consumed 2.0 kWh. They imported 2.0 kWh from the grid."
     )
 
 
@@ -296,7 +297,7 @@ def test_registers_of_connections_are_not_called_consumption(trading_run: RunRes
     run = dataclasses.replace(trading_run, scenario=scenario)
     page = parse_report(run)
     assert words(page, "energy").startswith(
-        "EnergyMembers took 2.0 kWh from the line and fed in 0.6 kWh. "
+        "EnergyMembers drew 2.0 kWh at their connections and fed in 0.6 kWh. "
     )
     whole = plain(page.all("header")[0].text + page.all("main")[0].text)
     assert "onsum" not in whole

@@ -9,7 +9,7 @@ import { must } from "./refusal.js";
 const CODE_LETTERS = 32, GROUP = 4;
 const PDF = bytesOf("%PDF-");
 
-/** Numbers of the groups of four in which a short code is not that of the record. */
+/** Numbers of the groups of four in which a short code differs from the block hash. */
 function otherGroups(code, found) {
   const starts = Array.from({ length: CODE_LETTERS / GROUP }, (_, place) => place * GROUP);
   return starts
@@ -52,8 +52,8 @@ export async function check(data, typed) {
   const read = await readProof(proof);
   const groups = otherGroups(code, read.hash);
   const what = code.length === CODE_LETTERS
-    ? `its record is ${read.hash}, which does not begin with ${code}`
-    : `the proof is about the record ${read.hash}, not about the given root ${code}`;
+    ? `its block hash is ${read.hash}, which does not begin with ${code}`
+    : `the proof is for the block hash ${read.hash}, not for the given root ${code}`;
   must(read.hash.startsWith(code), groups.length > 2 ? "other-code" : "mistyped", what, { groups });
   const entry = await provedEntry(read);
   const currency = await currencyOf(read);
@@ -62,7 +62,7 @@ export async function check(data, typed) {
   for (const source of sources) {
     const other = await readProof(source);
     must(other.hash === read.hash, "forged",
-      `the proof is about the record ${other.hash}, not about the given root ${read.hash}`);
+      `the proof is for the block hash ${other.hash}, not for the given root ${read.hash}`);
     others.push(await billOf(await provedEntry(other)));
   }
   const document = xml && documentOf(xml, bill, currency, others);
