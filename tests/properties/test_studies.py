@@ -40,14 +40,14 @@ ACCOUNTS = (
 )
 
 
-def draw_member(rng, member, *, registers):
+def draw_member(rng, member):
     return replace(
         member,
         participant_id=member.participant_id[-rng.randint(5, 8) :].lstrip("-"),
         account=rng.choice(ACCOUNTS),
         agent=AgentPolicy(rng.choice((1, 7)), rng.choice(list(Quoting)), rng.choice((0, 35, 100))),
         home=rng.choice((None, None, BATTERY_HOME)),
-        registers=registers and rng.random() < 0.5,
+        registers=rng.random() < 0.5,
         preference=rng.choice((NO_PREFERENCE, Preference("north", 1, 0), Preference("west", 0, 0))),
     )
 
@@ -99,7 +99,7 @@ def draw_scenario(seed, slot_lengths_s):
         tie=rng.choice(list(TieRule)),
         settlement=(Settlement.METERED, Settlement.FIRM)[seed % 2],
         fee_payer=payer,
-        members=tuple(draw_member(rng, m, registers=payer is not FeePayer.SHARED) for m in members),
+        members=tuple(draw_member(rng, m) for m in members),
         metering=MeteringPolicy(late_permille=rng.choice((0, 100, 400))),
         network=network if has_grid else None,
         carbon=VILLAGE.carbon if has_grid and rng.random() < 0.8 else None,

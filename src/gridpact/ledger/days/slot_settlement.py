@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import dataclasses
 from bisect import bisect_left, bisect_right
-from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from operator import attrgetter
@@ -155,9 +154,7 @@ class RealSettlement:
         before = self._divide(draft, market, start_s, slot, day.prices, used, energies)
         postings = SlotPostings(draft, slot.tariff)
         for owner, lines in after.lines.items():
-            # A member can have two equal lines, such as the fees on both sides of the remainder.
-            old, new = Counter(before.lines[owner]), Counter(lines)
-            postings.replace(owner, list((old - new).elements()), list((new - old).elements()))
+            postings.replace(owner, before.lines[owner], lines)
         postings.close()
         _store(draft, market.market, start_s, day, after)
         return archived(draft, market, start_s, slot, postings, self.positions.archived)

@@ -224,6 +224,7 @@ class Draft:
         "events",
         "legs",
         "phase",
+        "rules_version",
         "state",
         "writes",
     )
@@ -232,6 +233,8 @@ class Draft:
         self.state = state
         self.phase = phase
         """Number of the current phase; a barrier increments it."""
+        self.rules_version = 0
+        """Version of the rules under which a barrier moves its slots; 0 outside a barrier."""
         self.writes: dict[str, Entry | None] = {}
         self.legs: list[Leg] = []
         self.documents: list[Document] = []
@@ -244,6 +247,7 @@ class Draft:
     def fork(self) -> Draft:
         """Return a scratch copy of the staged writes; changes to it do not affect this draft."""
         copy: Draft = self.state.draft(self.phase)
+        copy.rules_version = self.rules_version
         copy.writes = dict(self.writes)
         copy._listed = {name: dict(keys) for name, keys in self._listed.items()}
         copy._deleted_secrets = dict(self._deleted_secrets)

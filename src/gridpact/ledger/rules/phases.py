@@ -19,7 +19,7 @@ from gridpact.ledger.kernel import Draft
 from gridpact.ledger.rules.calendar import end_of_slot_s
 from gridpact.ledger.rules.deferred import apply_claims
 from gridpact.ledger.rules.genesis import Market
-from gridpact.ledger.rules.interfaces import Call, Steps, slots_of_range
+from gridpact.ledger.rules.interfaces import Call, Steps, rules_version, slots_of_range
 from gridpact.ledger.rules.keys import CLOCK, endorsement_key, slot_key, tariff_key
 from gridpact.ledger.rules.schedule import follow_timetable
 from gridpact.ledger.rules.scoring import note_deliveries, score_rounds
@@ -80,6 +80,7 @@ def move_phase(call: Call, body: MovePhase, _: None) -> Verdict:
     # below. A later rejection discards the draft, so the deferred transactions then stay pending.
     draft.phase = body.number
     apply_claims(draft, rules)
+    draft.rules_version = rules_version(rules, draft)
     # This follows the deferred transactions, which may include a day's tariff or the first terms.
     if not bare and _has_timetable(draft, market):
         verdict = follow_timetable(call, market, body.phase, starts)

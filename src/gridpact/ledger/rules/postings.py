@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 
 import msgspec
@@ -13,6 +14,8 @@ from gridpact.ledger.rules.keys import bill_key, credit_key
 from gridpact.ledger.rules.tariffs import network_account
 from gridpact.ledger.settlement import NO_BILL, add_lines
 
+EQUAL_LINES_SINCE = 6
+"""First version of the rules in which a correction counts each of several equal bill lines."""
 GRID = system_key("grid")
 FUND = system_key("fund")
 OPERATOR = system_key("operator")
@@ -78,8 +81,14 @@ class SlotPostings:
 
     def replace(self, owner: str, before: Sequence[BillLine], after: Sequence[BillLine]) -> None:
         """Reverse billed lines that no longer apply and add their replacements."""
-        obsolete = [line for line in before if line not in after]
-        new = [line for line in after if line not in before]
+        if self.draft.rules_version >= EQUAL_LINES_SINCE:
+            # Lines can be equal, such as the fees of a member who buys and sells the same energy.
+            billed, due = Counter(before), Counter(after)
+            obsolete, new = list((billed - due).elements()), list((due - billed).elements())
+        else:
+            # Earlier rules overlook a second equal line, and their ledgers must still replay.
+            obsolete = [line for line in before if line not in after]
+            new = [line for line in after if line not in before]
         self.correct(owner, [*map(_reversal, obsolete), *map(_replacement, new)])
 
     def _write_credit_note(self, owner: str, change: Bill) -> None:

@@ -16,6 +16,7 @@ from gridpact.core.model import (
     METERING_OPERATOR,
     OPERATOR,
     PRICE_AUTHORITY,
+    FeePayer,
     Role,
     Scenario,
     SlotPrices,
@@ -100,6 +101,8 @@ def choose_rules(scenario: Scenario) -> int:
     needs_latest = [
         scenario.mechanism == "bilateral",  # unit limits
         scenario.voting == DELEGATED,
+        # Such a member can have two equal fee lines, which earlier rules correct wrongly.
+        scenario.fee_payer is FeePayer.SHARED and any(m.registers for m in scenario.members),
     ]
     return RULES_VERSION if any(needs_latest) else SIMULATION_RULES
 

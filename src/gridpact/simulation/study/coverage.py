@@ -7,7 +7,6 @@ from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from gridpact.core.errors import GridpactError
-from gridpact.core.model import FeePayer
 from gridpact.core.model.members import AccountPolicy, AgentPolicy, Member
 from gridpact.core.model.scenario import (
     CarbonPolicy,
@@ -62,13 +61,6 @@ def list_uncovered(scenario: Scenario) -> list[str]:
         "the deposits and credit limits could exceed 64 bits": funds_micro * 1000 > MONEY_MAX_NANO,
         f"a slot has {gates} gates": gates > 1,
         "a plug-in quotes": any(isinstance(member.agent.quoting, str) for member in members),
-        # Such a member can have two equal fee lines in a slot, and a credit note then differs from
-        # the change of the totals; see `SlotPostings.replace`.
-        "late readings correct a shared fee on both registers of a meter": (
-            scenario.fee_payer is FeePayer.SHARED
-            and scenario.metering.late_permille > 0
-            and any(member.registers for member in members)
-        ),
     }
     parts = [scenario, scenario.tariff, scenario.metering, scenario.network, scenario.carbon]
     parts += [part for member in members for part in (member, member.account, member.agent)]

@@ -9,7 +9,6 @@ import gridpact
 from gridpact.core.model import (
     AccountMode,
     AccountPolicy,
-    FeePayer,
     Member,
     MeteringPolicy,
     Reporting,
@@ -43,9 +42,6 @@ def test_the_bundled_villages_are_covered():
     assert list_uncovered(builtin_scenario()) == list_uncovered(VILLAGE) == []
 
 
-LATE_AND_SHARED = replace(
-    VILLAGE, fee_payer=FeePayer.SHARED, metering=MeteringPolicy(late_permille=5)
-)
 UNCOVERED = {
     "sharing is not": replace(VILLAGE, mechanism="sharing"),
     "4 gates": replace(VILLAGE, mechanism="continuous"),
@@ -55,7 +51,6 @@ UNCOVERED = {
     "strategies": replace(VILLAGE, strategies=(("ada", print),)),
     "plug-in": change_member(agent=replace(VILLAGE.members[0].agent, quoting="module:name")),
     "deposits": change_member(account=AccountPolicy(AccountMode.PREPAID, 0, 2**52)),
-    "shared fee": change_member(LATE_AND_SHARED, registers=True),
 }
 
 
