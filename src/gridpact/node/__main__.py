@@ -1,6 +1,7 @@
 """Entry point of a validator process: `python -m gridpact.node FOLDER`."""
 
 import asyncio
+import gc
 import os
 import signal
 import sys
@@ -22,6 +23,7 @@ def end_with_parent() -> None:
 def run_process(validator: Coroutine[None, None, None]) -> None:
     """Run a validator as this process, and exit with a message if it fails."""
     log_as_json()
+    gc.set_threshold(50_000, 20, 50)  # as in the commands: blocks allocate much, but few cycles
     if CHILD in sys.argv:
         threading.Thread(target=end_with_parent, daemon=True).start()
     try:
