@@ -13,7 +13,9 @@ import structlog
 from gridpact.consensus.protocol import Leadership
 from gridpact.consensus.state_machine import Overdue, Propose, Reconfigure, TransferLeadership
 from gridpact.core.codec import encode
+from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import Candidate
+from gridpact.ledger.app.decoder import judge_payload
 from gridpact.ledger.kernel.envelope import Transaction
 from gridpact.node.engine.clock import read_header_time_s
 from gridpact.node.p2p.status import StatusExchange
@@ -151,6 +153,9 @@ class Proposals:
             party = application.party(transaction.envelope.sender)
             # A copy that arrives after its block must not cost a second signature check.
             if party is not None and transaction.envelope.nonce <= party.nonce:
+                continue
+            # The id covers only the envelope, so a wrong payload would keep the right one out.
+            if judge_payload(transaction, sealed, application.rules) != Verdict.ACCEPTED:
                 continue
             if not self.pool.add(checked.verify(transaction, sealed)):
                 break

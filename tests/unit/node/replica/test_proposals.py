@@ -99,3 +99,16 @@ def test_vote_for_a_block_does_not_vouch_for_other_payloads(run: Run) -> None:
         assert ledger.application.height == 0
 
     run(work)
+
+
+def test_offer_with_a_wrong_payload_does_not_displace_the_right_one(run: Run) -> None:
+    async def work(rig: Rig) -> None:
+        rig.distrust()
+        rig.weights.clear()
+        rig.lead()
+        ((envelope, sealed),) = registrations(rig, 1)
+        rig.say(THIRD, Offered([(envelope, sealed + b"x")]))
+        rig.say(OTHER, Offered([(envelope, sealed)]))
+        assert rig.proposed() == [[(envelope, sealed)]]
+
+    run(work)
