@@ -154,6 +154,27 @@ def test_every_bill_and_figure_equals_that_of_the_engine_memory(seeds, slot_leng
     assert set(cases) == CASES
 
 
+@pytest.mark.parametrize(
+    ("account", "orders"),
+    [
+        pytest.param(AccountPolicy(AccountMode.PREPAID, 0, 300_000), 1, id="exact deposit"),
+        pytest.param(AccountPolicy(AccountMode.PREPAID, 0, 299_999), 0, id="small deposit"),
+        pytest.param(AccountPolicy(AccountMode.PREPAID, 300_000, 0), 0, id="unread limit"),
+    ],
+)
+def test_both_paths_accept_an_order_up_to_the_same_funds(account, orders, tmp_path):
+    member = replace(VILLAGE.members[0], account=account, home=None)
+    scenario = replace(
+        VILLAGE, days=1, slot_length_s=86_400, members=(member,), network=None, carbon=None
+    )
+    profiles = load_profiles(scenario)
+    load_wh, prices = np.full_like(profiles.load_wh, 1000), (SlotPrices(300_000, 80_000, 0),)
+    profiles = replace(profiles, load_wh=load_wh, pv_wh=0 * load_wh, prices=prices)
+    scenario = replace(scenario, profiles=profiles)
+    compare_paths(scenario, tmp_path)
+    assert run_study(scenario).slots["orders"].sum() == orders
+
+
 @pytest.mark.slow
 def test_the_built_in_village_is_covered_as_it_is(tmp_path):
     assert compare_paths(VILLAGE, tmp_path)["metered correction"]

@@ -65,10 +65,9 @@ class ArrayMarket:
             self._choices = {m.participant_id: SellerChoice(m.preference, False) for m in members}
         accounts = [member.account for member in members]
         self._value_nano = 0
-        limits_nano = [
-            Account.DEBT_MAX if item.mode is AccountMode.POSTPAID else item.limit_micro * 1000
-            for item in accounts
-        ]
+        # As on the ledger, only an account with a credit limit reads `limit_micro`.
+        fixed_nano = {AccountMode.PREPAID: 0, AccountMode.POSTPAID: Account.DEBT_MAX}
+        limits_nano = [fixed_nano.get(item.mode, item.limit_micro * 1000) for item in accounts]
         deposits_nano = [item.deposit_micro * 1000 for item in accounts]
         self._headroom_nano = np.array(deposits_nano, np.int64) + np.array(limits_nano, np.int64)
         """Balance plus credit limit."""
