@@ -70,6 +70,13 @@ def test_attachments_keep_their_bytes_and_their_relationship() -> None:
     }
 
 
+def test_metadata_holds_a_name_as_text() -> None:
+    name = "<b> & \"Ток\" 'Ήλιος' ]]> ) endobj startxref 1"
+    pdf = write_pdf(replace(INVOICE, seller=replace(INVOICE.seller, name=name)))
+    reader = PdfReader(io.BytesIO(pdf), strict=True)
+    assert (reader.metadata.author, reader.xmp_metadata.dc_creator) == (name, [name])
+
+
 def test_pdf_is_pdf_a_3_with_its_fonts() -> None:
     reader = PdfReader(io.BytesIO(write_pdf(INVOICE)))
     metadata = reader.trailer["/Root"]["/Metadata"].get_data()

@@ -3,6 +3,7 @@
 import shutil
 from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta
+from threading import Event
 
 import pytest
 from msgspec import structs
@@ -107,6 +108,24 @@ def test_a_failure_in_a_rendering_thread_issues_nothing(office, monkeypatch):
     with pytest.raises(ZeroDivisionError):
         run_close(office)
     assert read_files(office.folder) == before
+
+
+def test_a_failure_waits_for_the_threads_that_still_write(monkeypatch):
+    started, stopping, written = Event(), Event(), []
+
+    class Pool(pdf_files.ThreadPoolExecutor):
+        def shutdown(self, **options):
+            stopping.set()
+            super().shutdown(**options)
+
+    def write_late():
+        started.set()
+        written.append(stopping.wait())
+
+    monkeypatch.setattr(pdf_files, "ThreadPoolExecutor", Pool)
+    with pytest.raises(ZeroDivisionError):
+        list(pdf_files._run_in_threads([tuple, lambda: started.wait() / 0, write_late]))
+    assert written == [True]
 
 
 @pytest.mark.parametrize("step", ["issue._make_task", "issue.write_list", "pdf_files._move_files"])
