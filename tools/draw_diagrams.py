@@ -286,10 +286,10 @@ def _draw_validators() -> str:
 
 
 def _draw_merkle_proof() -> str:
-    """Draw the path from a bill to the record hash, with the sibling hashes of the proof."""
+    """Draw the path from a bill to the block hash, with the sibling hashes of the proof."""
     # Each node has a label, a style, its centre, its level and its parent's centre.
     nodes = (
-        ("Record hash", "ledger", 200, 0, None),
+        ("Block hash", "ledger", 200, 0, None),
         ("Merkle root", "ledger", 200, 1, 200),
         ("Hash", "ledger", 100, 2, 200),
         ("Sibling", "sibling", 300, 2, 200),

@@ -51,7 +51,7 @@ class Candidate(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     port: Annotated[int, msgspec.Meta(ge=1, le=PORT_MAX)]
     node_id: Annotated[str, msgspec.Meta(pattern=r"^([0-9a-f]{40})?\Z")] = ""
     node_port: Annotated[int, msgspec.Meta(ge=0, le=PORT_MAX)] = 0
-    """CometBFT's peer id and port; empty and 0 on other engines."""
+    """CometBFT's peer-to-peer port. On other engines it is 0, and `node_id` is empty."""
 
     def to_seat(self) -> Seat:
         """Return the seat that a genesis file or a proposal gives this candidate."""
@@ -171,8 +171,8 @@ def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bo
         like: a copy of a validator's public files, which name the current validators.
 
     Raises:
-        InputError: the folder is no candidate's or belongs to another network, or the network has
-            other keys or another address under the candidate's name.
+        InputError: the folder has no candidate file or belongs to another network, or the network
+            has different keys or a different address under the candidate's name.
     """
     if not (home / CANDIDATE).is_file():
         advice = (
@@ -190,7 +190,7 @@ def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bo
         )
         raise InputError([Problem(str(home), text)])
     if like is not None and not any((like / name).is_file() for name in (KNOWN_SEATS, GENESIS)):
-        text = f"has no {KNOWN_SEATS}; name a folder with a copy of a running validator's"
+        text = f"has no {KNOWN_SEATS}; name a folder with that file from a running validator"
         raise InputError([Problem(str(like), text)])
     is_founder = _check_founder(candidate, genesis, genesis_path)
     if (candidate.engine == COMETBFT) != any(seat.node_id for seat in genesis.seats):
@@ -207,7 +207,7 @@ def join_network(home: Path, genesis_path: Path, like: Path | None = None) -> bo
 
 
 def _check_founder(candidate: Candidate, genesis: Genesis, path: Path) -> bool:
-    """Return whether the genesis names the candidate; raise InputError if with other keys."""
+    """Return whether the genesis names the candidate; raise InputError if its keys differ."""
     own = candidate.to_seat()
     party = next((party for party in genesis.parties if party.party == own.name), None)
     seat = next((seat for seat in genesis.seats if seat.name == own.name), None)

@@ -266,7 +266,7 @@ class Devnet:
                         and min(heights) >= height
                     ):
                         if len({status.record for status in responses}) > 1:
-                            raise GridpactError(f"records differ at height {heights.pop()}")
+                            raise GridpactError(f"block hashes differ at height {heights.pop()}")
                         return responses[0]
                     await asyncio.sleep(0.1)
         heights_text = ", ".join(

@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 DUTY_KEY = "duty-key.json"
 SEALED_DUTY_KEY = "duty-key.sealed"
-"""The duty key in a backup, encrypted with the office's key until that is used in the copy."""
+"""File name of the duty key in a backup.
+
+It is encrypted with the office's key, and decrypted when that key is first used in the copy.
+"""
 DUTY_ROLES = (
     Role.VALIDATOR
     | Role.OPERATOR

@@ -48,7 +48,7 @@ def compute_clock_offset_s(statuses: Collection[ReceivedStatus]) -> float:
     """Return by how much this clock is ahead (+) of the peers' median clock; 0 without peers."""
     now_s = clock.read_wall_s()
     offsets_s = sorted(now_s - received.read_clock_s() for received in statuses) or [0.0]
-    # Of two middle values the closer one counts, so that one wrong peer of two raises no alert.
+    # Use the median that is closer to zero, so that one wrong clock of two raises no alert.
     return min(statistics.median_low(offsets_s), statistics.median_high(offsets_s), key=abs)
 
 

@@ -39,9 +39,9 @@ class Observation(NamedTuple):
     """Forecast surplus from the next slot to the end of its day."""
     demand_ahead_kwh: float
     order_max_kw: float
-    """The order for a quantity of 1."""
+    """Power that is ordered when the action's quantity is 1."""
     battery_max_kw: float
-    """The setpoint for a battery action of 1."""
+    """Battery setpoint when the action's battery value is 1."""
     battery_share: float
     battery_kwh: float
     retail_price: float
@@ -55,7 +55,7 @@ class Observation(NamedTuple):
 
 
 class MemberView(NamedTuple):
-    """A member's knowledge before a slot, with the ranges that its action refers to."""
+    """A member's observation before a slot, with the ranges that scale its action."""
 
     observation: Vector
     default_action: Vector

@@ -165,13 +165,16 @@ class MarketEnv(ParallelEnv[str, Vector, Vector]):  # type: ignore[misc]
 
     @property
     def engine(self) -> str:
-        """`arrays` if the current episode runs on arrays, or else `rules` and the reasons."""
+        """How the episode is computed: `arrays`, or `rules: ` followed by the reasons."""
         reasons = self._episode.reasons if self._episode else list_uncovered(self._scenario)
         return f"rules: {'; '.join(reasons)}" if reasons else ARRAYS
 
     @property
     def episode_scenario(self) -> Scenario:
-        """The days and seed of the current episode; `gridpact.run` trades them by default rules."""
+        """The scenario with the days and seed of the current episode.
+
+        Passing it to `gridpact.run` gives the result of the default strategy for comparison.
+        """
         if self._episode is None:
             raise InputError([Problem("episode_scenario", "there is no episode; call reset first")])
         return self._episode.scenario

@@ -66,7 +66,7 @@ class Episode:
         self.loop = SlotLoop(self.scenario, self._profiles, self._lines, quoter, market)
 
     def _catch_up(self) -> None:
-        """Simulate the slots of the script that the loop has not reached."""
+        """Simulate each slot that has recorded decisions but has not been simulated yet."""
         loop = self.loop
         for decisions in self.script[loop.index :]:
             steer_batteries(loop.population, loop.profiles.slots[loop.index].start_s, decisions)

@@ -146,7 +146,7 @@ class State:
         self._update_contacts()
 
     def part(self, peer: str) -> None:
-        """Stop exchanging messages with a replica, at once or as soon as it is no member."""
+        """Remove a replica from the recipients. A voter remains one until its membership ends."""
         self._connected.discard(peer)
         self._update_contacts()
 

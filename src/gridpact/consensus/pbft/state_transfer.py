@@ -111,8 +111,8 @@ class StateTransfer:
         """Install a stable checkpoint; return whether the height advanced."""
         state = self._state
         is_ahead = message.height > state.height
-        # Ours: below its own height, a replica takes the proof that it lacks for its own
-        # checkpoint, or for a later one. Its decisions stay as they are.
+        # Ours: a replica also accepts a stable checkpoint at or below its own height if its own
+        # checkpoint, at that height or earlier, still lacks a quorum. Its commits stay unchanged.
         own, _ = self._checkpoints.get(state.name, (None, b""))
         is_awaited = own is not None and self._stable_height < own.height <= message.height
         if not is_ahead and not is_awaited:

@@ -33,7 +33,7 @@ class ViewChanger:
 
     @property
     def is_alone(self) -> bool:
-        """Whether this replica's view change is stuck, with too few to make others join."""
+        """Whether this replica's view change is stuck with fewer than f + 1 supporters."""
         state = self._state
         # Each commit restarts the timer, so on a busy chain the view change never times out.
         is_overtaken = state.height > self._left_height

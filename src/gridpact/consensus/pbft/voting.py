@@ -15,7 +15,7 @@ from gridpact.consensus.pbft.state import Slot, State
 from gridpact.consensus.state_machine import Judge, ReadReady, Reconfigure, Refused
 
 OWN_SUBJECT = b"\x00"
-"""The subject of all internal blocks."""
+"""Placeholder for the application's block ID in internal blocks, which have none."""
 
 
 class Voting:

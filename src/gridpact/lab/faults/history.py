@@ -60,7 +60,7 @@ class Chain:
     first: int = 1
     """Height of the first stored block; above 1 if the ledger started from a snapshot."""
     records: list[bytes] = field(default_factory=list)
-    """Record hashes, starting at the first stored block."""
+    """Block hashes, starting at the first stored block."""
     places: dict[bytes, tuple[int, Receipt]] = field(default_factory=dict)
     """Maps a transaction id to (position among all transactions, receipt)."""
     lengths: list[int] = field(default_factory=lambda: [0])

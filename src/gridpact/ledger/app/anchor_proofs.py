@@ -53,7 +53,7 @@ def read_anchored(data: bytes) -> AnchoredFile:
     try:
         return msgspec.json.decode(data, type=AnchoredFile)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
-        raise ProofError(f"not a proof over two chains: {error}") from error
+        raise ProofError(f"not an anchored proof: {error}") from error
 
 
 def check_anchored(file: AnchoredFile, root: bytes) -> ProvedOverAnchor:

@@ -133,7 +133,7 @@ class Application(Executor):
         """Header time of the last block."""
 
     def info(self) -> Info:
-        """Height and record hash that the state belongs to."""
+        """Height and hash of the block that the state belongs to."""
         return Info(self.genesis.app_version, self.height, self.last_hash)
 
     def init_chain(self) -> dict[str, Entry | None]:

@@ -171,7 +171,7 @@ def _fields(value: object, struct: type[Wire]) -> list[object]:
     names = {field.name for field in fields}
     if not isinstance(value, dict) or set(value) != names:
         actual = sorted(value) if isinstance(value, dict) else type(value).__name__
-        raise ValueError(f"{struct.__name__} has the keys {sorted(names)}, found {actual}")
+        raise ValueError(f"{struct.__name__} needs the keys {sorted(names)}, found {actual}")
     if struct is genesis4.Named:
         shape = _rules(value["name"])
         rules = msgspec.convert(_fields(value["rules"], shape), shape)

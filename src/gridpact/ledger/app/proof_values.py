@@ -86,7 +86,7 @@ def currency_of(proof: ProofFile, record: Record) -> str:
     except CodecError as error:
         raise ProofError(f"the genesis cannot be read: {error}") from error
     if genesis_hash(genesis) != record.genesis:
-        raise ProofError("the genesis is not that of the record's chain")
+        raise ProofError("the genesis does not match the block's genesis hash")
     return genesis.currency
 
 
@@ -124,4 +124,4 @@ def _check_tree(claim: StateClaim, count: int, hashes: list[bytes]) -> None:
     for document in claim.documents:
         frontier = frontier.append(leaf_hash(document.salt + document.data))
     if frontier.count != count or list(frontier.hashes) != hashes:
-        raise ProofError(f"the {frontier.count} lines are not the {count} of {claim.key!r}")
+        raise ProofError(f"the {frontier.count} lines differ from the {count} in {claim.key!r}")

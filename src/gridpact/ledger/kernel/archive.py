@@ -24,7 +24,9 @@ class Archive(Wire, frozen=True):
 
     def __post_init__(self) -> None:
         if len(self.frontier) != self.entries.bit_count():  # decoding reports a ValueError
-            raise ValueError(f"{len(self.frontier)} subtrees do not hold {self.entries} entries")
+            raise ValueError(
+                f"{len(self.frontier)} frontier hashes do not fit {self.entries} entries"
+            )
 
     def compute_root(self) -> bytes:
         """Return the Merkle root of the entries."""

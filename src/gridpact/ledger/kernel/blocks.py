@@ -175,7 +175,7 @@ def transactions_root(transactions: list[bytes]) -> bytes:
 
 
 _last_root = lru_cache(maxsize=1)(root_over)
-"""A validator needs the same root twice in a row: for its vote, and for the block's record."""
+"""`root_over` with its last result cached: a validator needs it for its vote and for the record."""
 
 
 def payloads_root(payload_hashes: list[bytes]) -> bytes:

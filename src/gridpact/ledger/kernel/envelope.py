@@ -99,7 +99,7 @@ def open_payload(kind: type[WireType], sealed: bytes) -> WireType:
         CodecError: the bytes are too short to hold a salt and a payload, or are not canonical.
     """
     if len(sealed) <= SALT_BYTES:
-        raise CodecError(f"a sealed payload is longer than {SALT_BYTES} bytes")
+        raise CodecError(f"a sealed payload must be longer than {SALT_BYTES} bytes")
     return decode(kind, sealed[SALT_BYTES:])
 
 

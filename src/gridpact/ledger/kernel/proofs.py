@@ -121,7 +121,7 @@ def check_proof(proof: ProofFile, root: bytes) -> VerifiedProof:
             f"{root.hex()}"
         )
     if record.state_root != sha256(record.market_root + record.engine_root):
-        raise ProofError("the record's state root is not that of its two roots")
+        raise ProofError("the block's state root does not match its market and engine roots")
     if proof.claim == "state" and proof.state is not None and proof.transaction is None:
         _check_state(proof.state, record)
         return VerifiedProof(record, proof.state, None, None)
@@ -129,7 +129,7 @@ def check_proof(proof: ProofFile, root: bytes) -> VerifiedProof:
         return VerifiedProof(
             record, None, proof.transaction, _check_transaction(proof.transaction, record)
         )
-    raise ProofError(f"the proof says {proof.claim!r} and carries something else")
+    raise ProofError(f"the proof's content does not match its declared type {proof.claim!r}")
 
 
 def _check_state(claim: StateClaim, record: Record) -> None:

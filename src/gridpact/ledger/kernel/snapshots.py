@@ -24,7 +24,7 @@ from gridpact.ledger.kernel.versions import version_problem
 
 SNAPSHOT_VERSION = 1
 ARCHIVE_VERSION = 2
-"""Version of a snapshot with archives; any other stays readable for earlier releases."""
+"""Format version of a snapshot with archives. Others keep version 1, which older releases read."""
 _MAGIC = b"gridpact snapshot\n"
 _LENGTH_BYTES = 8
 _HASH_BYTES = 32
@@ -89,7 +89,7 @@ class ArchiveSnapshot(Snapshot, frozen=True):
     """The snapshot of a state that commits to archives."""
 
     archive: list[ArchivedEntry]
-    """Sorted by period and index. Like the private part, it is for executing replicas only."""
+    """Archived entries, sorted by period and index. They are for executing replicas only."""
 
 
 class _PublicHead(msgspec.Struct, array_like=True):
@@ -182,7 +182,7 @@ def opened_entries(snapshot: Snapshot, namespaces: Mapping[str, Namespace]) -> d
     if (public.genesis, public.height) != (record.genesis, record.height):
         raise SnapshotError("its header and its block record differ in chain or height")
     if record.state_root != sha256(record.market_root + record.engine_root):
-        raise SnapshotError("the record's state root is not that of its two roots")
+        raise SnapshotError("the block's state root does not match its market and engine roots")
     openings = snapshot.private.openings
     if [opening.key for opening in openings] != [key for key, _ in public.commitments]:
         raise SnapshotError("the openings in its private part do not match its public commitments")
@@ -212,7 +212,7 @@ def entry_of(namespaces: Mapping[str, Namespace], key: str, salt: bytes, value: 
     if namespace is None:
         raise SnapshotError(f"{key!r} has a key prefix that this release does not know")
     if len(salt) != (0 if namespace.privacy is Privacy.PUBLIC else SALT_BYTES):
-        raise SnapshotError(f"{key!r} has a salt of {len(salt)} bytes")
+        raise SnapshotError(f"{key!r} has a salt of the wrong length, {len(salt)} bytes")
     try:
         # No phase is numbered -1, so the next write of an owned value derives its salt anew.
         return Entry(decode(namespace.wire_type, value), salt, -1, value)

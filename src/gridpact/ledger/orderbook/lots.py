@@ -1,4 +1,4 @@
-"""Deterministic lots per member, derived from the book's name so that orders cannot affect them."""
+"""A deterministic lottery among members, seeded by the book's name so orders cannot bias it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ LOT = b"gridpact/muda/v1"
 
 
 def lots(orders: Orders) -> IntArray:
-    """Return the lot of each order's sender; all orders of one sender share it."""
+    """Return a lottery number for each order; all orders of one sender get the same number."""
     senders = orders.senders
     book, names = ("", orders.rank.tolist()) if senders is None else senders[:2]
     seed = tagged_hash(LOT, book.encode())

@@ -79,7 +79,7 @@ def _fill(levels: IntArray, energy_wh: IntArray, volume_wh: int, tie: TieRule) -
 
 
 def _fill_in_turn(wanted_wh: IntArray, affordable_wh: IntArray) -> IntArray:
-    """Return what each buyer gets, in turn, of the supply within its price."""
+    """Return each buyer's fill in Wh when buyers take the cheapest offers one after another."""
     volume_wh, fills_wh = 0, []
     for wanted, affordable in zip(wanted_wh.tolist(), affordable_wh.tolist(), strict=True):
         # Earlier buyers took the cheapest `volume_wh`, which may be all that this one can afford.

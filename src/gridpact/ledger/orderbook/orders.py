@@ -50,7 +50,7 @@ class Senders(NamedTuple):
     members: Mapping[str, SellerChoice] = MappingProxyType({})
     """Seller preferences by member; an omitted member has none."""
     terms: BookTerms | None = None
-    """None for orders that belong to no slot of a ledger."""
+    """Slot and prices under which the book clears; None if it is not a ledger's slot."""
 
     def at(self, rows: IntArray) -> Senders:
         """Return the senders of some rows."""
@@ -253,4 +253,4 @@ def _list_rows(
     rows = np.flatnonzero(wrong)
     problems.extend(Problem(f"{where}[{row}]", f"{values[row]} {why}") for row in rows[:LISTED_MAX])
     if len(rows) > LISTED_MAX:
-        problems.append(Problem(where, f"the same in {len(rows) - LISTED_MAX} further rows"))
+        problems.append(Problem(where, f"{len(rows) - LISTED_MAX} more rows have the same problem"))

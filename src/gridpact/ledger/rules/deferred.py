@@ -49,7 +49,7 @@ def _apply(claimed: Claimed, key: str, claim: Claim) -> Verdict:
         body = decode(rule.body, claim.body)
         payload = None if rule.payload is None else decode(rule.payload, claim.payload)
     except CodecError as error:
-        raise InvariantError(f"claim {key} was accepted with a bad body: {error}") from error
+        raise InvariantError(f"{key} was deferred, but cannot be decoded: {error}") from error
     try:
         return rule.effect(claimed, body, payload)
     except AmountOverflowError:

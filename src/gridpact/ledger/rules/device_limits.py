@@ -55,16 +55,16 @@ class PowerRange(NamedTuple):
 
     min_w: int
     max_w: int | None
-    """None if no limit is registered."""
+    """Maximum power; None if no limit is registered."""
 
     def cap_wh(self, energy_wh: int, length_s: int) -> int:
-        """Return an energy, or the maximum of a slot, rounded up, if that is less."""
+        """Limit an energy to `max_w` over a slot of `length_s`; the limit is rounded up."""
         if self.max_w is None:
             return energy_wh
         return min(energy_wh, ceil_divide(self.max_w * length_s, SECONDS_PER_HOUR))
 
     def fit_wh(self, energy_wh: int, length_s: int) -> int:
-        """Return the capped energy, or 0 if it is below the minimum of a slot, rounded down."""
+        """Limit an energy like `cap_wh`, but return 0 if it is below `min_w` over the slot."""
         min_wh = floor_divide(self.min_w * length_s, SECONDS_PER_HOUR)
         return self.cap_wh(energy_wh, length_s) if energy_wh >= min_wh else 0
 

@@ -19,11 +19,15 @@ _ZONE_OFFSET_MAX_S = 14 * SECONDS_PER_HOUR
 
 
 def are_slots_taken(rules: Rules, draft: Draft, market: str, period: range, day: str) -> bool:
-    """Return whether another market bills any of the seconds `period`, or its day was shared."""
+    """Return whether slots in `period`, a range of Unix seconds, would bill energy twice.
+
+    That is so if another market bills any part of it, or if the day was already settled by an
+    allocation key.
+    """
     if rules_version(rules, draft) < EXCLUSIVE_SINCE:
         return False
-    # New terms can move the start of trading onto a day that was shared by key. Unlike a day that
-    # the market has billed, it is settled without having prices.
+    # New terms can move the start of trading onto a day that was settled by an allocation key.
+    # Unlike a traded day, such a day has no `day-prices` entry.
     is_shared = draft.entry(f"day/{market}/{day}") and not draft.entry(f"day-prices/{market}/{day}")
     if (is_shared or is_day_archived(draft, market, day)) and is_real_market(draft, market):
         return True

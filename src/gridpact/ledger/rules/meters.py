@@ -1,4 +1,4 @@
-"""The life of a meter: the days on which it is in service, and the replacement of its device.
+"""The days on which a meter is in service, and the replacement of its device.
 
 A slot needs the readings of the meters that were in service when it opened. Later changes never
 reach an open slot, because its orders and contracts rely on those readings.

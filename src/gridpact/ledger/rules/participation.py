@@ -116,8 +116,9 @@ def _validate(rules: Rules, draft: Draft, body: ReportParticipation) -> Verdict:
         return Verdict.ACKNOWLEDGER_WRONG
     voted = [weights[name] for name in names]
     total = sum(weights.values())
-    # The list must reach a majority with the leader, but not without the leader and its heaviest
-    # member. The leader is excluded there because a slow disk can make its own vote the last.
+    # The listed validators and the leader must form a majority. The list must also be minimal:
+    # without its heaviest validator, the rest must be no majority. That check leaves out the
+    # leader, whose own vote can arrive last if its disk is slow.
     is_quorum = majority(sum(voted) + weights[body.leader], total)
     is_minimal = not majority(sum(voted) - max(voted), total)
     return Verdict.ACCEPTED if is_quorum and is_minimal else Verdict.QUORUM_WRONG

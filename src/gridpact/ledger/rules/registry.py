@@ -151,7 +151,8 @@ def apply_rotate_key(claimed: Claimed, body: RotateKey, _: None) -> Verdict:
     """Replace the key; the id stays. Rejections: from rules 6 ALREADY_REGISTERED."""
     draft, rules = claimed.draft, claimed.rules
     validators = get_seats(rules.genesis, draft).list_connected()
-    # A node finds its seat by its key, so a validator with another's key would get that one's vote.
+    # A node identifies its seat by its key, so a validator that copied another's key would also get
+    # that validator's votes.
     if rules_version(rules, draft) >= GOVERNANCE_SINCE and claimed.sender in validators:
         others = (name for name in validators if name != claimed.sender)
         if body.public_key in {draft.require(party_key(name), Party).public_key for name in others}:

@@ -48,7 +48,7 @@ def schedule_tariff(
             known.day == day and known.start_s <= starts[0] and end_s <= known.end_s
             for known in schedule.days
         )
-    # Days are never taken back, so one wrong date or length would spoil all later days.
+    # A scheduled day cannot be removed, so one wrong date or length would shift all later days.
     fits = (min_length_s if schedule.last_day else 0) <= end_s - starts[0] <= DAY_MAX_S
     if day != find_next_day(draft, market) or not fits:
         return False

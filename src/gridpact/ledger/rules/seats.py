@@ -33,7 +33,7 @@ class Seats(Wire, frozen=True):
 
 
 def get_seats(genesis: Genesis, state: StateReader) -> Seats:
-    """Return the current seats. If the genesis file has none, the founders' have only a name."""
+    """Return the current seats. If the genesis lists none, its validators get keyless seats."""
     if (stored := state.get(SEATS, Seats)) is not None:
         return stored
     named = (make_keyless_seat(validator.party) for validator in genesis.validators)
@@ -46,7 +46,7 @@ def make_keyless_seat(name: str) -> Seat:
 
 
 def compute_threshold(seats: int) -> int:
-    """Return the number of approvals that is more than two thirds of so many seats.
+    """Return the smallest number of approvals that exceeds two thirds of `seats`.
 
     >>> [compute_threshold(seats) for seats in range(1, 8)]
     [1, 2, 3, 3, 4, 5, 5]

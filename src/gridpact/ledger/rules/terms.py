@@ -23,7 +23,7 @@ Date = Annotated[str, Meta(pattern=r"^[0-9]{4}-[0-9]{2}-[0-9]{2}\Z")]
 def is_date(text: str) -> bool:
     """Return whether a text is an existing date in the form YYYY-MM-DD.
 
-    The wire types allow more, so a rule must ask before it calculates with a date.
+    The wire types also accept invalid dates, so a handler must call this before it parses one.
 
     >>> [is_date(text) for text in ("2024-02-29", "2026-02-29", "20260228")]
     [True, False, False]
@@ -35,7 +35,7 @@ def is_date(text: str) -> bool:
 
 
 def is_billing_day(text: str) -> bool:
-    """Return whether a text can name a real market's day, whose lines carry a Unix time."""
+    """Return whether a text is a date from 1970 on; bill lines cannot have a negative time."""
     return is_date(text) and text >= "1970-01-01"
 
 

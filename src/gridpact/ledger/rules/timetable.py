@@ -99,7 +99,10 @@ class DayPlan:
         )
 
     def compute_lapse_s(self, start_s: int) -> int:
-        """Return the start of delivery for a slot's gate, from which an uncleared slot lapses."""
+        """Return the Unix time from which a slot lapses unless it has been cleared.
+
+        This is the start of the slot, or the start of its day in a day-ahead market.
+        """
         return self.day.start_s if self.timetable.day_ahead else start_s
 
     def compute_gate_s(self, start_s: int) -> int:

@@ -2,8 +2,8 @@
 
 Source: [SUN23], 3.2, "calculation accuracy C", which has no definition there. Ours: the share of
 recent slots for which a validator's report matched the grid operator's allocation. As in the
-paper's double check, one party's result is no reference: a slot counts only once a correct
-validator must be among those that match.
+paper's double check, the grid operator's result alone is not trusted: a slot counts only when so
+many validators match it that at least one of them is correct.
 """
 
 from __future__ import annotations
@@ -93,8 +93,8 @@ def report_carbon(call: Call, body: ReportCarbon, _: None) -> Verdict:
         return Verdict.UNKNOWN_MARKET
     if slots_of_range(call.rules, market, body.first_start_s, len(body.results)) is None:
         return Verdict.RANGE_WRONG
-    # Real markets have no duty that reports. There, a few validators could copy the public totals
-    # and so make the silence of all honest ones count as wrong results.
+    # Reports are rejected in real markets, where honest nodes never send them. A few validators
+    # could otherwise copy the public totals, and all others would then count as wrong.
     is_real = call.draft.entry(terms_key(body.market)) is not None
     return Verdict.CARBON_UNRULED if market.carbon is None or is_real else Verdict.ACCEPTED
 

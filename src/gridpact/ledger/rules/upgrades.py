@@ -37,12 +37,12 @@ def rules_problem(stored: object, writer: str = "") -> str:
 
     Args:
         stored: canonical value of the state key `rules`; None while the genesis file's rules hold.
-        writer: gridpact that wrote the state, where that is known.
+        writer: gridpact version that wrote the state, if known.
     """
     if not isinstance(stored, bytes):
         return ""
     try:
         version = decode(RulesInForce, stored).version
-    except CodecError:  # damaged; an audit says so
+    except CodecError:  # an audit reports the corruption
         return ""
     return version_problem("rules version", version, KNOWN_RULES, writer)

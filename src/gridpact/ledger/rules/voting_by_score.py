@@ -16,7 +16,7 @@ from gridpact.ledger.settlement.score_parts import POINT_MICRO, ScoreParts, memb
 
 
 def weigh_by_score(rules: Rules, draft: Draft, current: Mapping[str, int]) -> dict[str, int]:
-    """Give the weights of the next settlement round by the scores at the end of this one."""
+    """Return the next settlement round's voting weights, from the scores after this one."""
     return weights_by_score({party: score_of(rules, draft, party) for party in current})
 
 
@@ -41,7 +41,8 @@ def weights_by_score(scores: Mapping[str, int]) -> dict[str, int]:
     Source: [XIONG23], 4.1. Ours: the bound on the spread.
     """
     others = len(scores) - 1
-    # Two validators tolerate no fault. Counting one anyway stops either from committing alone.
+    # Two validators tolerate no fault. Assuming one crash anyway keeps either of them from having a
+    # quorum alone.
     crashes, byzantine = (max(1, others // 2), Faults.CRASH), (others // 3, Faults.BYZANTINE)
     faulty, faults = min(crashes, byzantine, key=lambda model: levels_for(len(scores), *model))
     return voting_weights(scores, score_unit=POINT_MICRO, faulty=faulty, faults=faults)

@@ -50,7 +50,7 @@ A_contra = TypeVar("A_contra", contravariant=True)
 
 
 class Judge(Protocol[A_contra]):
-    """Compares answers."""
+    """Checks and compares the providers' results."""
 
     def same(self, one: A_contra, other: A_contra) -> bool:
         """Return whether two results agree within tolerance, which need not be transitive."""
@@ -60,7 +60,7 @@ class Judge(Protocol[A_contra]):
 
 
 class Mode(StrEnum):
-    """How answers are checked."""
+    """The method by which the providers' results are checked."""
 
     DOUBLE = "double-check"
     RESIDUAL = "residual"

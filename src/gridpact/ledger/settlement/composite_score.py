@@ -72,7 +72,7 @@ def rate_round(energies: Mapping[str, RoundEnergy]) -> dict[str, CompositeParts]
         if span_wh:
             amount_micro = floor_divide(SCORE_MAX_MICRO * (amount_wh - min_wh), span_wh)
         else:
-            amount_micro = SCORE_MAX_MICRO if amount_wh else 0  # no delivery earns nothing
+            amount_micro = SCORE_MAX_MICRO if amount_wh else 0  # 0 if nobody delivered
         reputation_micro = floor_divide(SCORE_MAX_MICRO * accurate_wh, energy.contracted_wh)
         parts[member] = CompositeParts(reputation_micro, amount_micro)
     return parts

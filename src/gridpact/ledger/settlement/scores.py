@@ -64,7 +64,7 @@ class Delivery(NamedTuple):
     failed: bool = False
     """Whether a line fault affected the delivery."""
     seller_excess_wh: int = 0
-    """This contract's share of the export beyond all that the seller announced for the slot."""
+    """This contract's share of the seller's metered export in excess of its announced energy."""
     buyer_excess_wh: int = 0
     """The same for the buyer's import. Only the composite score of [WANG24] counts an excess."""
 

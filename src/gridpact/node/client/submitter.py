@@ -40,9 +40,9 @@ class Outcome(NamedTuple):
 def _fill_nonce_gaps(
     genesis_hash: bytes, numbered: Sequence[tuple[Written, int]], admissions: Sequence[Verdict]
 ) -> Iterator[tuple[bytes, bytes]]:
-    """Yield a transaction without effect for each nonce that a rejection has left unused.
+    """Yield a no-op transaction for each nonce that a rejection has left unused.
 
-    A validator would otherwise hold the sender's later transactions for ever.
+    Otherwise the sender's later transactions would wait forever behind the nonce gap.
     """
     pairs = list(zip(numbered, admissions, strict=True))
     last = {item.author.party: nonce for (item, nonce), verdict in pairs if not verdict}
@@ -76,8 +76,9 @@ class Submitter:
             is_lost = outcomes[index].verdict == Verdict.PHASE_NUMBER_WRONG
             if transaction.kind == Kind.BARRIER and is_lost:
                 [outcome] = await self._submit_once([transaction._replace(body=Barrier(0))])
-                # This number was read after the earlier transactions were committed. Whoever took
-                # it has therefore applied them, and a busy operator cannot starve the caller.
+                # This number was read after the earlier transactions were committed, so any barrier
+                # that took it has applied them. Counting that as success keeps a busy operator from
+                # starving the caller.
                 is_passed = outcome.verdict == Verdict.PHASE_NUMBER_WRONG
                 outcomes[index] = (
                     outcome._replace(verdict=Verdict.ACCEPTED) if is_passed else outcome

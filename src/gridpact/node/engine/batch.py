@@ -101,7 +101,7 @@ class BatchEngine:
         signature = transaction.envelope.signature
         key, digest = self._own_signatures.pop(signature, (b"", b""))
         if digest == transaction.digest:
-            # The application verifies it after all if the sender has another key on the ledger.
+            # If the ledger has a different key for the sender, the application verifies again.
             return Candidate(transaction, payload, key, signature_good=True)
         party = self.application.party(transaction.envelope.sender)
         if party is None:

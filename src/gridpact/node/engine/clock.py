@@ -54,16 +54,17 @@ def is_plausible(application: Application, time_s: int, *, starts_timing: bool =
     """Return whether a proposal's header time agrees with this computer's clock.
 
     Args:
-        starts_timing: whether the block may make the ledger timed. Later blocks could then never
-            go back behind its time.
+        starts_timing: whether the block may be the first whose header time is market time. It is
+            checked too, because no later block can have an earlier time.
     """
     if not (application.is_timed or starts_timing):
         return True
-    last_s = application.time_s if application.is_timed else 0  # nobody has checked an untimed one
+    # The header times of an untimed ledger were never validated, so they are ignored.
+    last_s = application.time_s if application.is_timed else 0
     clock_s = compute_market_time_s(application.genesis, read_wall_s())
     tolerance_s = compute_tolerance_s(application)
-    # The tolerance counts from the clock alone. Counted from the last header, a proposer could
-    # gain it again with every block.
+    # The tolerance is measured from the clock. If it were measured from the last header, a proposer
+    # could move market time further ahead with every block.
     return clock_s - tolerance_s <= time_s <= max(clock_s + tolerance_s, last_s)
 
 

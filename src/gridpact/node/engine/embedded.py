@@ -27,7 +27,7 @@ from gridpact.node.storage.store import LedgerStore
 CHECKED_AT_ONCE = 32
 """Signatures per batch for the worker, which verifies while senders sign the next ones."""
 BLOCK_MIN = 1_000
-"""Transactions that a block waits for while more are being verified.
+"""Minimum number of transactions in a block, as long as more are still being verified.
 
 Frequently changed entries, such as a member's account, are hashed and written once per block.
 """

@@ -102,7 +102,7 @@ class Intake:
         if verdict != Verdict.ACCEPTED:
             return verdict
         if application.is_early(transaction, time_s):
-            # Under a timetable a waiting phase would hold up its sender's phases that are due.
+            # With a timetable, a phase that is not due would block its sender's later phases.
             wait_s = compute_tolerance_s(application) if application.is_timed else EARLY_MAX_S
             if application.is_early(transaction, time_s + wait_s):
                 return Verdict.TOO_EARLY

@@ -215,7 +215,7 @@ class Connection(asyncio.Protocol):
             while not self._paused and (body := self._reader.next()) is not None:
                 completed_frame = True
                 if not body:
-                    raise LinkError(Reason.MALFORMED, "a frame without a channel")
+                    raise LinkError(Reason.MALFORMED, "the peer sent an empty frame")
                 handler = self._on_greeting if self._deliver is None else self._deliver
                 handler(body[0], body[1:])
         except FrameError as error:

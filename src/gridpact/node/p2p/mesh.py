@@ -150,17 +150,17 @@ class Mesh:
         self._dialling[peer.name] = asyncio.create_task(self._stay_connected(peer))
 
     def dismiss(self, peer: Member) -> None:
-        """Drop a removed validator, even one that was no peer since the start; see `drop`.
+        """Like `drop`, but also for a validator that was removed before this process started.
 
         Raises:
-            InputError: its name or certificate is another's, or invalid.
+            InputError: its name or certificate belongs to another member or is invalid.
         """
         if peer.name not in self._names.values():
             self._pin(peer)
         self.drop(peer.name)
 
     def drop(self, name: str) -> None:
-        """Stop exchanging frames with a peer, and tell it so whenever it connects."""
+        """Disconnect a peer, and notify it of its removal whenever it connects again."""
         self._peers.pop(name, None)
         self.counts.missing.pop(name, None)
         self._outbound.pop(name, None)
@@ -263,11 +263,11 @@ class Mesh:
             sock.close()
 
     def _evict_unauthenticated(self) -> None:
-        """Evict the oldest unauthenticated connection: members need milliseconds, floods linger."""
+        """Evict the oldest unauthenticated connections, since real members authenticate quickly."""
         limit = self._limits.unknown_max
         while len(self._unknown) >= limit:
             self._unknown.pop(next(iter(self._unknown))).cancel()
-            self._refuse(UNKNOWN, LinkError(Reason.CROWDED, f"over {limit} handshakes at once"))
+            self._refuse(UNKNOWN, LinkError(Reason.CROWDED, f"over {limit} concurrent handshakes"))
 
     async def _serve(self, sock: socket.socket) -> None:
         """Serve an inbound connection until it ends."""
@@ -293,7 +293,7 @@ class Mesh:
         except LinkError as error:
             self._refuse(peer, error)
         except OSError:
-            pass  # a peer that left before greeting is no member, or will reconnect
+            pass  # the peer left before its greeting; a real member will reconnect
         finally:
             self._unknown.pop(sock, None)
             if self._inbound.get(peer) is connection:

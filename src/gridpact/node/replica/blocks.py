@@ -142,7 +142,7 @@ def decode_message(data: bytes) -> Wire:
         CodecError: the type is unknown or the message is malformed.
     """
     if not data or data[0] >= len(_KINDS):
-        raise CodecError("a message of an unknown kind")
+        raise CodecError("the message is empty or has an unknown type")
     return decode(_KINDS[data[0]], data[1:])
 
 

@@ -55,9 +55,10 @@ class IdleTimers:
         return True
 
     def is_wake_up_call(self, peer: str, leader: str) -> bool:
-        """Return whether a frame shows that its sender misses the heartbeats.
+        """Return whether a peer's frame should end the suspension of the timers.
 
-        Only the leader has a reason to send during a suspension; any other frame is a pre-vote.
+        Only the leader has a reason to send during a suspension. A frame from any other peer is a
+        pre-vote, which shows that this peer expects heartbeats.
         """
         return self._has_heartbeats and bool(self._suspended) and peer != leader
 

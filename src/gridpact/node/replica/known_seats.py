@@ -19,7 +19,7 @@ KNOWN_SEATS = "seats.json"
 
 
 class KnownSeats(msgspec.Struct, frozen=True):
-    """The validators of a chain at one height. They count until the own ledger reaches it."""
+    """The validators of a chain at one height, used until the local ledger reaches that height."""
 
     chain: str
     """Genesis hash, in hexadecimal."""

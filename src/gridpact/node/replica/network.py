@@ -86,7 +86,8 @@ async def make_network(
         durable = Records(wal, signer, protocol.promises, position, shortened)
 
         def send_frame(peer: str, channel: int, data: bytes) -> None:
-            # The replica can know of a removal long before the ledger, which drops the peer.
+            # Send nothing to a removed voter. The replica can learn of the removal long before the
+            # ledger does, and only then is the connection dropped.
             if peer not in thread.voters or host.is_voter(peer):
                 mesh.send(peer, channel, data)
 

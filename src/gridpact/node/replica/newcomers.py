@@ -186,7 +186,7 @@ def admit(home: Path, member: ReplicaMember) -> None:
 
 
 def check_admits(home: Path) -> None:
-    """Raise InputError if all peers of a folder come from its ledger."""
+    """Raise InputError if the genesis has seats, because then only a proposal adds a validator."""
     genesis = read_genesis(home / GENESIS)
     if genesis.seats:
         raise InputError([Problem(str(home), _explain_admission(read_settings(home).engine))])

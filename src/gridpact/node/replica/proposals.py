@@ -97,7 +97,7 @@ class Proposals:
 
     @property
     def is_awaiting_votes(self) -> bool:
-        """Whether this leader's proposal is in flight, and no idle tick has passed over it yet."""
+        """Whether a BFT leader has a proposal in flight, with no idle tick since the last block."""
         is_fresh = self.leaders_lie and not self._idle_ticks and not self._is_behind()
         return bool(self._proposed) and is_fresh
 

@@ -82,9 +82,10 @@ class ReplicatedLedger(LiveLedger):
         return Point(self.application.height, self.application.last_hash)
 
     def find_point(self, block: Block) -> Point:
-        """Return the point after a committed block, or the last one if this block is not stored.
+        """Return the height and hash of a committed block, or of the tip if it is not stored.
 
-        When the log is replayed, the ledger is ahead, and yet all replicas must name one point.
+        During log replay the ledger is ahead of the log. Looking the block up gives the same result
+        as on the replicas that are executing it for the first time.
         """
         if block.height < self.application.height and self.store.record_bytes(block.height):
             record = self.store.record(block.height)
@@ -113,7 +114,7 @@ class ReplicatedLedger(LiveLedger):
                 self._skipped_proofs[block.height] = proof
             return None
         validated, self._validated = self._validated, None
-        # Another block may be committed than the one voted for, so payloads are compared too.
+        # The committed block may differ from the validated one, so compare its payloads too.
         if validated is not None and validated[0] == block:
             candidates = validated[1]
         else:

@@ -41,7 +41,7 @@ class RetainedBlocks:
             size: the block's size in bytes.
             erases: whether the block requests the erasure of a member.
         """
-        # A block that the log holds twice must not take the point back when it is replayed.
+        # The log can hold a block twice. Replaying the duplicate must not move the point back.
         if point.height >= self._point.height:
             self._point = point
         self._blocks += 1

@@ -59,7 +59,7 @@ class Roster:
 
     @property
     def is_waiting(self) -> bool:
-        """Whether this validator has not seen a proposal admit it."""
+        """Whether this validator is still waiting for a proposal to give it a seat."""
         if self._known is None:
             return False
         seats = (*self._known.live, *self._known.former)
@@ -111,9 +111,9 @@ class Roster:
                 self._adopt(KnownSeats(chain, application.height, live, former))
 
     def check_dismissals(self, peers: Collection[str]) -> None:
-        """Raise InputError if more peers report this validator's removal than can be faulty.
+        """Raise InputError if at least f + 1 peers report that this validator was removed.
 
-        It keeps running if only its own ledger says so, as peers may still need that block.
+        A removal on its own ledger does not stop it, because peers may still need that block.
         """
         if len(set(peers) & set(self.others)) > len(self.others) // 3:
             text = (

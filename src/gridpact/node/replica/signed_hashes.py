@@ -20,7 +20,7 @@ class SignedHashes:
 
     def __init__(self) -> None:
         self._records: dict[int, bytes] = {}
-        """Record hash by height."""
+        """Block hash by height."""
         self._proposals: dict[int, bytes] = {}
         """Proposal hash by height."""
         self._added = asyncio.Event()
@@ -50,7 +50,7 @@ class SignedHashes:
         return self._proposals.get(block.height) == proposal_hash(proposal_of(block))
 
     async def wait_for(self, height: int, timeout_s: float) -> bytes:
-        """Return the record hash at a height, or b"" if no commit names it in time."""
+        """Return the block hash at a height, or b"" if no commit names it in time."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 while height not in self._records:

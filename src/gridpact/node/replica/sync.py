@@ -42,13 +42,18 @@ from gridpact.node.verification.commit_proofs import TrustAnchor, select_valid_p
 
 PARTS_MAX = 8_192
 PARTS_BELIEVED = 512
-"""A snapshot of more chunks is fetched only if a correct peer must have offered half as many."""
+"""Largest snapshot, in chunks, that is fetched on the offer of a single peer.
+
+A larger one is fetched only after f + 1 peers have offered snapshots of at least half its size.
+"""
 ANSWER_WAITS_S = 3.0
 """Timeout for a peer's response, after which the next peer is tried. A request to a peer that is
 down or not yet connected costs this long."""
 SNAPSHOT_WAITS_S = 30.0
 """Timeout for the first chunk of an announced snapshot, and for the commit that signs its hash.
-It is also the time by which a transfer may fall behind one chunk per `ANSWER_WAITS_S`."""
+
+A transfer is also abandoned once it lags this far behind one chunk per `ANSWER_WAITS_S`.
+"""
 RETRY_S = 0.1
 """Delay before all peers are tried again, after none of them helped."""
 
@@ -231,7 +236,7 @@ class LedgerSync:
         try:
             restore_ledger(data, folder, where=where, genesis=store.genesis, root=root.hex())
         except Exception as error:
-            # Only a failure of the own disk may stop the validator, whatever the bytes were.
+            # Only a local disk failure may stop the validator; data from a peer never may.
             if self._signed is None or isinstance(error, StoreError):
                 raise
             raise _BadResponseError(str(error)) from error

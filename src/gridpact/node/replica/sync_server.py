@@ -31,8 +31,11 @@ PART_BYTES = 512 * 2**10
 KEEP_S = 600.0
 """Time after which a snapshot that its peer has stopped fetching is released."""
 PAUSE_FACTOR = 3
-"""The pause after a snapshot, as a multiple of its duration. Without one, a peer that keeps asking
-would occupy the processor, and hold the reader for whose end an erasure waits."""
+"""Pause after taking a snapshot, as a multiple of the time that it took.
+
+Without it, repeated requests from a peer would occupy the processor and keep a read transaction
+open, which blocks erasures.
+"""
 
 _log = structlog.get_logger(__name__)
 
@@ -69,7 +72,8 @@ class SyncServer:
             self._send(peer, BlocksSent(blocks))
             return
         if peer in self._unclaimed:
-            # Years of archives take longer than a peer waits, so a new one would be late again.
+            # The peer timed out while its snapshot was being taken. Send that one, because a new
+            # snapshot of a large ledger would be late again.
             self._unclaimed.remove(peer)
             self._send_chunk(peer, 0)
             return

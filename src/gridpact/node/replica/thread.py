@@ -26,7 +26,7 @@ AT_ONCE = 16
 BACKLOG_BYTES_MAX = 16 * 2**20
 """Size of one peer's messages that may wait for the application's loop; more are dropped."""
 MESSAGE_COST_BYTES = 2**10
-"""The least that a message counts, for the objects with which it is queued."""
+"""Minimum size that a message counts in the backlog, to cover the overhead of queueing it."""
 StartedHost = tuple[
     Host, Callable[[str, int, bytes], object], Callable[[], Coroutine[Any, Any, None]]
 ]
@@ -144,7 +144,7 @@ class NetworkThread:
         self._call_home(self._tell_to, output)
 
     def received(self, peer: str, channel: int, data: bytes) -> None:
-        """Pass a peer's non-consensus message to the application's loop, unless it floods that."""
+        """Queue a non-consensus message for the application; drop it if the backlog is full."""
         if self._queued[peer] - self._handled[peer] < BACKLOG_BYTES_MAX:
             self._queued[peer] += max(len(data), MESSAGE_COST_BYTES)
             self._call_home(self._handle, peer, channel, data)

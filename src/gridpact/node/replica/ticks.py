@@ -39,7 +39,7 @@ class Ticks:
         self._has_clock_problem = False
 
     def notify(self) -> None:
-        """Look for work, because a transaction, a block or a new leader has arrived."""
+        """Wake the idle tick loop, because a transaction, a block or a new leader has arrived."""
         self._work_arrived.set()
 
     async def wait(self) -> bool:

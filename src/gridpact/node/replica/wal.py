@@ -84,6 +84,7 @@ class WriteAheadLog:
             os.fdatasync(self._file)
         except OSError as error:
             raise _write_error(self.path, error) from error
+        # Invariant: `size` is the end of the durable data, so it advances only after the sync.
         self.size += len(data)
 
     def shorten(self, shortened: Callable[[Sequence[bytes]], list[bytes]]) -> None:

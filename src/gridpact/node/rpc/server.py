@@ -158,7 +158,7 @@ class LocalApi(OwnerServer):
             return api.Failure(number, problem.where, problem.message)
         except GridpactError as error:
             return api.Failure(number, "", str(error))
-        except Exception as error:  # noqa: BLE001 - our own bug: who asked must not wait for ever
+        except Exception as error:  # noqa: BLE001 - even after a bug, the client gets a response
             _log.exception("request failed")
             return api.Failure(number, "", f"{type(error).__name__}: {error}")
 

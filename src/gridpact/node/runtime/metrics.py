@@ -235,5 +235,5 @@ class _Server(ThreadingMixIn, WSGIServer):
 class _Quiet(WSGIRequestHandler):
     timeout = REQUEST_WAITS_S
 
-    def log_message(self, format: str, *args: Any) -> None:  # noqa: A002 - the name that it has
+    def log_message(self, format: str, *args: Any) -> None:  # noqa: A002 - name from the base class
         """Suppress the access log, since monitoring systems poll constantly."""

@@ -185,7 +185,7 @@ class CometbftService:
 
     def _check_chain_id(self, chain_id: str) -> None:
         if chain_id != self._chain_id:
-            raise SignerRefusedError(f"signs for the chain {self._chain_id} only")
+            raise SignerRefusedError(f"this signer signs for the chain {self._chain_id} only")
 
 
 def _error(refusal: SignerRefusedError) -> SignerError:

@@ -47,10 +47,10 @@ def open_archive(
 
 
 def _open_row(state: Mapping[str, Entry], row: ArchivedEntry) -> Entry | None:
-    """Decode an entry whose leaf is verified; return None if it is rightly erased."""
+    """Decode an entry whose leaf is verified; return None if it belongs to a closed account."""
     namespace, slash, _ = row.key.partition("/")
     if not slash or namespace not in ARCHIVED_NAMESPACES:
-        raise SnapshotError(f"{row.key!r} cannot be archived")
+        raise SnapshotError(f"{row.key!r} is of a type that is never archived")
     if LEAVES[namespace].privacy is Privacy.OWNED and closure_key(owner_of(row.key)) in state:
         if row.salt or row.value or len(row.erased) != len(EMPTY_TREE):
             raise SnapshotError(f"{row.key!r} is not erased, although its account is closed")

@@ -1,4 +1,4 @@
-"""The frozen ledgers that a ledger continues. They lie beside it, in the office's folder only."""
+"""The frozen ledgers that a ledger continues. Only the office stores them, next to its ledger."""
 
 from __future__ import annotations
 

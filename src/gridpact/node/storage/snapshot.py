@@ -159,7 +159,7 @@ def restore_ledger(
         text = f"belongs to the chain {record.genesis.hex()}, not to {genesis_hash(genesis).hex()}"
         problems.append(Problem(where, text))
     if root and record_hash(record).hex() != root.lower():
-        text = f"has the record hash {record_hash(record).hex()}, not {root.lower()}"
+        text = f"has the block hash {record_hash(record).hex()}, not {root.lower()}"
         problems.append(Problem(where, text))
     if problems:
         raise InputError(problems)

@@ -58,7 +58,7 @@ _blob = bytearray
 _PUBLIC = Privacy.PUBLIC
 """Alias that avoids the slow enum attribute lookup for every row."""
 _parse_genesis = lru_cache(maxsize=4)(genesis_from_json)
-"""A server opens its ledger several times for each page, and parsing would be most of the cost."""
+"""Cached genesis parser, because a web server opens its ledger several times for each page."""
 
 
 class Forgetting(msgspec.Struct, frozen=True):

@@ -143,7 +143,8 @@ class LedgerTables:
         namespace, slash, _ = prefix.partition("/")
         if slash and namespace not in ARCHIVED_NAMESPACES:
             return self._rows(f"{query})", *values)
-        # The first entries must not move to the archive between the two statements.
+        # Use one read transaction, or a writer could create the archive table and move entries into
+        # it between the check and the query.
         with contextlib.nullcontext() if self._db.in_transaction else self.one_moment():
             if self._has_archive():
                 query += f" UNION ALL {_ARCHIVED.format(condition)}"
@@ -163,7 +164,7 @@ class LedgerTables:
             namespace = LEAVES.get(str(key).partition("/")[0])
             try:
                 if namespace is None or not isinstance(value, bytes):
-                    raise CodecError("unknown namespace or type")
+                    raise CodecError("the key prefix is unknown, or the value is not a blob")
                 yield key, Entry(decode(namespace.wire_type, value), salt, -1, value)
             except CodecError as error:
                 raise StoreError(f"{self.folder}: state row {key!r}: {error}") from error
@@ -260,7 +261,7 @@ class LedgerTables:
             raise StoreError(f"{self.folder}: block {height}: {error}") from error
 
     def tip(self) -> tuple[int, bytes] | None:
-        """Return height and record hash of the last block."""
+        """Return the height and hash of the last block."""
         height = self.height()
         return (height, record_hash(self.record(height))) if height else None
 

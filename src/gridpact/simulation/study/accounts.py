@@ -40,7 +40,7 @@ class AccountSums:
             self._note_billed(record)
 
     def end_day(self) -> None:
-        """Close the day. The baseline is part of a bill, so a day without lines has none."""
+        """Add the day's tariff-only baseline to the totals of the members that have a bill."""
         self._baseline_nano += self._day_baseline_nano * self._is_billed_today
         self._is_billed |= self._is_billed_today
         self._day_baseline_nano.fill(0)

@@ -67,7 +67,7 @@ class SlotRecord(NamedTuple):
     carried: Carried
     delivered: Delivered
     in_time: ReadingColumns
-    """One entry per member, like `actual`."""
+    """Readings at settlement, with substitutes for late ones; `actual` has the corrected ones."""
     actual: ReadingColumns
     amount_nano: IntArray
     """Each member's amount after corrections; positive if the member receives it."""

@@ -59,7 +59,7 @@ class Study:
     accounts: list[Account]
     """Sums of the bills and corrections of each member that has any, by id."""
     buyer_cost_nano: int
-    """As in `Gains`, like `seller_income_nano`."""
+    """Total cost of the buyers. `Gains` defines it and `seller_income_nano`."""
     seller_income_nano: int
     carbon: CarbonTotals | None
     transactions: int
@@ -88,7 +88,7 @@ class Study:
             (self.slots, [pl.sum(*_SLOT_SUMS)]),
             (accounts, [pl.all().sum()]),
             (self.homes, [pl.sum("charged_wh", "discharged_wh", "missing_wh")]),
-            # A sum of floats depends on the chunks in which they are stored.
+            # Rechunk first, because the rounding of a float sum depends on the chunk boundaries.
             (self.grid_slots.rechunk(), [pl.min("vm_min_pu"), *grid]),
             (self.carbon_slots, [pl.sum("imported_ug", "load_ug")]),
         )

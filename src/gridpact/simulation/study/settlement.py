@@ -105,7 +105,7 @@ def settle_metered(
 
 
 def split_in_proportion(total: int, weights: IntArray, rank: IntArray) -> IntArray:
-    """Do `split_by_largest_remainder` on an array; equal remainders are served by rank.
+    """Split like `split_by_largest_remainder`, but on an array and with ties broken by `rank`.
 
     >>> split_in_proportion(10, np.array([4, 4, 4]), np.array([2, 0, 1]))
     array([3, 4, 3])

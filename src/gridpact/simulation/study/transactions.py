@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
 _THRESHOLDS = np.array([2**7, 2**8, 2**16, 2**32])
 _EXTRA_BYTES = np.array([0, 1, 2, 4, 8])
-"""Bytes beyond the first, for a natural number that reaches none to all of the thresholds."""
+"""Encoded bytes beyond the first, indexed by the number of thresholds that an integer reaches."""
 _SLOT_PHASES = (Phase.CLOSED, Phase.CLEARED, Phase.DELIVERED, Phase.METERED, Phase.SETTLED)
 
 
@@ -130,7 +130,10 @@ class TransactionCounter:
         return int(by_sender.sum()), size
 
     def _sum_samples(self, counts: IntArray, measure: Callable[[Member], int]) -> int:
-        """Multiply each member's count by the size of its sample, which depends only on its id."""
+        """Return the sum of each member's transaction count times its sample transaction's size.
+
+        The size depends only on the length of the member's id, so each length is measured once.
+        """
         lengths = [len(member.participant_id) for member in self._members]
         members = dict(zip(lengths, self._members, strict=True))
         sizes = {length: measure(member) for length, member in members.items()}
@@ -155,11 +158,11 @@ def _measure(sender: str, kind: Kind, body: Wire, payload: Wire | None, expiry_s
 
 
 def _count_extra_bytes(*columns: ArrayLike) -> int:
-    """Return the bytes beyond the first of all natural numbers in the columns."""
+    """Return the extra bytes of all integers in the columns, beyond one byte each."""
     return int(_EXTRA_BYTES[_THRESHOLDS.searchsorted(np.concatenate(columns), "right")].sum())
 
 
 def _count_sequence_bytes(lengths: IntArray) -> int:
-    """Return the bytes beyond the first of the numbers from 1 to each of the lengths."""
+    """Return the extra bytes of all counters 1, 2, ..., n, summed over each n in `lengths`."""
     reaching = np.maximum(lengths[:, None] - _THRESHOLDS + 1, 0).sum(axis=0)
     return int(reaching @ np.diff(_EXTRA_BYTES))

@@ -133,7 +133,7 @@ def test_lines_of_another_bill_are_rejected(
     proofs: Proofs, tamper: Callable[[list[ProvedDocument]], list[ProvedDocument]]
 ) -> None:
     claim = proofs.state(BILL)
-    with pytest.raises(ProofError, match=rf"lines are not the 3 of '{BILL}'"):
+    with pytest.raises(ProofError, match=rf"lines differ from the 3 in '{BILL}'"):
         open_claim(msgspec.structs.replace(claim, documents=tamper(claim.documents)))
 
 
@@ -209,7 +209,7 @@ def test_proof_is_bound_to_one_record(proofs: Proofs) -> None:
     with pytest.raises(ProofError, match="not for the given root"):
         check_proof(proof, bytes(32))
     forged = msgspec.structs.replace(proofs.record, market_root=bytes(32))
-    with pytest.raises(ProofError, match="not that of its two roots"):
+    with pytest.raises(ProofError, match="does not match its market and engine roots"):
         check_proof(msgspec.structs.replace(proof, record=encode(forged)), record_hash(forged))
     with pytest.raises(ProofError, match="record cannot be read"):
         check_proof(msgspec.structs.replace(proof, record=b"\x90"), proofs.root)
@@ -225,7 +225,7 @@ def test_claim_type_must_match_the_proof_content(proofs: Proofs) -> None:
         ("transaction", None, None),
     ):
         mixed = ProofFile("gridpact-proof", 1, record, claim, first, second)
-        with pytest.raises(ProofError, match="carries something else"):
+        with pytest.raises(ProofError, match="does not match its declared type"):
             check_proof(mixed, proofs.root)
 
 

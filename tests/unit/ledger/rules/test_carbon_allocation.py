@@ -253,7 +253,7 @@ def test_other_lines_do_not_belong_to_the_statement(
     allotted: Bench, tamper: Callable[[list[ProvedDocument]], list[ProvedDocument]]
 ) -> None:
     claim = proof_of(allotted, "ann")
-    with pytest.raises(ProofError, match=f"lines are not the 2 of 'carbon/ann/{DAY}'"):
+    with pytest.raises(ProofError, match=f"lines differ from the 2 in 'carbon/ann/{DAY}'"):
         open_claim(replace(claim, documents=tamper(claim.documents)))
 
 

@@ -149,7 +149,7 @@ def test_a_long_list_of_rows_is_counted(match: Match) -> None:
     bids = Orders(many, many * 0, many, many, many)
     told = refusal(match, bids, BOOK[1])
     assert len(told) == 101
-    assert told[-1] == "bids.energy_wh: the same in 150 further rows"
+    assert told[-1] == "bids.energy_wh: 150 more rows have the same problem"
 
 
 def test_too_much_energy_on_one_side() -> None:

@@ -181,7 +181,7 @@ def _other_record(snapshot: Snapshot) -> Snapshot:
             "snapshot version 9 is of a newer gridpact, this one reads 1 to 2; install",
         ),
         (_public(height=1), "differ in chain or height"),
-        (_other_record, "state root is not that of its two roots"),
+        (_other_record, "state root does not match its market and engine roots"),
         (_without_public_value, "do not match the market root of block"),
         (_without_opening, "do not match its public commitments"),
         (_other_value, "does not match its commitment"),

@@ -107,5 +107,5 @@ class OrderBookReport(MarketReport):
             subject = f"{when}, the {period} that traded most"
             return f"{subject}: {result}. {self.queues} {self.pricing(state)}"
         if book.demand and book.supply:
-            return f"{when}: {sides} found no price in common."
+            return f"{when}: {sides} led to no trade."
         return f"{when}: {sides}, so nobody could trade."

@@ -52,9 +52,9 @@ class MarketDay:
     import_peak_at: str
     """Local time at which that slot begins."""
     losses_wh: float | None
-    """None without a network."""
+    """Network losses of the day; None without a network."""
     carbon: CarbonTotals | None
-    """None if carbon is not traced."""
+    """Carbon totals of the day; None if carbon is not traced."""
     transactions: int
     transaction_bytes: int
     elapsed_s: float
@@ -108,7 +108,7 @@ class Comparison:
     refused: dict[str, tuple[str, ...]]
     """Skipped markets, with the reasons."""
     shading: str
-    """The member whose quotes were shaded; empty when no market has any."""
+    """The member whose quotes were shaded; empty if members choose their quotes in no market."""
     settled_for: str
     """The market for which the scenario has specific settings; empty if it has none."""
 

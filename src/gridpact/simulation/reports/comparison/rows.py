@@ -30,7 +30,7 @@ class Measure:
 
     title: str
     unit: str
-    """Empty for shares and counts."""
+    """Unit of the metric; empty for shares and counts."""
     meaning: str
     """Self-contained explanation for the reader."""
     text: Callable[[MarketDay], str]

@@ -49,7 +49,7 @@ def losses_of(comparison: Comparison) -> str:
 
 
 def headline(comparison: Comparison) -> str:
-    """Say where members gained most together, and that it is a single day."""
+    """Return a sentence that names the market with the highest total gain, and the day."""
     markets = comparison.markets
     if not markets:
         return "No market fits this day."

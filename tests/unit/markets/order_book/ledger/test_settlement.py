@@ -456,9 +456,9 @@ def story(bench: Bench, books: Books) -> None:
     assert bench.account("ann")[0] == TEN + of_note.value.billed_nano + 90_000_000
     assert money_residual_nano(bench.application.state) == 0
 
-    with pytest.raises(ProofError, match="the 1 lines are not the 2 of 'credit/ann/"):
+    with pytest.raises(ProofError, match="the 1 lines differ from the 2 in 'credit/ann/"):
         open_claim(msgspec.structs.replace(note, documents=note.documents[:1]))
-    with pytest.raises(ProofError, match="the 3 lines are not the 2 of 'credit/ann/"):
+    with pytest.raises(ProofError, match="the 3 lines differ from the 2 in 'credit/ann/"):
         open_claim(msgspec.structs.replace(note, documents=bill.documents))
 
 

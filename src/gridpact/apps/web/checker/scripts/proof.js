@@ -80,10 +80,10 @@ async function archiveOf(key, content, link) {
 export async function provedEntry({ file, record }) {
   const { marketRoot, engineRoot, stateRoot } = record;
   const isOfBoth = same(stateRoot, await sha256(marketRoot, engineRoot));
-  must(isOfBoth, "forged", "the record's state root is not that of its two roots");
+  must(isOfBoth, "forged", "the block's state root does not match its market and engine roots");
   must(file.claim !== "transaction", "other-kind", "the proof is of a transaction, not of a bill");
   const fits = file.claim === "state" && file.state && file.transaction === null;
-  must(fits, "forged", `the proof says '${file.claim}' and carries something else`);
+  must(fits, "forged", `the proof's content does not match its declared type '${file.claim}'`);
   const { archive = null, ...claim } = file.state;
   hasFields(claim, CLAIM);
   const { key, salt, value, path } = claim;
@@ -111,7 +111,7 @@ export async function currencyOf({ genesis, record }) {
   const [version, , , currency] = decode((fields) => fields, genesis, what);
   must(GENESES_READ.includes(version), "newer", `${what}: ${newer("genesis version", version, 5)}`);
   const isOwn = same(record.genesis, await tagged("gridpact/genesis/v1", genesis));
-  must(isOwn, "forged", "the genesis is not that of the record's chain");
+  must(isOwn, "forged", "the genesis does not match the block's genesis hash");
   return currency;
 }
 
@@ -128,7 +128,7 @@ export async function billOf({ key, value, lines }) {
   const roots = await subtrees(lines.map((line) => joined(line.salt, line.data)));
   const isWhole = BigInt(lines.length) === bill.lines && roots.length === bill.frontier.length
     && roots.every((root, place) => same(root, bill.frontier[place]));
-  must(isWhole, "forged", `the ${lines.length} lines are not the ${bill.lines} of '${key}'`);
+  must(isWhole, "forged", `the ${lines.length} lines differ from the ${bill.lines} in '${key}'`);
   const sum = read.reduce((before, line) => before + line.amount, 0n);
   must(sum === bill.total, "forged", "the lines do not sum to the bill's total");
   return { member, period, bill, lines: read };
