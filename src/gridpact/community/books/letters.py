@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from gridpact.community.books import labels
 from gridpact.community.books.pdf import Letter, Transfer
 from gridpact.community.books.tables import Cell, Cents, Table
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.core.text.translation import Energy, Message, Money, Translator
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from gridpact.community.books.records import Records

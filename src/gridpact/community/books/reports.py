@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from gridpact.community.books import labels
 from gridpact.community.books.tables import Cell, Cents, Table
 from gridpact.community.database.journal import Account
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.database.connection import DATABASE, REVISION, read_database, write_database
 from gridpact.community.database.migration import check_issued_files
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import Issued, Membership, issued_key
 
 if TYPE_CHECKING:

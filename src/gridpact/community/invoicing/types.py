@@ -14,9 +14,7 @@ from typing import Literal
 
 from msgspec import UNSET, UnsetType
 
-from gridpact.core.units import NANO_PER_CURRENCY, floor_divide
-
-NANO_PER_CENT = NANO_PER_CURRENCY // 100
+from gridpact.core.units import NANO_PER_CENT, floor_divide
 
 Item = Literal["energy", "certificates", "grid-energy", "network-fee", "handling-fee", "penalty"]
 """The things that a market bills, in the order of their rows."""

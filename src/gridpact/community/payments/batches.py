@@ -16,7 +16,6 @@ from gridpact.community.database.batches import (
     set_batch_state,
 )
 from gridpact.community.database.connection import read_database, write_database
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.payments.balances import FOLDER, batches_of, payments_of
 from gridpact.community.payments.orders import plan_files
 from gridpact.community.periods.issue_log import issued_documents
@@ -29,6 +28,7 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import OWNER_ONLY, free_name, make_folder, write_atomically
 from gridpact.core.text.amounts import counted
 from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -14,13 +14,13 @@ from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.banking.statements import read_statements
 from gridpact.community.database.bank import PENDING, WRITTEN_OFF, State, save_refund
 from gridpact.community.database.connection import write_database
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.payments import reassignment
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.lost_batches import find_lost_batches
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

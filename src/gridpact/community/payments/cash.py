@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.banking.items import BankRow, Payment
 from gridpact.community.database.bank import CASH, Entry, State
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.payments.balances import dues
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from datetime import date

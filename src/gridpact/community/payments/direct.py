@@ -12,10 +12,10 @@ from gridpact.community.database.sales import (
     select_direct_payments,
 )
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.periods.issue_log import issued_documents, list_unreplaced, plans
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 
 from gridpact.community.database.bank import WRITTEN_OFF, State
 from gridpact.community.invoicing.references import parse_issuer
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.office import MARKET, Task
 from gridpact.community.payments.balances import entries_of, read_owners
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.model import Bill, Clock, CreditNote
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import day_key
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.ledger.rules.keys import CLOCK

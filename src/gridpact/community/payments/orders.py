@@ -27,7 +27,6 @@ from gridpact.community.banking.sepa_xml import PaymentBlock
 from gridpact.community.database.batches import count_withdrawn_items
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.mandates import select_mandate_versions
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.membership.directory import read_people
 from gridpact.community.office import SETTINGS
 from gridpact.community.payments.balances import (
@@ -40,6 +39,7 @@ from gridpact.community.payments.balances import (
 from gridpact.community.periods.documents import community_of
 from gridpact.core.errors import Problem
 from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

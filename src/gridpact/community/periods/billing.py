@@ -14,12 +14,12 @@ import numpy as np
 from msgspec import UNSET, UnsetType
 
 from gridpact.community.invoicing import Day, Document, Line, Party, Vat, round_to_cents
-from gridpact.community.invoicing.types import NANO_PER_CENT, Item
+from gridpact.community.invoicing.types import Item
 from gridpact.community.readings.series import FED_IN
 from gridpact.community.tariffs.fees import FeeCharge, charge_whole_months
 from gridpact.community.tariffs.prices import SHARED_CENTS, Comparison, micro_per_kwh
 from gridpact.core.text.translation import Message, Translator
-from gridpact.core.units import MICRO_PER_CURRENCY, floor_divide, money_nano
+from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CENT, floor_divide, money_nano
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -12,7 +12,6 @@ import msgspec
 
 from gridpact.community.database.connection import write_database
 from gridpact.community.database.invoices import insert_bill
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.json_lists import write_list
 from gridpact.community.office import MARKET, Task, command_line
 from gridpact.community.payments.ledger_balances import update_ledger_balances
@@ -22,6 +21,7 @@ from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.model import Bill
 from gridpact.core.text.translation import Message
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import Charge, Issued, IssuedDocument, IssueDocuments
 from gridpact.ledger.rules.keys import bill_key
 from gridpact.ledger.rules.transactions import Kind

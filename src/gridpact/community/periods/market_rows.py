@@ -7,10 +7,10 @@ from itertools import groupby
 from typing import TYPE_CHECKING, get_args
 
 from gridpact.community.bill_items import classify_line, get_day, get_energy_wh
-from gridpact.community.invoicing.types import NANO_PER_CENT, Item
+from gridpact.community.invoicing.types import Item
 from gridpact.community.periods.billing import Row
 from gridpact.core.text.translation import Message
-from gridpact.core.units import floor_divide, money_nano
+from gridpact.core.units import NANO_PER_CENT, floor_divide, money_nano
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

@@ -14,7 +14,13 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from gridpact.core.errors import invariant
-from gridpact.core.units import MICRO_PER_CENT, MICRO_PER_CURRENCY, NANO_PER_CURRENCY, WH_PER_KWH
+from gridpact.core.units import (
+    MICRO_PER_CENT,
+    MICRO_PER_CURRENCY,
+    NANO_PER_CENT,
+    NANO_PER_CURRENCY,
+    WH_PER_KWH,
+)
 
 if TYPE_CHECKING:
     from datetime import date, datetime, time
@@ -23,7 +29,6 @@ if TYPE_CHECKING:
 
 MINUS = "\N{MINUS SIGN}"
 NO_BREAK = "\N{NO-BREAK SPACE}"
-NANO_PER_CENT = NANO_PER_CURRENCY // 100
 
 
 def round_fraction(numerator: int, denominator: int, digits: int) -> Decimal:

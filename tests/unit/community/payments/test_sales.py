@@ -21,7 +21,6 @@ from gridpact.community.books.sales import compute_sales_statements
 from gridpact.community.books.statements import compute_account_statements
 from gridpact.community.database.journal import Account
 from gridpact.community.database.sales import make_sales_reference
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.membership.erasure import forget
 from gridpact.community.membership.export import export_member
 from gridpact.community.office import KEY
@@ -33,6 +32,7 @@ from gridpact.community.periods.cancellation import cancel
 from gridpact.community.periods.close import close, end_days
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger import kernel
 from gridpact.node.signer.keyfile import unlock
 

@@ -29,7 +29,6 @@ from gridpact.community import clock
 from gridpact.community.books.records import read_records
 from gridpact.community.books.result import compute_result
 from gridpact.community.invoicing.labels import REHEARSAL
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.ledger_days import member_day
 from gridpact.community.office import LEDGER, Office
 from gridpact.community.payments.balances import account_items
@@ -37,6 +36,7 @@ from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.periods.close import preview
 from gridpact.community.periods.mail import _message, letters_of
 from gridpact.core.model import Bill, LineKind
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.kernel import Account, account_key
 from gridpact.node import audit_ledger
 

@@ -11,11 +11,11 @@ from tests.support.document_rules import broken_rules
 from gridpact.community.billing_calendar import BillingCalendar
 from gridpact.community.invoicing import Line, Vat
 from gridpact.community.invoicing.factur_x import write_xml
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.invoicing.validation import check_document
 from gridpact.community.periods.market_rows import sum_market_rows
 from gridpact.core.model import BillLine, LineKind
 from gridpact.core.text.translation import Translator
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.ledger.days.types import midnight_s
 
 STANDARD = Vat("S", 200)

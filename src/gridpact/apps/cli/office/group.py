@@ -217,8 +217,8 @@ def _check(out: Path) -> None:
 
 def _print(result: Preview, out: Path, names: list[str]) -> None:
     """Print the findings and remarks of a preview, its sums, and the path of its first page."""
-    from gridpact.community.invoicing.types import NANO_PER_CENT
     from gridpact.core.text.amounts import counted, money_with_code
+    from gridpact.core.units import NANO_PER_CENT
 
     for line in result.findings:
         typer.echo(line)

@@ -7,10 +7,11 @@ from typing import NamedTuple
 from gridpact.apps.web.data.snapshot import Snapshot
 from gridpact.community.database.bank import State
 from gridpact.community.invoicing.labels import name_set_off
-from gridpact.community.invoicing.types import NANO_PER_CENT, Document
+from gridpact.community.invoicing.types import Document
 from gridpact.community.payments.balances import Due
 from gridpact.community.payments.direct import DirectItem
 from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 _OPEN = Message("Open", context="payment state")
 _OVERDUE = Message("Overdue", context="payment state")

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from gridpact.core.units import SECONDS_PER_HOUR
+from gridpact.core.units import NANO_PER_CENT, SECONDS_PER_HOUR
 from gridpact.lab.faults.rehearsal.slots import (
     BUY,
     SELL,
@@ -25,7 +25,6 @@ from gridpact.lab.faults.rehearsal.slots import (
     settle_slot,
 )
 
-NANO_PER_CENT = 10_000_000
 DOCUMENT_KINDS = {BUY: "invoice", SELL: "self_billed"}
 Amounts = dict[Item, tuple[int, int]]
 """Energy in Wh and money in nano-currency."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from gridpact.core.units import MICRO_PER_CURRENCY, NANO_PER_CURRENCY, PERMILLE, QUANTITY_MAX
+from gridpact.core.units import NANO_PER_MICRO, PERMILLE, QUANTITY_MAX
 from gridpact.ledger.rules.device_limits import compute_output_range
 from gridpact.markets.bilateral.rules import (
     DEFAULT_RULES,
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
 SPLITS = {"first": Split.FIRST, "pro-rata": Split.PRO_RATA}
 FINES = {"scaled": FineMode.SCALED, "points": FineMode.POINTS}
 JOINT_DEFAULTS = {"shared": JointDefault.SHARED, "free": JointDefault.FREE}
-NANO_PER_MICRO = NANO_PER_CURRENCY // MICRO_PER_CURRENCY
 FEE_MAX_MICRO = 10**9
 PERMILLE_MAX = 100_000
 """Upper limit of the fine settings, in thousandths of the loss: a hundred times the loss."""

@@ -19,13 +19,13 @@ from tests.unit.apps.web.history.conftest import (
 from gridpact.apps.web.data.history import cache
 from gridpact.apps.web.data.history.types import add_totals, sum_by_month
 from gridpact.community.backup import back_up
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.membership.erasure import forget
 from gridpact.community.office import KEY, LEDGER
 from gridpact.community.payments.bookings import book
 from gridpact.community.periods.close import close, end_days
 from gridpact.community.periods.issue_log import issued_documents
 from gridpact.core.errors import InputError
+from gridpact.core.units import NANO_PER_CENT
 from gridpact.node.signer.keyfile import unlock
 from gridpact.node.storage.store import CACHE
 

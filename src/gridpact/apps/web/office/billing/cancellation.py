@@ -15,10 +15,10 @@ from gridpact.apps.web.office.billing.periods import PATH
 from gridpact.apps.web.office.progress import to_job
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest, get_context
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.payments.balances import Due, dues
 from gridpact.community.periods.cancellation import cancel
 from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

@@ -22,12 +22,12 @@ from gridpact.community.database.cache import read_version
 from gridpact.community.database.connection import read_database
 from gridpact.community.database.reminders import Reminder, select_reminders
 from gridpact.community.database.sales import make_sales_reference
-from gridpact.community.invoicing.types import NANO_PER_CENT
 from gridpact.community.payments.balances import booked_until, dues, entries_of
 from gridpact.community.payments.batches import files_for_bank
 from gridpact.community.payments.reconciliation import Reconciliation
 from gridpact.core.errors import InputError
 from gridpact.core.text.translation import Message, Money
+from gridpact.core.units import NANO_PER_CENT
 
 if TYPE_CHECKING:
     from gridpact.apps.web.data.snapshot import Snapshot
