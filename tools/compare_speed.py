@@ -1,7 +1,8 @@
 """Time this checkout beside an earlier commit, and beside the market simulator ASSUME.
 
 Both sides run alternately in fresh processes, so that a change of the machine's speed affects them
-alike. The table shows the median of the rounds, and the range of the ratio over the rounds.
+alike. A first round fills the caches and is not counted. The table shows the medians of the other
+rounds, and the range of their ratios.
 
 Usage: python tools/compare_speed.py [--commit 583b1d35] [--rounds 3] [CASE ...]
 """
@@ -33,7 +34,7 @@ ROOT = Path(__file__).resolve().parent.parent
 ASSUME = ROOT / ".venv/assume/bin/python"
 """The interpreter of ASSUME's environment, which `make compare-speed` creates."""
 
-# The two programs below run on both commits, so they import only names that 0.1 had.
+# The two programs below run on both commits, so they use the module paths of version 0.1.
 STUDY = """
 import dataclasses, sys, time
 from gridpact.day import run_scenario
@@ -56,7 +57,8 @@ print(time.process_time() - started)
 NETWORK = """
 from gridpact.lab.benches import network
 network._engines = lambda: ["pbft"]
-print(network.bench_network()["pbft, 4 validators"]["orders_per_s"])
+figures = network.bench_network()["pbft, 4 validators"]
+print(figures["orders_per_s"], figures["python_cpu_s"] + figures["client_cpu_s"])
 """
 
 Figures = dict[str, float]
@@ -134,7 +136,8 @@ def import_month(source: Path, folder: Path) -> None:
 
 def time_network(source: Path) -> Figures:
     """Commit 20,000 signed orders on four PBFT validators."""
-    return {"orders/s": float(run_python(source, "-c", NETWORK).split()[-1])}
+    *_, rate, spent_s = run_python(source, "-c", NETWORK).split()
+    return {"orders/s": float(rate), "processor s": float(spent_s)}
 
 
 def list_cases(ours: Path, earlier: Path) -> dict[str, Case]:
@@ -148,7 +151,7 @@ def list_cases(ours: Path, earlier: Path) -> dict[str, Case]:
 
 def print_comparison(name: str, case: Case, rounds: int) -> None:
     """Measure both sides alternately, and print a row for each unit."""
-    pairs = [(case.ours(), case.baseline()) for _ in range(rounds)]
+    _, *pairs = [(case.ours(), case.baseline()) for _ in range(1 + rounds)]
     for unit in pairs[0][0]:
         ours, baseline = ([pair[side][unit] for pair in pairs] for side in (0, 1))
         gains = [theirs / own for own, theirs in zip(ours, baseline, strict=True)]
