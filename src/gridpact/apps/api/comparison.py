@@ -175,7 +175,7 @@ def _has_own_settings(scenario: Scenario) -> bool:
 
 
 Key = tuple[str, str]
-"""A market name and its run variant: empty, `honest` or `shaded`."""
+"""A market name and a run variant: empty, `honest`, or `shaded` if a seller misstates its price."""
 Outcome = MarketDay | tuple[str, ...]
 """The simulated day, or the reasons why the market was skipped."""
 

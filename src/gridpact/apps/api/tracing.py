@@ -57,7 +57,7 @@ class CarbonTrace:
     """
 
     def __init__(self, part: TracedPart, hours: float, left_out: tuple[str, ...] = ()) -> None:
-        """Wrap a traced part that contains all snapshots."""
+        """Wrap the tracing results of a whole time series, given as one `TracedPart`."""
         self._part = part
         self.low: Trace = part.low
         """Results with the lower bounds of the intensities, as arrays over T snapshots."""
@@ -241,7 +241,7 @@ def _in_memory(
 
 
 def join_parts(parts: Sequence[TracedPart]) -> TracedPart:
-    """Join the parts of one series."""
+    """Concatenate the carbon tracing results of consecutive chunks of one time series."""
     if len(parts) == 1:
         return parts[0]
     first = parts[0]

@@ -53,7 +53,7 @@ class Contract(msgspec.Struct, frozen=True, kw_only=True):
     """An earlier last day that only one party has signed."""
 
     def identify(self, today: date) -> tuple[str, str, int]:
-        """Return the fields with which every later step begins."""
+        """Return the date, seller and contract number that begin each action on this contract."""
         seller, _, number = self.id.partition(".")
         return today.isoformat(), seller, int(number)
 
@@ -104,7 +104,7 @@ def choose_point(field: str, point: str, points: Sequence[str]) -> str:
 async def send_step(
     server: Server, signer: Signer, kind: Kind, build: Callable[[Contracts], Wire]
 ) -> Contract:
-    """Sign the payload that `build` makes of the current contracts, and submit it.
+    """Fetch the member's contracts, then sign and submit the action that `build` returns.
 
     Raises:
         InputError: a value is out of range, or the organiser rejects the step.

@@ -112,7 +112,7 @@ email = "office@sonnfeld.example"
 
 
 class _FoundingEngine(EmbeddedEngine):
-    """An engine whose blocks carry an earlier time than the rehearsal's clock."""
+    """An engine that backdates its blocks, so that the demo's first hours can be traded fast."""
 
     time_s = 0
 
@@ -122,7 +122,7 @@ class _FoundingEngine(EmbeddedEngine):
 
 @dataclass(slots=True)
 class _OpeningOrders:
-    """An agent that orders once, and only the slots up to a time.
+    """A member's agent limited to one round of orders, for the slots that start by `until_s`.
 
     Orders take most of the founding's time, so the node sends the others when the pages are open.
     """

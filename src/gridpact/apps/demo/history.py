@@ -60,7 +60,7 @@ def _share_days(office: Office, first: date, last: date, key: SigningKey) -> Non
 
 
 def _collect(office: Office, issue_date: date, key: SigningKey, *, is_last: bool) -> None:
-    """Book the bank statement of a period. The last one leaves the office some work."""
+    """Book a period's simulated bank statement; the last has late and unmatched payments."""
     items, rng = [due.item for due in dues(office)], Random(SEED)
     rows = []
     if is_last:

@@ -66,7 +66,7 @@ class SimulatedMeters:
         )
 
     def __call__(self, view: LedgerView) -> Sequence[Assignment]:
-        """Return the meters whose keys are in force, and the operator's stand-in for the others."""
+        """Return the simulated meters with valid keys, and the operator's stand-in for the rest."""
         meters = (m for m in self._meters.values() if self._is_simulated(view, m.author.party))
         return [*meters, self._stand_in]
 
@@ -109,7 +109,7 @@ class SimulatedMeters:
 
 
 def measure_days(office: Office, days: Sequence[date]) -> dict[tuple[str, date], MarkedEnergy]:
-    """Return the readings that the ledger lacks on these days, by member and day."""
+    """Simulate the readings that the ledger lacks on the given days, by member and day."""
     energies = {}
     bounds_s = {day: day_bounds(day, 1, ZONE)[0] for day in days}
     for person, household in match_households(read_people(office.folder)):

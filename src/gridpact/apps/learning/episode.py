@@ -30,7 +30,7 @@ class SlotOutcome(NamedTuple):
 
 
 class Episode:
-    """Steps through a scenario, on arrays if they cover it and else by the ledger's rules.
+    """Runs a scenario slot by slot: on the array engine if possible, else by the ledger's rules.
 
     Args:
         scenario: a scenario for which `list_unsupported` is empty.

@@ -129,7 +129,7 @@ def _label_cells(tokens: Sequence[Token]) -> None:
 
 
 def _links(tokens: Sequence[Token]) -> list[tuple[str, str]]:
-    """List text and address of each link of a line."""
+    """Return the text and URL of each link among inline Markdown tokens."""
     found, begins = [], 0
     for place, token in enumerate(tokens):
         if token.type == "link_open":

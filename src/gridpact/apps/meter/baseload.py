@@ -99,7 +99,7 @@ def _compare_day(
 def _find_deviating_hours(
     history: History, day: date, before: Sequence[date], direction: Direction, *, more: bool
 ) -> str:
-    """Name the three hours that differ most from the same hours of other days."""
+    """Return the three-hour window in which a day's energy deviates most from earlier days."""
     slots_per_hour = SECONDS_PER_HOUR // history.length_s
 
     def energy_wh(other: date, hour: int) -> int:

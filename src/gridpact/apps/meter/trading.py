@@ -35,7 +35,7 @@ _RACES = {Verdict.NONCE_USED, Verdict.NONCE_AHEAD}
 
 
 class _Snapshot(LedgerView):
-    """The entries that the server sent, decoded on first use."""
+    """A ledger view of the state entries that the server sent, each decoded on first use."""
 
     def __init__(self, genesis: Genesis, encoded: Mapping[str, bytes]) -> None:
         super().__init__(genesis)

@@ -135,7 +135,7 @@ def _render_form(request: WebRequest, form: Form, status: int = 200) -> Response
 
 
 def _digest(mandate: str) -> str:
-    """Identify a wording, so that the recorded consent is to the text that was shown."""
+    """Hash a direct debit mandate's text, so that consent is recorded for the wording shown."""
     return sha256(mandate.encode()).hex()
 
 

@@ -95,7 +95,7 @@ def measure_folder(folder: Path, visits: int = VISITS) -> Figures:
 
 
 def _find_fullest_year(folder: Path) -> str:
-    """Return a settled day of the calendar year that has the most of them."""
+    """Return the median settled day, to select a calendar year with many settled days."""
     with read_ledger(folder / LEDGER) as view:
         days = [key.rpartition("/")[2] for key in view.keys("day/")]
     return days[len(days) // 2]

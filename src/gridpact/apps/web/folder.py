@@ -1,4 +1,4 @@
-"""The market folder behind a site, and the sections that it can fill."""
+"""The folder that the web app serves, with its ledger and any node, office or simulation."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class MarketFolder:
 
     path: Path
     node: LedgerSource | None = None
-    """Connection to the node that runs the ledger; None if members share or are simulated."""
+    """Connection to the ledger's node; None in a simulation or an energy-sharing community."""
     community: Community | None = None
     """The office's records; None if the folder has no office."""
     simulation: SimulationSource | None = None

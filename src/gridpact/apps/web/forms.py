@@ -59,7 +59,7 @@ class Form:
                 self.problems.append(problem)
 
     def differs_from_preview(self, *names: str) -> bool:
-        """Return whether a field was edited after the preview that the form confirms was shown."""
+        """Return whether any of the named fields was edited after the preview was shown."""
         previewed = {name: self.values.get(f"previewed-{name}") for name in names}
         return any(
             text is not None and self.values.setdefault(name, text) != text

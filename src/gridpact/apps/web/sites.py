@@ -1,4 +1,4 @@
-"""Assembly of the site from the sections that a market folder can fill."""
+"""Assembly of the web app from the sections for which the served folder has data."""
 
 from __future__ import annotations
 

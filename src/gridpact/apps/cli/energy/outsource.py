@@ -168,7 +168,7 @@ def _choose_folder(out: Path | None) -> Path:
 
 
 def _build_network(series: FlowSeries) -> Part:
-    """Return the network for the substations to package, with each active source's intensity."""
+    """Return the network whose tracing is outsourced, with each active source's intensity."""
     from gridpact.simulation.outsourcing.packages import GridPart, part_of_flow
 
     part = next(series.parts)
@@ -188,7 +188,7 @@ def _build_network(series: FlowSeries) -> Part:
 
 
 def _encode_job(file: str, behaviours: list[str], outcome: OutsourcedRun) -> dict[str, object]:
-    """Return the job for JSON."""
+    """Return the `--json` object of an outsourced carbon tracing job."""
     job = outcome.job
     names = job.terms.providers
     return {

@@ -111,7 +111,7 @@ def trace(
 def _trace_to_outputs(
     file: str, series: FlowSeries, out: Path | None, plot: Path | None, open_files: ExitStack
 ) -> dict[str, object]:
-    """Trace the series in parts and feed each part to the requested outputs."""
+    """Trace carbon through a time series in chunks, and pass each to the requested outputs."""
     from gridpact.energy.carbon.series import trace_series
     from gridpact.simulation.reports.carbon.page import CarbonRecord, write_carbon_page
     from gridpact.simulation.reports.carbon.summary import CarbonSummary

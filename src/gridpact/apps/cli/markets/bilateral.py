@@ -145,7 +145,7 @@ def _select_rules(split: str, penalties: str) -> BilateralRules:
 
 
 def _sum_by_member(settlement: FileSettlement) -> dict[str, dict[str, Any]]:
-    """Return sums by member."""
+    """Return each member's settled amounts by category, and its credit score."""
     return {
         name: {key: settlement.sum_nano(name, *kinds) for key, kinds in SUMS.items()}
         | {"credit_micro": parts.credit_micro}

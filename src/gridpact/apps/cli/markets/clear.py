@@ -36,7 +36,7 @@ def _clear() -> None:
 
 
 def _build_help(name: str, market: Listing) -> str:
-    """Return the help of the command of a market."""
+    """Return the help text of the `gridpact clear` subcommand for one market."""
     about = f"Each slot of the file is cleared separately. Source: {market.source}."
     example = f"gridpact clear {name} orders.csv -o trades.csv"
     return f"{market.summary}.\n\n{about}\n\nExample: `{example}`"

@@ -420,9 +420,9 @@ def unlock_office_key(folder: Path, passphrase_file: Path | None) -> SigningKey:
 
 
 def key_for_pages(folder: Path, passphrase_file: Path | None) -> SigningKey | None:
-    """Open the office's key for a server, or return None without a passphrase.
+    """Unlock the office's key for the web app, or return None if no passphrase is available.
 
-    The office's pages then change nothing.
+    Without the key, the office's pages are read-only.
     """
     from gridpact.community.office import KEY
     from gridpact.node.signer.keyfile import PASSPHRASE, is_sealed

@@ -260,7 +260,7 @@ def _sign(
     passphrase_file: Path | None,
     before: SupplyContract | None = None,
 ) -> SupplyContract:
-    """Take a step in a member's name, and e-mail it to the other party."""
+    """Sign a contract action in a member's name, and notify the other party by e-mail."""
     from gridpact.community.contracts.notices import send_notices
     from gridpact.community.mail_password import read_mail_password
 

@@ -120,7 +120,7 @@ def reverse(
 
 
 def _parse_decimal(text: str, digits: int, decimals: int) -> int | None:
-    """Return a number in units of its last decimal, or None if it has another form."""
+    """Parse a decimal number as an integer scaled by 10 ** `decimals`; None if it is malformed."""
     if not re.fullmatch(rf"[0-9]{{1,{digits}}}([.,][0-9]{{1,{decimals}}})?", text):
         return None
     return int(Decimal(text.replace(",", ".")).scaleb(decimals))

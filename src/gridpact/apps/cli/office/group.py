@@ -207,7 +207,7 @@ def _fee(text: str, profile: TaxProfile) -> int:
 
 
 def _check(out: Path) -> None:
-    """Refuse a folder with anything that a preview did not write."""
+    """Reject an output folder that contains anything but the pages of an earlier preview."""
     from gridpact.community.preview_pages import is_page
 
     if out.exists() and not (out.is_dir() and all(is_page(path.name) for path in out.iterdir())):

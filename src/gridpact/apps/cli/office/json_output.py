@@ -28,13 +28,13 @@ class JsonOutput:
             command.with_resource(redirect_stdout(sys.stderr))
 
     def print(self, **values: object) -> None:
-        """Print the object, if it was asked for."""
+        """Print the values as one JSON object, if `--json` was given."""
         if self._stdout:
             with redirect_stdout(self._stdout):
                 print_json(msgspec.to_builtins(values, enc_hook=str))
 
     def print_documents(self, office: Office, numbers: Collection[str], **values: object) -> None:
-        """Print the object with the documents that have the given numbers."""
+        """With `--json`, print the values and the invoices that have the given numbers."""
         from gridpact.community import clock
         from gridpact.community.books.invoice_list import list_invoices
         from gridpact.community.books.records import read_records

@@ -163,7 +163,7 @@ def check_options(command: typer.Context, *, is_trading: bool = True) -> Iterato
 
 
 def read_founding(command: typer.Context, market: str) -> Founding:
-    """Return the choices in a command's options, or raise InputError."""
+    """Return the settings of a new market from a command's options, or raise InputError."""
     from gridpact.community.trading.creation import Founding
     from gridpact.community.trading.validators import Consortium
     from gridpact.node.candidacy import read_candidate

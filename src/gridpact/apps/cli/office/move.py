@@ -110,7 +110,7 @@ def move(
 
 
 def _list_choices(command: typer.Context) -> list[str]:
-    """Return the given options that shape the new ledger, with fingerprints for files."""
+    """Return the given options that configure the new ledger, with validators' fingerprints."""
     from gridpact.node.candidacy import read_candidate
 
     choices = []

@@ -27,7 +27,7 @@ Output = tuple[dict[str, object], list[str]]
 
 
 def _answer(text: str) -> Any:
-    """Declare an option that answers a reader's question about an ambiguous statement."""
+    """Declare an option that tells the parser how to read an ambiguous bank statement."""
     return typer.Option(help=text, rich_help_panel="If a statement is ambiguous")
 
 
@@ -165,7 +165,7 @@ def pay(
 
 
 def _split_assignments(values: Iterable[str]) -> tuple[list[str], dict[str, str]]:
-    """Separate the values of `--for` into bare references and references by entry."""
+    """Split the values of `--for` into bare payment references and references by bank entry."""
     references: list[str] = []
     by_entry: dict[str, list[str]] = defaultdict(list)
     for value in values:
@@ -192,7 +192,7 @@ def _report_entries(office: Office, entries: Sequence[Entry], prefix: str, if_em
 
 
 def _prepare(office: Office) -> Output:
-    """Write direct debits and payouts, and report each file and all that is held back."""
+    """Write SEPA files for direct debits and payouts; report them and any omitted payments."""
     from gridpact.community.database.bank import PENDING
     from gridpact.community.payments.balances import entries_of, unconfirmed_refunds
     from gridpact.community.payments.batches import prepare

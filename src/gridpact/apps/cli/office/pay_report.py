@@ -27,15 +27,15 @@ _SHOWN_IF_PRESENT = Outcome.IGNORED, Outcome.NO_TRANSACTION
 
 
 class Printer:
-    """Lines of text about the entries of one community."""
+    """Formats a community's bank entries and their bookings as lines for the terminal."""
 
     def __init__(self, items: Iterable[OpenItem], currency: str, command: str) -> None:
-        """Keep the items, which supply the names, and the `pay` command for the hints."""
+        """Store the open items, which supply members' names, and the `pay` command for hints."""
         self.items = {item.reference: item for item in items}
         self.currency, self.command = currency, command
 
     def format_report(self, report: Report) -> Iterator[str]:
-        """Yield the bookings of a command, its open questions, and the counts of its rows."""
+        """Yield the changed bookings, the unmatched bank entries, and row counts by outcome."""
         for old, new in report.changes:
             before = f"; it was {self._describe(old)}" if old and old.payment.parts else ""
             yield self.format_entry(new) + before
@@ -134,7 +134,7 @@ def _printable(text: str) -> str:
 
 
 def encode_report(report: Report) -> dict[str, object]:
-    """Return the JSON form of a report."""
+    """Return the JSON form of the result of booking bank statements."""
     return {
         "rows": report.counts.total(),
         "counts": {str(outcome): report.counts[outcome] for outcome in Outcome},

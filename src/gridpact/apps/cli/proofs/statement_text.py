@@ -32,7 +32,7 @@ PARTS = (
 )
 """Label, energy field and amount field of each part of a bill."""
 PURCHASES = ("bought_wh", "bought_ug", "supplied_wh", "supplied_ug")
-"""The contractual fields of a carbon statement."""
+"""The fields of a carbon statement that hold market-based energy and emissions."""
 ENDS_SHOWN = 3
 """Number of lines printed at the start and at the end of a statement."""
 
@@ -192,7 +192,7 @@ def print_holding(key: str, holding: AllowanceHolding) -> None:
 
 
 def due_text(total_nano: int, currency: str) -> str:
-    """Write a total in the words of the member's page."""
+    """Format a bill's total as "you get" or "to pay", followed by the amount."""
     label = "you get" if total_nano > 0 else "to pay"
     return f"{label} {money(abs(total_nano)).removeprefix('+')} {currency}".rstrip()
 

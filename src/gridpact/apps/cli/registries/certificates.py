@@ -322,7 +322,7 @@ def _find_signer(draft: Draft, issuer: str, signing: SigningKey | int) -> str:
 
 
 def _send(ledger: Path, draft: Draft, reports: Sequence[Report], signing: SigningKey | int) -> bool:
-    """Sign and submit reports; return whether they are already in effect."""
+    """Submit signed reports of official certification; return whether they are in effect yet."""
     from gridpact.core.model import OPERATOR
     from gridpact.ledger.rules.transactions import Kind
     from gridpact.node.client.submission import barrier, runs_by_itself

@@ -29,7 +29,7 @@ from gridpact.operations.view import read_ledger
 
 
 def build_service(folder: Path, office_key: SigningKey | None) -> NodeService:
-    """Return the service of a folder; with the office's key, it also runs the members' agents."""
+    """Return a folder's node service; with the office's key, it also runs the members' agents."""
     if office_key is None:
         return NodeService(folder)
     unseal_duty_key(folder, office_key)

@@ -59,7 +59,7 @@ def decode_message(message: bytes, keys: Keys, *, strict: bool = False) -> Readi
 
 
 def _flatten(notification: bytes) -> tuple[list[Value], bool]:
-    """Return the values up to the first malformed one, and whether the message is complete."""
+    """Return a DLMS message's values, up to any malformed value, and whether it is complete."""
     offset = _HEADER_BYTES
     if notification[offset : offset + 1] == b"\x09":
         offset += 1  # Kaifa tags the timestamp as a string; others send only its length.

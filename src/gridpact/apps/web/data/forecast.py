@@ -57,7 +57,7 @@ class Forecast(NamedTuple):
 
 
 _Days = Mapping[date, Mapping[int, Slot]]
-"""Sums by day, the latest first, and by local hour of the day."""
+"""Hourly energy and money totals by day, the latest first, and by local hour of the day."""
 
 
 def forecast(folder: MarketFolder, now: datetime, member: str = "") -> Forecast | None:
@@ -123,7 +123,7 @@ def forecast(folder: MarketFolder, now: datetime, member: str = "") -> Forecast 
 
 
 def find_best_hours(hours: Sequence[ForecastHour]) -> list[ForecastHour]:
-    """Return the cheap run of hours with the lowest price; of similar runs, the earliest."""
+    """Return the earliest run of hours priced near the minimum; empty if prices hardly differ."""
     prices = [hour.price_micro_per_kwh for hour in hours]
     lowest, highest = min(prices), max(prices)
     if highest - lowest < SAVING_MICRO_PER_KWH_MIN:
@@ -150,7 +150,7 @@ def _index_hours(days: Mapping[date, Sequence[Slot]], zone: tzinfo | None, now_s
 def _predict_first(
     sources: Sequence[_Days], time: datetime, get_value: Callable[[Slot], float | None]
 ) -> float | None:
-    """Predict an hour from the first source that has values at that time of day."""
+    """Predict an hour's value from the first set of past days with data at that time of day."""
     for days in sources:
         profiles = {
             (time.date() - day).days: [get_value(hours[time.hour])]

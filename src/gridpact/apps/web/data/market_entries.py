@@ -41,18 +41,18 @@ def has_office_claims(entries: Mapping[str, Entry]) -> bool:
 
 
 def get_loaded(entries: Mapping[str, Entry]) -> Mapping[str, Entry]:
-    """Return the entries that are in memory, without bringing them up to date."""
+    """Return the ledger state entries that are in memory, without loading newer blocks."""
     return entries.loaded if isinstance(entries, MarketEntries) else entries
 
 
 class MarketEntries(Mapping[str, Entry]):
-    """An earlier state that catches up with the market when it is first used.
+    """A cached ledger state that loads the changes from market trading on first access.
 
     Most pages never use it, and the others read only the namespaces that trading changes.
     """
 
     def __init__(self, ledger: Path, earlier: Mapping[str, Entry], height: int) -> None:
-        """Start from a state whose office entries are still current at a height."""
+        """Wrap an earlier state in which only market entries have changed up to block `height`."""
         self._ledger, self._height = ledger, height
         self.loaded = get_loaded(earlier)  # unused states must not form a chain in memory
         self._is_current = False

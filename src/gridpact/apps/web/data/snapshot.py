@@ -63,7 +63,7 @@ class Snapshot:
 
     @cached_property
     def terms(self) -> OfficeTerms:
-        """The records on which members' savings depend."""
+        """The settings and VAT statuses from which members' savings are computed."""
         vat = {person.id: person.member.vat for person in self.members}
         return OfficeTerms(self.office.settings, vat)
 
@@ -139,7 +139,7 @@ class CommunitySource:
             return self._snapshot
 
     def _follow_market(self) -> Snapshot | None:
-        """Return the last snapshot at the ledger's last block; None if the office has written."""
+        """Advance the cached snapshot to the latest block; None if it must be fully reloaded."""
         old = self._snapshot
         if old is None or old.office_marks != self._read_marks():
             return None

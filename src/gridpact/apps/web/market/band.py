@@ -40,7 +40,7 @@ class Band(NamedTuple):
 
 
 def describe_band(state: MarketState, context: RequestContext) -> Band:
-    """Return the band for the current time."""
+    """Return the current content of the banner at the top of the market page."""
     simulation = context.folder.simulation
     has_clock = simulation is not None or (context.folder.has_market and state.terms is not None)
     gate = _find_gate(state, context) if has_clock else None

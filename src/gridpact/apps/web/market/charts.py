@@ -159,7 +159,7 @@ def plot_energy(day: MarketDay, translator: Translator, height: int) -> Plot:
 def compute_intensity(
     slots: Sequence[Slot], rules: CarbonRules, *, is_complete: bool
 ) -> float | None:
-    """Return the g CO2 per kWh of the members' import, whose shared part counts as generated."""
+    """Return the g CO2 per kWh of members' import, using the local factor for shared energy."""
     # Members who feed in while nothing seems shared mean that the shared energy is hidden.
     slots = [slot for slot in slots if slot.bought_wh or not slot.export_wh or is_complete]
     import_wh, shared_wh = sum(s.import_wh for s in slots), sum(s.bought_wh for s in slots)

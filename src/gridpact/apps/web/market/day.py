@@ -56,7 +56,7 @@ class MarketDay:
 
     @property
     def shared_wh(self) -> int:
-        """The sum of the shown exchanges. A true total would give away the hidden ones."""
+        """Shared energy of the published slots only; the true total would reveal hidden slots."""
         return sum(exchange.energy_wh for exchange in self.exchanges)
 
     @property

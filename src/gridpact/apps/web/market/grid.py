@@ -37,7 +37,7 @@ class Home(NamedTuple):
 
 
 class Powers(NamedTuple):
-    """The state of the grid in one slot, as the map shows it."""
+    """The mean power of homes or streets in one slot, for the map and the power flow."""
 
     places: list[Place]
     loads_w: dict[str, tuple[float, float]] | None

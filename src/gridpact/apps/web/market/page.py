@@ -50,7 +50,7 @@ class Page:
 
 
 def compose_page(state: MarketState, context: RequestContext) -> Page:
-    """Return the page of a state, which is composed once for each language."""
+    """Return the market page's content for a market state, cached for each language."""
     if context.translator not in state.pages:
         state.pages[context.translator] = _compose(state, context)
     return cast("Page", state.pages[context.translator])

@@ -78,7 +78,7 @@ class MarketState:
     curves: Curves | None = None
     trades: Trades | None = None
     latest: Sequence[Exchange] = ()
-    """The slots with public contracts, latest first."""
+    """The slots whose traded energy and price may be published, the latest first."""
     expected: Sequence[ForecastHour] = ()
     pages: dict[object, object] = field(default_factory=dict)
     """Charts and maps by language, which expire with this state."""

@@ -58,7 +58,7 @@ def explain_missing_member(request: WebRequest, _: NoMemberError) -> Response[st
 async def call_market(
     folder: MarketFolder, change: Callable[[*Arguments], Result], *arguments: *Arguments
 ) -> Result:
-    """Make a change in a worker thread, or in the event loop if a simulation runs there."""
+    """Call `change` in a worker thread, or in the event loop if a simulation runs there."""
     if folder.simulation is not None:
         return change(*arguments)
     return await sync_to_thread(change, *arguments)

@@ -44,7 +44,7 @@ class Agent(NamedTuple):
     instructions: Instructions
     """The stored instructions, or the defaults if those are invalid."""
     obstacle: Message | None
-    """The reason why pages cannot change them; None if they can."""
+    """The reason why the web app cannot change the instructions; None if it can."""
 
 
 def read_agent(context: RequestContext) -> Agent | None:
@@ -71,7 +71,7 @@ def read_agent(context: RequestContext) -> Agent | None:
 
 
 def change_instructions(context: RequestContext, changes: Mapping[str, Any], form: Form) -> None:
-    """Store changed instructions, of which None restores the default; errors go to the form."""
+    """Update the member's standing instructions; None resets a key, and errors go to the form."""
     person = require_person(context)
 
     def replace(office: Office, key: SigningKey) -> None:

@@ -24,7 +24,7 @@ class _Bar(NamedTuple):
 
 
 def sum_slots(slots: Sequence[Slot]) -> Totals:
-    """Return the sums of slots; `estimated_days` counts those that may still change."""
+    """Add up slots; `estimated_days` counts the slots with provisional or estimated readings."""
     return add_totals(
         Totals(
             import_wh=slot.import_wh,

@@ -44,7 +44,7 @@ class Field(NamedTuple):
 
 @dataclass(slots=True)
 class Group:
-    """The fields of the instructions themselves, or of one table in them."""
+    """Form fields for the top-level standing instructions, or for one nested TOML table."""
 
     key: str = ""
     number: int | None = None
@@ -54,14 +54,14 @@ class Group:
 
     @property
     def label(self) -> Label:
-        """The heading of a table."""
+        """The heading of this group of fields."""
         return LABELS[self.key]
 
 
 def list_groups(
     instructions: Instructions, translator: Translator, *, has_certificates: bool
 ) -> list[Group]:
-    """Return the top-level fields, then each stored table and an empty one to add."""
+    """Return the form's field groups: top-level keys, each stored TOML table, and blank tables."""
     schema: Any = inspect.type_info(type(instructions))
     values, groups = msgspec.to_builtins(instructions), [Group()]
     for entry in schema.fields:
@@ -82,7 +82,7 @@ def list_groups(
 
 
 def _unwrap(info: Any) -> Any:
-    """Return a type without its option of None."""
+    """Return `T` for an optional type `T | None`, and any other type unchanged."""
     return info.types[0] if isinstance(info, inspect.UnionType) else info
 
 

@@ -156,7 +156,7 @@ def read_details(context: RequestContext, row: InvoiceRow) -> InvoiceDetails:
 
 
 def _describe_transfer(snapshot: Snapshot, row: InvoiceRow) -> Transfer | None:
-    """Return how to pay the amount that is still open, which the PDF cannot know."""
+    """Return the bank details and QR code for an invoice's unpaid amount; None if none is due."""
     document, cents = repair_bics(row.document), row.state.transfer_cents
     if not cents or document.rehearsal:
         return None

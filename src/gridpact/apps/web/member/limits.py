@@ -27,11 +27,11 @@ class Limits(NamedTuple):
     """A member's limits and the range of possible prices, all in micro-currency per kWh."""
 
     prices: dict[str, int | None]
-    """The limit of each field; None if it is not set."""
+    """The buying and the selling price limit by form field name; None if it is not set."""
     lowest: int
     highest: int
     obstacle: Message | None = None
-    """The reason why pages cannot change them; None if they can."""
+    """The reason why the web app cannot change the limits; None if it can."""
     is_paused: bool = False
     """Whether other instructions keep the agent from buying or selling."""
     shares_rest: bool = True
@@ -39,7 +39,7 @@ class Limits(NamedTuple):
 
 
 class Gauge(NamedTuple):
-    """A limit and the price received, as positions in the range of prices, in percent."""
+    """A price limit and the mean traded price, as positions in the price range, in percent."""
 
     limit: float | None
     price: float | None
@@ -130,7 +130,7 @@ def _read_price(form: Form, name: str, limits: Limits) -> int | None:
 
 
 def build_gauges(limits: Limits, totals: Totals) -> dict[str, Gauge]:
-    """Return each field's gauge, with the mean price that the member has paid or received."""
+    """Return the buying and the selling gauge, each with the member's limit and mean price."""
 
     def locate(price: int | None) -> float | None:
         if price is None:

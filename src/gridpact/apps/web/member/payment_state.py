@@ -23,7 +23,7 @@ _TONES = ("bad", "wait", "ok", "")
 
 
 class PaymentState(NamedTuple):
-    """A chip with the sentences that explain it."""
+    """An invoice's payment status as a coloured label, with sentences that explain it."""
 
     label: Message
     tone: str
@@ -50,7 +50,7 @@ def describe_payment(snapshot: Snapshot, member: str, document: Document) -> Pay
 
 
 def sum_open(snapshot: Snapshot, member: str) -> tuple[int, int]:
-    """Return the cents that a member owes and gets on its documents, also the direct ones."""
+    """Return the open cents that a member owes and is owed, including invoices paid to sellers."""
     own = {doc.reference for _, bill in snapshot.documents[member] for doc in bill.documents}
     amounts = [due.cents for due in snapshot.dues if due.item.reference in own]
     amounts += [item.open_cents for name, item in snapshot.direct_items.items() if name in own]

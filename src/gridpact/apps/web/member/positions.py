@@ -87,7 +87,7 @@ def _merge(positions: Iterable[Position]) -> list[Position]:
 
 
 class _Reader:
-    """Reads one member's entries. An order comes with the slot whose clearing closes it."""
+    """Reads a member's orders, trades and contracts; each order has the slot that clears it."""
 
     def __init__(self, view: LedgerView, member: str) -> None:
         self._view, self._member, market = view, member, view.genesis.markets[0]

@@ -131,7 +131,7 @@ def _load_templates(language: str) -> list[_Template]:
 
 
 def _compile_pattern(text: str, patterns: Mapping[str, str]) -> re.Pattern[str]:
-    """Return the pattern of a text with values.
+    """Compile a message template with placeholders into a regular expression.
 
     A value of any kind ends where the text after it is found first. Atomic groups keep `re` from
     trying all other ends, which could take hours.

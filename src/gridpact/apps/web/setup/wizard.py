@@ -1,4 +1,4 @@
-"""The answers given so far, their validation, and the creation of the community from them."""
+"""The setup wizard's form input, its validation, and the creation of the community from it."""
 
 from __future__ import annotations
 
@@ -108,7 +108,7 @@ class Wizard:
         return form
 
     def find_open_step(self, translator: Translator, before: str = "") -> str:
-        """Return the first step that is not valid, optionally only among those before another."""
+        """Return the first wizard step with invalid input, up to the step `before`; "" if none."""
         steps = FORMS[: FORMS.index(before)] if before in FORMS else FORMS
         return next((step for step in steps if not self.check(step, translator).is_valid), "")
 

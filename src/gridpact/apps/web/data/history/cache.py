@@ -69,7 +69,7 @@ def connect(folder: Path | None) -> sqlite3.Connection:
 
 
 def write_day(db: sqlite3.Connection, day: str, totals: Mapping[str, Totals], terms: str) -> None:
-    """Replace a day's totals, and drop everything that was derived from the earlier ones."""
+    """Replace a day's cached totals by member, and drop its cached slots and its month's sums."""
     for table in ("member_days", "community_days", "slots"):
         db.execute(f"DELETE FROM {table} WHERE day = ?", (day,))
     db.execute("DELETE FROM member_months WHERE month = ?", (day[:7],))
@@ -88,7 +88,7 @@ def write_day(db: sqlite3.Connection, day: str, totals: Mapping[str, Totals], te
 def write_slots(
     db: sqlite3.Connection, day: str, times: Sequence[tuple[int, int]], rows: Mapping[str, Rows]
 ) -> None:
-    """Store a day's slots, by member or by the name of a sum."""
+    """Cache a day's per-slot values, keyed by member id or the reserved id of a community sum."""
     db.execute("UPDATE days SET times = ? WHERE day = ?", (msgspec.msgpack.encode(times), day))
     db.executemany(
         "REPLACE INTO slots VALUES (?, ?, ?)",

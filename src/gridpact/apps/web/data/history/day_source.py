@@ -51,7 +51,7 @@ class DaySource:
     """Starts of the day's settled market slots; empty if the day is shared by a key."""
     reports: Mapping[str, Report]
     archived_lines: Mapping[str, Sequence[BillLine]]
-    """The day's lines on the bills of periods, if the day has ended."""
+    """This day's lines on each member's billing-period bills, if the day has ended."""
 
     @property
     def market(self) -> Market:
@@ -88,11 +88,11 @@ class DaySource:
 
     @cached_property
     def results(self) -> dict[str, MemberDay]:
-        """The members' results, from the day's settlement or billing until its end."""
+        """Each member's settled energy and bill lines; empty once they have left the state."""
         return {} if self.has_ended else self.read_by_member("member-day", MemberDay)
 
     def get_billed_lines(self, member: str) -> Sequence[BillLine]:
-        """Return the day's lines on a member's bills of periods."""
+        """Return this day's lines on a member's billing-period bills."""
         if member in self.results:
             return self.results[member].lines
         return self.archived_lines.get(member, ())

@@ -49,12 +49,12 @@ class DayTable:
 
 
 def create_rows(slots: int) -> Rows:
-    """Return rows of zeros."""
+    """Return a zero array with a row for each quantity and a column for each slot."""
     return np.zeros((ROWS, slots), dtype=np.int64)
 
 
 def list_slots(times: Sequence[Sequence[int]], rows: Rows) -> list[Slot]:
-    """Convert rows into slots."""
+    """Convert an array of quantities by slot into one `Slot` for each column."""
     return [
         Slot._make((*span, *values[:QUALITY], _QUALITIES[values[QUALITY]]))
         for span, values in zip(times, rows.T.tolist(), strict=True)

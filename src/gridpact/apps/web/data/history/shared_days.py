@@ -39,7 +39,7 @@ from gridpact.markets.sharing.rules import MIDDLE, SharingRules, has_supply_cont
 
 
 def read_shared_results(source: DaySource) -> dict[str, MemberResult]:
-    """Return each member's result without dividing the day again."""
+    """Return each member's metered totals and bill lines of a day, without reallocating energy."""
     results = {}
     for member in source.memberships:
         energy, stored = source.readings.get(member), source.results.get(member)
@@ -94,7 +94,7 @@ def divide_shared_day(source: DaySource, totals: CommunityDay) -> DayTable:
 
 
 def mark_quality(rows: Rows, points: Iterable[MarkedPoint]) -> None:
-    """Lower the quality of each slot to that of a reading with the same number of intervals."""
+    """Mark each slot with the worst quality among the metering points' readings of that slot."""
     for point in points:
         for quality, indices in (
             (SlotQuality.SUBSTITUTE, point.substitute),
@@ -109,7 +109,7 @@ def mark_quality(rows: Rows, points: Iterable[MarkedPoint]) -> None:
 def _split(
     source: DaySource, totals: CommunityDay
 ) -> tuple[dict[str, Registers], dict[str, Rows] | None]:
-    """Return the registers of each metering point; empty if some readings are missing.
+    """Return each metering point's allocated energy by interval; empty if readings are missing.
 
     The second result has the amounts that each point pays and earns by contract in each interval.
     It is None in a market without contracts.

@@ -84,7 +84,7 @@ def divide_traded_day(source: DaySource) -> tuple[DayTable, Results]:
 def _divide_records(
     source: DaySource, prices: DayPrices, table: DayTable
 ) -> dict[str, Sequence[BillLine]]:
-    """Divide a real market's open day by the latest readings, as billing it now would."""
+    """Settle a real market's open day in memory by the latest readings, as billing would now."""
     draft, name = _load_day(source), source.market.market
     readings = DayReadings.read(draft, name, prices)
     divided = divide_day(draft, source.market, readings)
@@ -109,7 +109,7 @@ def _divide_records(
 
 
 def _load_day(source: DaySource) -> Draft:
-    """Return a state with only the entries that dividing the day needs."""
+    """Return a scratch ledger state with only the entries needed to settle the day's slots."""
     name, keys = source.market.market, []
     for member in source.memberships:
         keys.append(f"membership/{member}/{name}")

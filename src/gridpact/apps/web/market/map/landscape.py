@@ -66,7 +66,7 @@ def _find_clearing(canvas: Canvas, size: complex, rng: Random) -> complex | None
 
 
 def _add_stream(canvas: Canvas, rng: Random) -> str:
-    """Add the longest of some streams along the frame's edges that meets no street."""
+    """Draw the longest random stream that crosses no street; return its SVG path, or ""."""
     width, height = canvas.size.real, canvas.size.imag
     streams = []
     for _ in range(3 * TRIES):

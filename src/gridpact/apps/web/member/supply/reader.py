@@ -137,7 +137,7 @@ class ContractReader:
         )
 
     def list_news(self, translator: Translator) -> list[tuple[str, Message]]:
-        """Return the other parties' recent and pending steps with their pages, the latest first."""
+        """Return the path and text of other parties' recent or pending actions, latest first."""
         since, news = (self.today - timedelta(days=NEWS_DAYS)).isoformat(), []
         for contract in (*self.own, *(offer for offer in self.offers if offer.buyer)):
             request = contract.get_end_request(self.today.isoformat())
@@ -156,7 +156,7 @@ class ContractReader:
 
 
 def _describe_state(contract: SupplyContract, today: str, *, is_over: bool) -> tuple[Message, str]:
-    """Return the label and the tone of a state."""
+    """Return the status label of an offer or contract, and the label's colour style."""
     if not contract.accepted:
         if is_over:
             return Message("Expired", context="contract"), ""

@@ -1,4 +1,4 @@
-"""Taking a member's step on a contract, and telling the other party."""
+"""Signing of a member's action on a supply contract, and notification of the other party."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def find_obstacle(context: RequestContext, reader: ContractReader) -> Message | 
 
 
 def take_step(request: WebRequest, action: Action) -> tuple[SupplyContract, list[Person]]:
-    """Run an action under the write lock; return its result and the parties without an e-mail.
+    """Sign an action under the write lock; return the contract and the parties not notified.
 
     Raises:
         InputError: the step is not allowed, or the office cannot write.
@@ -102,7 +102,7 @@ def take_step(request: WebRequest, action: Action) -> tuple[SupplyContract, list
 def submit(
     request: WebRequest, form: Form, action: Action, confirmation: Message
 ) -> Response[Any] | None:
-    """Take the step of a valid form and redirect to its result; None if the form has errors."""
+    """Sign a form's contract action and redirect to the result; None if the form has errors."""
     context = get_context(request)
     if obstacle := find_obstacle(context, open_reader(context)):
         form.problems.append(obstacle)

@@ -103,7 +103,7 @@ def build_rows(documents: Sequence[Document]) -> list[DocumentRow]:
 
 
 def sum_amounts(rows: Iterable[DocumentRow]) -> Amounts:
-    """Add up each column."""
+    """Add up the amounts of invoices and credit notes, field by field."""
     return Amounts(*map(sum, zip(*(row.amounts for row in rows), strict=True)))
 
 

@@ -160,7 +160,7 @@ def _draft(office: Office, period: str, today: date, issue_date: date | None) ->
 
 
 def _hash_drafts(documents: Sequence[Document]) -> str:
-    """Return a digest of the documents without the check code, which every block changes."""
+    """Hash draft invoices, ignoring their check code because it changes with every block."""
     return sha256(msgspec.json.encode([replace(item, check_code="") for item in documents])).hex()
 
 

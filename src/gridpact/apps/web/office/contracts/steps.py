@@ -146,7 +146,7 @@ _STEPS = {
 def _record(
     request: WebRequest, form: Form, step: _Step, before: SupplyContract | None = None
 ) -> Response[Any] | None:
-    """Take a step, send its notices and redirect; None if the form has errors, then or before."""
+    """Record a contract action, e-mail the parties and redirect; None if it is rejected."""
     if form.is_valid and not form.read_flag("is_signed"):
         form.problems.append(Message("Confirm that you have the signed paper."))
     if not form.is_valid:

@@ -28,7 +28,7 @@ from gridpact.node.signer.keyfile import SigningKey
 
 
 def _plan(office: Office, fields: Fields, member_id: str = "", version: str = "") -> Edit:
-    """Plan an edit, unless it would overwrite a change made since the form was opened."""
+    """Plan a member's edit; reject it if the member was changed since the form was opened."""
     edit = plan_edit(office, fields, member_id)
     if member_id:
         stored = (person for person in read_people(office.folder) if person.id == member_id)

@@ -86,7 +86,7 @@ def _passes(row: MemberRow, key: str) -> bool:
 
 
 def _list_months(context: RequestContext) -> dict[str, date]:
-    """Return the first days of the months with energy by name, the latest first."""
+    """Return the first day of each month with energy data, keyed by `YYYY-MM`, the latest first."""
     first, last = context.folder.history.find_span() or (context.today, context.today)
     months = [last.replace(day=1)]
     while months[-1] > first:

@@ -37,7 +37,7 @@ _RARE_KEYS = ("percent", "share", "tariff", "price")
 
 @dataclass(frozen=True, slots=True)
 class MemberForm:
-    """One use of the form, with the steps that plan and save its fields."""
+    """The member form's texts and callbacks for one purpose: adding, editing or admitting."""
 
     title: Message
     path: str
@@ -47,7 +47,7 @@ class MemberForm:
     """Label of the button that confirms the preview."""
     plan: Callable[[Office, Fields], Edit]
     save: Callable[[Office, Fields, SigningKey], JobResult]
-    """Plans again under the lock, since the records may have changed after the preview."""
+    """Saves the member. It plans again under the lock, in case the records have changed."""
     stored_points: int = 0
     application: Application | None = None
 

@@ -113,7 +113,7 @@ def build_preview(office: Office, update: Update) -> Preview:
 
 
 def _plan_sites(office: Office, sites: dict[str, Site], update: Update) -> dict[str, Site]:
-    """Return the sites as the update leaves them; an empty cell does not remove a plant."""
+    """Return each member's plant and bus after an update; an empty cell removes no plant."""
     planned = defaultdict(Site, sites)
     for person in update.people if office.settings.has_contracts else ():
         planned[person.id] = Site(person.member.plant_w, is_household=person.member.is_household)
@@ -132,7 +132,7 @@ def _plan_sites(office: Office, sites: dict[str, Site], update: Update) -> dict[
 
 
 def _pair_points(old: Member | None, new: Member) -> Iterator[tuple[str, Fields, Fields]]:
-    """Yield each metering point with its fields before and after, in the order of first days."""
+    """Yield each metering point with its old and its new fields, ordered by start date."""
     sides: dict[str, tuple[list[Fields], list[Fields]]] = defaultdict(lambda: ([], []))
     for side, member in enumerate((old, new)):
         if member is not None:

@@ -144,7 +144,7 @@ def _list_statuses(
 
 
 def _find_first_gaps(snapshot: Snapshot, today: date) -> dict[str, date]:
-    """Return each member's first day without readings, on which others have some."""
+    """Return the first day on which each member lacks readings while other meters have them."""
     days = assess_days(snapshot.office, snapshot.members, date.min, today - timedelta(1), today)
     return {
         meter.member: coverage.day

@@ -1,4 +1,4 @@
-"""The list of all entries, one entry's page, and undoing its booking."""
+"""Pages that list bank entries, cash entries and write-offs, show one, and undo its booking."""
 
 from __future__ import annotations
 

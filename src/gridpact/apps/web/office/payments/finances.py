@@ -1,4 +1,4 @@
-"""The office's money on one day, computed once for each version of its database."""
+"""The community's invoices, payments and balances on one day, cached per database version."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 class Subject(NamedTuple):
-    """The latest document of a payment reference, or a seller's sales account."""
+    """The member and the latest invoice, or sales account, that a payment reference stands for."""
 
     member: str
     name: str
@@ -63,7 +63,7 @@ class Finances:
 
     @cached_property
     def subjects(self) -> dict[str, Subject]:
-        """The subject of each payment reference."""
+        """The member and the latest invoice, or sales account, of each payment reference."""
         records = self.records
         sales_accounts = {
             reference: Subject(member, records.parties[member].name, reference, SALES)
@@ -92,7 +92,7 @@ class Finances:
 
     @cached_property
     def other_entries(self) -> dict[str, EntryRow]:
-        """The entries that pay no invoice, by voucher."""
+        """The bank and cash entries that pay no invoice, by voucher number."""
         return {row.voucher: row for row in list_entries(self.records)}
 
     @cached_property
@@ -102,7 +102,7 @@ class Finances:
 
     @cached_property
     def books(self) -> Reconciliation:
-        """The open items with their index for suggestions. Pages must not change them."""
+        """The open items, indexed for matching bank entries. Pages must not change them."""
         return Reconciliation(self.office)
 
     @cached_property
@@ -118,7 +118,7 @@ class Finances:
 
     @cached_property
     def next_files(self) -> SepaFiles:
-        """The SEPA files that would be created today; wrong settings leave everything out."""
+        """The SEPA files that would be created today; empty if the settings are invalid."""
         try:
             return files_for_bank(self.office, datetime.combine(self.today, time()))
         except InputError as error:

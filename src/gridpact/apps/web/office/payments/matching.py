@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from gridpact.node.signer.keyfile import SigningKey
 
 IGNORE, DUPLICATE = "-", "="
-"""Targets for an entry that is for no invoice, and for one whose money was read before."""
+"""Form values that mark a bank entry as paying no invoice, or as a duplicate."""
 UNMATCHED = f"{PATH}/unmatched"
 
 
@@ -93,7 +93,7 @@ def decide_entries(request: WebRequest) -> Response[Any]:
 
 
 def _sort_decisions(targets: Mapping[str, str]) -> dict[str, Any]:
-    """Return the targets of entries as arguments of `book`."""
+    """Group bank entries into the arguments of `book`: ignored, duplicates and paid."""
     return {
         "ignored": [label for label, target in targets.items() if target == IGNORE],
         "duplicates": [label for label, target in targets.items() if target == DUPLICATE],

@@ -90,7 +90,7 @@ def list_open_amounts(
     reminders: Sequence[Reminder],
     today: date,
 ) -> list[OpenAmount]:
-    """Return the amounts by state, and the largest first."""
+    """Return the unpaid amounts, sorted by payment state and then by size, the largest first."""
     references = {item.reference for batch in planned for item in batch.items}
     latest = {item.number: (item.level, letter) for letter in reminders for item in letter.items}
     amounts = []

@@ -17,7 +17,7 @@ OUTDATED = Message(
 
 
 def digest(content: object) -> str:
-    """Return the value of a form's hidden field `preview`."""
+    """Hash previewed content for the form's hidden field `preview`."""
     return sha256(msgspec.json.encode(content)).hexdigest()[:32]
 
 

@@ -1,4 +1,4 @@
-"""The questions of the statement readers about an ambiguous file, as fields of a form."""
+"""Form fields that ask the user how to parse a bank statement whose format is ambiguous."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _ANSWERS = {
 
 
 class Question(NamedTuple):
-    """A field that answers a question; without options it takes text."""
+    """A form field for one bank statement parser option; without `options` it takes free text."""
 
     name: str
     label: Message
@@ -42,18 +42,18 @@ class Question(NamedTuple):
 
 
 def read_answers(values: Mapping[str, str]) -> dict[str, str]:
-    """Return the answers among a form's values, as options of `read_statements`."""
+    """Return the parser options that the user has filled in, for `read_statements`."""
     return {name: text for name in _LABELS if (text := values.get(name, "").strip())}
 
 
 def list_options(problem: Problem) -> list[str]:
-    """Return the reader options whose flags a problem's message mentions as a remedy."""
+    """Return the bank statement parser options that an error message names as a remedy."""
     text = f"{problem.where} {problem.message}" if problem.where[:2] == "--" else problem.message
     return [name for name in _LABELS if f"--{name.replace('_', '-')}" in text]
 
 
 def list_questions(names: set[str]) -> list[Question]:
-    """Return the fields of some options."""
+    """Return a form field for each of the named bank statement parser options."""
     labels = dict(_LABELS)
     if "debit_mark" not in names:
         labels["direction"] = Message("What are the amounts without a sign?")

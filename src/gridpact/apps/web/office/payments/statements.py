@@ -153,7 +153,7 @@ def _render_upload(request: WebRequest, form: Form) -> Response[str]:
 
 
 def _render_rejection(request: WebRequest, form: Form, error: InputError) -> Response[str]:
-    """Ask the readers' questions, unless the files have a fault that no answer can solve."""
+    """Render a form that resolves an ambiguous statement format, or else the upload's errors."""
     options = [list_options(problem) for problem in error.problems]
     if not all(options):
         form.add_problems(error)

@@ -34,7 +34,7 @@ class Suggestion(NamedTuple):
 
 
 class Choices(NamedTuple):
-    """An unmatched entry with its likely bookings."""
+    """An unmatched bank entry with the invoices and SEPA batches that it may belong to."""
 
     entry: ListedEntry
     suggestions: list[Suggestion]
@@ -45,7 +45,7 @@ class Choices(NamedTuple):
 
 
 def suggest(finances: Finances, entries: Iterable[Entry]) -> list[Choices]:
-    """Return the choices for those of the entries that wait for a decision."""
+    """Return the suggested bookings of each given bank entry that is still unmatched."""
     questions = list_questions(finances.books, (entry.id for entry in entries))
     return [
         Choices(
@@ -60,7 +60,7 @@ def suggest(finances: Finances, entries: Iterable[Entry]) -> list[Choices]:
 
 
 def search_items(finances: Finances, cents: int, query: str) -> list[OpenItem]:
-    """Return the items for a search, or else the open ones; those nearest to an amount first."""
+    """Return the invoices that match a query, or the open ones without it, nearest amount first."""
     words, matches = query.casefold().split(), []
     for item in finances.books.matcher.items.values():
         party, amount = item.member, spell_amount(item.open_cents)

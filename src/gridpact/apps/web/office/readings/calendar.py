@@ -33,7 +33,7 @@ class CalendarMonth(NamedTuple):
 
     @property
     def problems(self) -> list[tuple[DayCoverage, date]]:
-        """The first day's coverage and the last day of each run with gaps or estimates."""
+        """Ranges of days with missing or estimated readings: (first day's coverage, last day)."""
         return list(group_incomplete_days(list(self.coverage.values())))
 
 

@@ -83,7 +83,7 @@ def save_mapping(
 def _open_table(
     request: WebRequest, key: str, file: int, sheet: int
 ) -> tuple[ColumnMapper, list[tuple[str, str]], Path]:
-    """Return a table's mapper, the name and address of each sheet, and the file of mappings."""
+    """Return an uploaded sheet's column mapper, each sheet's name and URL, and the mapping file."""
     community = get_context(request).community
     paths, snapshot = community.uploads.paths(key), community.read()
     tables = open_meter_tables(paths[file]) if 0 <= file < len(paths) else []

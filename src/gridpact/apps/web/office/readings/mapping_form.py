@@ -55,7 +55,7 @@ DIRECTIONS = {
 
 
 class ColumnMapper:
-    """Proposes and reads the form for one table.
+    """Prefills and parses the form that maps a meter file's columns to times and meters.
 
     Column N has the fields `meter-N` and `direction-N`. If a column names each row's meter, the
     Nth unknown name in it has the field `name-N`.
@@ -247,7 +247,7 @@ class ColumnMapper:
 
 
 def _propose(table: Table, options: ReadOptions, choices: Sequence[str]) -> FormatProfile:
-    """Detect a table's profile with the user's answers; without them, only its time columns."""
+    """Detect a meter file's format; only its time columns if `choices` leave it ambiguous."""
     try:
         return propose(table, options)
     except AmbiguousFormatError as error:

@@ -53,13 +53,13 @@ class _Upload:
         return self.form.values.get("estimates", "").lower() in {"true", "1"}
 
     def link(self, **added: object) -> str:
-        """Return the address of the preview and of the import, with further decisions."""
+        """Return the URL that previews and imports the upload, with added query parameters."""
         pairs = [(name, text) for name, texts in self.form.selections.items() for text in texts]
         kept = [(name, text) for name, text in pairs if text and name not in {"q", "page"}]
         return f"{PATH}/{self.key}?{urlencode([*kept, *added.items()])}".rstrip("?")
 
     def plan(self, office: Office) -> Import:
-        """Plan the import. Each `choice` is the index of the answer to one of the questions."""
+        """Plan the import. Each `choice` selects one interpretation of an ambiguous file."""
         settings, choices = read_settings(self.form), iter(self.form.selections.get("choice", ()))
         if not self.form.is_valid:
             raise InputError([Problem("", Message("Correct the marked reading options."))])

@@ -46,7 +46,7 @@ SAVING = Message("Saving the settings")
 
 
 def read_timeline(office: Office) -> Timeline:
-    """Return the days that limit changes of prices."""
+    """Return the first uninvoiced day and whether energy is recorded, which limit price changes."""
     unbilled = first_unbilled_day(office)
     return Timeline(
         unbilled, unbilled > FIRST_DATE or office.is_trading or bool(days_with_readings(office))
@@ -90,7 +90,7 @@ def render_tab(request: WebRequest, template: str, form: Form, **values: object)
 def check_changes(
     request: WebRequest, form: Form, changes: Changes, blamed_field: str = ""
 ) -> SettingsText | None:
-    """Return the changed text if it can be saved; otherwise record the errors in the form.
+    """Return the edited settings file's text if it is valid; else record the errors in the form.
 
     Args:
         blamed_field: the field that shows errors which arise from a combination of values.
@@ -121,7 +121,7 @@ def check_text(
 
 
 def begin_saving(request: WebRequest, new: SettingsText, back: str) -> Response[Any]:
-    """Save a checked text in a job, because new prices may settle many days again."""
+    """Save validated settings in a background job, since new prices may re-settle many days."""
 
     def work(office: Office, key: SigningKey, progress: Callable[[int, int], None]) -> JobResult:
         days = save_settings(office, new, key, progress)

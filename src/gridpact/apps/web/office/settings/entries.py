@@ -46,7 +46,7 @@ FEES, TARIFFS, TIME_PRICES = "fees", "tariffs", "time_of_day"
 
 
 class EntryTable(NamedTuple):
-    """A table of the settings with named entries."""
+    """The texts and fields of one settings table: fees, tariffs or prices by time of day."""
 
     title: Message
     explanation: Message
@@ -77,7 +77,7 @@ TABLES = {
 
 
 class EntryRow(NamedTuple):
-    """An entry with its latest price."""
+    """A fee, tariff or price by time of day as a list row, with its latest price."""
 
     name: str
     title: str
@@ -87,12 +87,12 @@ class EntryRow(NamedTuple):
 
 
 def list_tables(office: Office) -> dict[str, EntryTable]:
-    """Return the tables that have an effect in a community."""
+    """Return the settings tables that apply: all if the community shares energy, else only fees."""
     return TABLES if office.settings.market == SHARING else {FEES: TABLES[FEES]}
 
 
 def list_entry_rows(table: str, office: Office, translator: Translator) -> list[EntryRow]:
-    """Summarize the entries of a table."""
+    """Return a row for each fee, tariff or price by time of day in one settings table."""
     settings, rows = office.settings, []
     field = _find_price(TABLES[table].build_fields(settings.general_profile, translator))
     for name, entry in getattr(settings, table).items():
@@ -109,7 +109,7 @@ def list_entry_rows(table: str, office: Office, translator: Translator) -> list[
 
 
 class _Entry(NamedTuple):
-    """The entry that a request addresses."""
+    """The fee, tariff or price by time of day that a request shows or edits."""
 
     table: str
     name: str
@@ -168,7 +168,7 @@ def _open_entry(context: RequestContext, table: str, name: str) -> _Entry:
 
 
 def _find_price(fields: list[Field]) -> Field:
-    """Return the field whose first day starts an entry."""
+    """Return the dated price field of a fee, tariff or price by time of day."""
     return next(field for field in fields if field.dating is not None)
 
 

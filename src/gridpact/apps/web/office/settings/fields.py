@@ -60,7 +60,7 @@ class Field:
         return tuple(entry if part == ENTRY else part for part in self.key.split("."))
 
     def get_value(self, settings: Settings, entry: str = "") -> Any:
-        """Return the stored value, or None if the entry does not exist."""
+        """Return the setting's stored value; None if the named fee or tariff does not exist."""
         value: Any = settings
         for part in self.locate(entry):
             value = value.get(part) if isinstance(value, dict) else getattr(value, part, None)

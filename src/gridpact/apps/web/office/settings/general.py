@@ -47,7 +47,7 @@ SENDER = (
 
 
 def build_general_groups(office: Office, translator: Translator) -> list[Group]:
-    """Return the fields of the first tab."""
+    """Return the general settings' fields: name, language, country, tax profile and others."""
     settings = office.settings
     files = sorted(path.name for path in office.folder.glob("*.toml") if path.name != SETTINGS)
     profiles = {"": Message("Included with gridpact")} | {name: name for name in files}

@@ -100,7 +100,7 @@ TIMETABLE = Group(
 
 
 def build_band_group(profile: TaxProfile) -> Group:
-    """Return the prices outside the market, which limit the prices within it."""
+    """Return the fields that bound market prices: retail price, feed-in tariff and network fee."""
     control = build_price_control(profile)
     fields = (
         Field("retail", RETAIL, control, Message("No buyer pays more, with the network fee.")),
