@@ -35,7 +35,7 @@ class Engine(NamedTuple):
     network: bool = True
     """Whether each validator runs in its own process."""
     idle_timers: tuple[str, ...] = ()
-    """Timers that run without work, and that the host may suspend until there is some."""
+    """Timers that also fire on an idle network, and that the host may suspend while it is idle."""
     changes_seats: bool = False
     """Whether governance proposals can add and remove voting validators in a running network."""
     reports_participation: bool = False

@@ -88,10 +88,10 @@ class Promises(Protocol):
     """Tagged union of all message types."""
 
     def passed(self, position: Position, records: Iterable[bytes]) -> Position:
-        """Return the position once these WAL records are durable."""
+        """Return the sign state once these WAL records are durable."""
 
     def place(self, position: Position) -> tuple[int, int]:
-        """Return (term, progress) of a position for display. A later log compares greater."""
+        """Return (term, log progress) of a sign state for display. A later log compares greater."""
 
     def breaks(self, held: Position, signed: Position, to: Position) -> str:
         """Describe how the host's WAL conflicts with the sign state; return "" if it does not.
@@ -112,7 +112,7 @@ class Promises(Protocol):
         """Return the WAL records that are missing for messages that were already signed."""
 
     def said(self, signed: Position, message: Any, sender: str, receiver: str) -> Position | str:
-        """Return the position after signing a message, or the reason to refuse signing it."""
+        """Return the sign state after signing a message, or the reason to refuse signing it."""
 
     def weighs(self, message: Any) -> bool:
         """Return whether this message can contribute to an election or a commit.
@@ -121,7 +121,7 @@ class Promises(Protocol):
         """
 
     def confirmed(self, said: Any) -> int:
-        """Return how far a message or position acknowledges the log, or -1 if it does not."""
+        """Return the log index that a message or sign state acknowledges, or -1 if none."""
 
 
 class ConsensusProtocol(Protocol):
@@ -142,7 +142,7 @@ class ConsensusProtocol(Protocol):
     """Type of the recovered state."""
 
     def recover(self, first: Configuration, records: Sequence[bytes]) -> tuple[Any, Position]:
-        """Return the replica state and the position recovered from a WAL.
+        """Return the replica state and the sign state recovered from a WAL.
 
         Args:
             first: The genesis configuration.
@@ -156,7 +156,7 @@ class ConsensusProtocol(Protocol):
         """Return the host's view of a replica."""
 
     def shortened(self, first: Configuration, records: Sequence[bytes]) -> list[bytes]:
-        """Compact a WAL into fewer records that recover the same state and no later sign state."""
+        """Compact a WAL, preserving the recovered state and never advancing the sign state."""
 
     def completed(self, height: int, kept: Kept) -> bytes:
         """Return a self-contained commit proof of a block, or b"" if a needed proof is missing.
@@ -175,7 +175,7 @@ class ConsensusProtocol(Protocol):
         members: Configuration,
         verifier: Verifier,
     ) -> bool:
-        """Return whether an untrusted proof shows that a subject was committed.
+        """Return whether an untrusted proof shows that the block with ID `subject` was committed.
 
         Args:
             proof: See `Decide`.

@@ -96,7 +96,7 @@ class Met(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
 
 
 class Parted(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=True):
-    """The host has permanently disconnected a replica. It remains a contact while it is a voter."""
+    """The host has permanently disconnected a replica, which stays a known peer while it votes."""
 
     peer: str
 
@@ -139,7 +139,7 @@ class CancelTimer(msgspec.Struct, frozen=True, array_like=True, gc=False, tag=Tr
 
 
 class Finality(Enum):
-    """The guarantee behind a commit. Settlement never treats one kind as another."""
+    """The kinds of finality that a commit can have. Settlement never treats one as another."""
 
     CRASH = "crash"
     """Final if faults stay within the tolerated weight and are all crashes."""

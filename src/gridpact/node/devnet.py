@@ -57,7 +57,7 @@ async def serve_home(
 
 
 def find_engine(store: LedgerStore) -> str:
-    """Return the engine of a node's ledger, which before its first block only the folder knows."""
+    """Return the engine named in a ledger's last block or, if it has none, the node's settings."""
     home = store.folder.parent
     if store.height() or not (home / NODE).is_file():
         return stored_engine(store)

@@ -55,7 +55,7 @@ def compute_clock_offset_s(statuses: Collection[ReceivedStatus]) -> float:
 def read_peer_gauges(
     height: int, links: LinkCounts, statuses: Mapping[str, ReceivedStatus]
 ) -> Gauges:
-    """Return the connection to each peer, and the comparison with the connected ones."""
+    """Return gauges of each peer's connection, and of this node's block lag and clock offset."""
     reached = links.reached
     current = [received for peer, received in statuses.items() if peer in reached]
     gauges: Gauges = {

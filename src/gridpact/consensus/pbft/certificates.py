@@ -124,7 +124,7 @@ class Checker:
 
 
 def certifies_keys(proof: bytes) -> bool:
-    """Return whether an untrusted proof contains a change that certifies a key."""
+    """Return whether an untrusted commit proof has a membership change with newcomers' keys."""
     try:
         changes = [read_change(answer.payload) for answer in read_proof(proof).changes]
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):

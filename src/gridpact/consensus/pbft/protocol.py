@@ -63,7 +63,7 @@ class PbftProtocol:
     def recover(
         self, first: Configuration, records: Sequence[bytes]
     ) -> tuple[Stored, PbftPosition]:
-        """Return the state and position recovered from a WAL."""
+        """Return the replica state and the sign state recovered from a WAL."""
         return recover(first, records), self.promises.passed(PbftPosition(), records)
 
     def replica(self, origin: Origin, signer: Signer, verifier: Verifier) -> PbftReplica:
@@ -154,7 +154,7 @@ class PbftProtocol:
 
 
 def _find_first_proof(epoch: int, height: int, kept: Kept) -> Proof:
-    """Return the ledger's first proof in or after an epoch, searching up to `height`."""
+    """Return the ledger's first commit proof in or after an epoch, searching up to `height`."""
 
     def epoch_at(block_height: int) -> int:
         return epoch_of(read_proof(kept(block_height)).certificate.view)

@@ -93,7 +93,7 @@ class MembershipHistory:
             self.add(change)
 
     def add(self, committed: Answer) -> None:
-        """Append a change whose certificate has been verified."""
+        """Append a membership change whose commit certificate has been verified."""
         previous = self._periods[-1]
         change = read_change(committed.payload)
         if change is None or committed.height <= previous.height:
@@ -111,7 +111,7 @@ class MembershipHistory:
         )
 
     def changes_until(self, height: int) -> list[Answer]:
-        """Return the changes, in order, that a replica needs to start at a height.
+        """Return the membership changes, in order, that a replica needs to start at a height.
 
         A change that kept the same members is included only if it is the latest.
         """
@@ -124,7 +124,7 @@ class MembershipHistory:
 
     @property
     def new_members(self) -> list[Answer]:
-        """The changes that altered members or weights. A proof needs only these."""
+        """The committed changes that altered members or weights; commit proofs need no others."""
         return [
             period.shown for period in self._periods if period.shown is not None and period.is_new
         ]

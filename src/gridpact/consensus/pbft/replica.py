@@ -226,7 +226,7 @@ class PbftReplica:
                 self._dispatch(peer, message, data)
 
     def _on_vote(self, peer: str, message: PrePrepare | Prepare | Commit, data: bytes) -> None:
-        """Handle a proposal or vote within the window, and trigger catch-up for either side."""
+        """Handle a proposal or vote, and trigger catch-up if its sender or this replica lags."""
         state = self.state
         if message.height <= state.height:
             if message.view > state.view_of(message.height):

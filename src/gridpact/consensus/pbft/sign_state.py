@@ -58,7 +58,7 @@ class PbftPromises:
         self.grammar = grammar
 
     def passed(self, position: PbftPosition, records: Iterable[bytes]) -> PbftPosition:
-        """Return the position once these records are durable."""
+        """Return the sign state once these WAL records are durable."""
         for data in records:
             record = open_record(data)
             if isinstance(record, Accepted):
@@ -93,7 +93,7 @@ class PbftPromises:
         return to.decided < held.decided
 
     def joined(self, held: PbftPosition, to: PbftPosition) -> PbftPosition:
-        """Merge two positions, keeping the later vote, lock and commit."""
+        """Merge two sign states, keeping the later vote, lock and commit."""
         later = max(
             held, to, key=lambda position: (position.view, position.height, position.digest)
         )
@@ -122,7 +122,7 @@ class PbftPromises:
     def said(
         self, signed: PbftPosition, message: PbftMessage, sender: str, receiver: str
     ) -> PbftPosition | str:
-        """Return the position after signing, or the reason to refuse. A proposal is a vote."""
+        """Return the sign state after signing, or why to refuse. A proposal counts as a vote."""
         if isinstance(message, PrePrepare):
             digest = digest_of(message.payload)
         elif isinstance(message, Prepare | Commit):
@@ -148,7 +148,7 @@ class PbftPromises:
         )
 
     def confirmed(self, said: PbftMessage | PbftPosition) -> int:
-        """Return a sign state's committed height, or -1 for a message, which confirms none."""
+        """Return the committed height of a sign state, or -1 if given a protocol message."""
         return said.decided if isinstance(said, PbftPosition) else -1
 
 
@@ -161,7 +161,7 @@ def _advance_view(position: PbftPosition, view: int) -> PbftPosition:
 
 
 def _sign_view_change(signed: PbftPosition, message: ViewChange) -> PbftPosition | str:
-    """Refuse a view change that omits the lock, which would let the next view fork."""
+    """Return the new sign state, or refuse a stale view change or one hiding a prepared block."""
     if message.view < signed.view:
         return f"a view change to view {message.view} after view {signed.view}"
     reported_view = message.locked.view if message.locked else -1

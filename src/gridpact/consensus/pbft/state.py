@@ -146,7 +146,7 @@ class State:
         self._update_contacts()
 
     def part(self, peer: str) -> None:
-        """Remove a replica from the recipients. A voter remains one until its membership ends."""
+        """Stop broadcasting to a replica, but not before it has ceased to be a voter."""
         self._connected.discard(peer)
         self._update_contacts()
 
@@ -266,7 +266,7 @@ class State:
             self.start_timer()  # a commit does not end a view change that is in progress
 
     def _adopt_membership(self) -> None:
-        """Move to the first view of the next height's membership, if that is a later one."""
+        """Adopt the next height's membership, and enter its first view unless already past it."""
         period = self.history.after(self.height)
         if period is not self.period:
             self.period = period

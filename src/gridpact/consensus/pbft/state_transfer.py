@@ -18,7 +18,7 @@ CATCH_UP = "catch-up"
 CATCH_UP_MS = 500
 DOUBLINGS_MAX = 5
 DOUBLINGS_AFTER_DECISION = 2
-"""Initial backoff after a commit, chosen so that the next commit usually precedes the poll."""
+"""Backoff exponent of the catch-up poll after a commit; the next commit usually comes sooner."""
 
 
 class StateTransfer:

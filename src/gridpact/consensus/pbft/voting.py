@@ -82,7 +82,7 @@ class Voting:
             self._state.effects.append(Refused(request.token, self._state.leader))
 
     def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
-        """Build the change to these weights. All replicas must derive the same one."""
+        """Build the membership change to these voting weights, identically on all replicas."""
         return Change(list(weights))
 
     def _propose(self, payload: bytes) -> None:
@@ -162,7 +162,7 @@ class Voting:
                 return
 
     def _consider(self, slot: Slot) -> None:
-        """Have the leader's proposal validated, or accept a block carried over from a lock."""
+        """Have the leader's proposal validated, or accept the block prepared in an earlier view."""
         state, proposal = self._state, slot.proposals.get(self._state.leader)
         # At most one vote per view and height, so two blocks cannot both be prepared.
         if not self._may_vote:

@@ -42,7 +42,7 @@ class RaftProtocol(ConsensusProtocol):
     def recover(
         self, first: Configuration, records: Sequence[bytes]
     ) -> tuple[Stored, RaftPosition]:
-        """Return the state and position recovered from a WAL."""
+        """Return the replica state and the sign state recovered from a WAL."""
         stored = recover(first, records)
         position = self.promises.passed(RaftPosition(), records)
         last = stored.snapshot.index + len(stored.entries)

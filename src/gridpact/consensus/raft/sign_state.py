@@ -41,7 +41,7 @@ class RaftPromises:
     grammar: object = RaftMessage
 
     def passed(self, position: RaftPosition, records: Iterable[bytes]) -> RaftPosition:
-        """Return the position once these records are durable.
+        """Return the sign state once these WAL records are durable.
 
         Entries written in a term come from its leader, so the log never shrinks below them within
         that term.
@@ -81,7 +81,7 @@ class RaftPromises:
         return to.term == held.term and to.highest < held.index
 
     def joined(self, held: RaftPosition, to: RaftPosition) -> RaftPosition:
-        """Merge two positions. The acknowledged index restarts with each term."""
+        """Merge two sign states. The acknowledged log index restarts with each term."""
         if to.term < held.term:
             return held
         voted_for, index = to.voted_for, to.index
@@ -133,7 +133,7 @@ class RaftPromises:
         return False
 
     def confirmed(self, said: RaftMessage | RaftPosition) -> int:
-        """Return the log index that a position or an accepting reply acknowledges, or -1."""
+        """Return the log index that a sign state or a successful `AppendReply` covers, or -1."""
         if isinstance(said, RaftPosition):
             return said.index
         return said.index if isinstance(said, AppendReply) and said.accepted else -1

@@ -15,7 +15,7 @@ from gridpact.consensus.votes import Digest, Number, Signatures, Vouches, signer
 
 
 class Certificate(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """The proof that a block was committed. The verifier supplies the block's subject."""
+    """The proof that a block was committed. The verifier supplies the application's block ID."""
 
     height: Number
     turn: Number
@@ -62,7 +62,7 @@ def proves(
     verifier: Verifier,
     enough: Enough = majority,
 ) -> bool:
-    """Return whether an untrusted certificate shows that a subject was committed."""
+    """Return whether an untrusted certificate proves the commit of the block with ID `subject`."""
     try:
         certificate = read_certificate(proof)
     except (msgspec.MsgspecError, UnicodeDecodeError):

@@ -42,7 +42,7 @@ class Written(NamedTuple):
 
 
 class Position(NamedTuple):
-    """The counters of the state on which transactions were planned."""
+    """The ledger's phase number and nonces at the time when transactions were planned."""
 
     phase: int
     nonces: dict[str, int]
@@ -52,7 +52,7 @@ class Position(NamedTuple):
 def number_transactions(
     written: Sequence[Written], position: Position
 ) -> list[tuple[Written, int]]:
-    """Pair each transaction with its nonce, and number the barriers that have the number 0."""
+    """Pair each transaction with its nonce, and number phase changes and barriers left at 0."""
     phase, nonces = position.phase, dict(position.nonces)
     numbered = []
     for transaction in written:

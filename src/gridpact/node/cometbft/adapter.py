@@ -47,7 +47,7 @@ PROPOSAL_WAITS_S = 2.0
 DECIDED_WAITS_S = 5.0
 """Interval at which a decided block's missing payloads are requested again, with a warning."""
 FRESH_S = 5.0
-"""Maximum interval between two proposals for which the second one's time counts as current."""
+"""Longest gap between two proposals at which the second's timestamp is used to check the clock."""
 
 _log = structlog.get_logger(__name__)
 
@@ -285,7 +285,7 @@ class Adapter(CometbftLedger):
         return accepted
 
     def _compare_clock(self, request: abci.RequestBlock) -> None:
-        """Measure the clock's offset. It never decides a vote, which could halt the chain."""
+        """Measure the local clock's offset for warnings; voting on it could halt the chain."""
         height, arrived_s = self._last_proposal
         self._last_proposal = (request.height, time.monotonic())
         # The votes that date this block were cast after the previous proposal arrived.

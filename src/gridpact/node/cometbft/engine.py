@@ -79,7 +79,7 @@ class CometbftEngine(LocalEngine):
         return clock.read_header_time_s(self.application, self._now())
 
     def describe_clock_problem(self) -> str:
-        """Return a warning if a timed ledger's validators disagree with the clock, otherwise ""."""
+        """Return a warning if the local clock differs from the other validators', otherwise ""."""
         offset_s = self._adapter.clock_offset_s
         if self.application.is_timed and abs(offset_s) > clock.CLOCK_TOLERANCE_S:
             return clock.describe_offset(offset_s)

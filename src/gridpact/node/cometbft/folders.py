@@ -31,7 +31,7 @@ from gridpact.node.signer.folder import bind_key, make_key
 from gridpact.node.signer.keyfile import SEED_BYTES
 
 LINK_KEY = "link_key.pem"
-"""TLS key in a folder from `write_homes`; a candidate's is named as on the other engines."""
+"""File name of the TLS key in folders from `write_homes`; candidates' folders use another name."""
 SNAPSHOTS_EVERY = 1000
 
 _Count = Annotated[int, msgspec.Meta(ge=0)]

@@ -55,7 +55,7 @@ class CometbftLedger(LiveLedger):
 
     @property
     def is_in_transition(self) -> bool:
-        """Whether CometBFT decides its next block with weights that the ledger has replaced."""
+        """Whether the ledger has new voting weights that CometBFT's next block does not use yet."""
         return 0 < self._changed_at == self.height
 
     @property

@@ -77,7 +77,7 @@ class PeerCalls:
             del self._awaited[peer, number]
 
     async def ask_all(self, request: RpcRequest, result_type: Any) -> dict[str, Any]:
-        """Return the result of each peer that answers with one of this type."""
+        """Send a request to all peers; return the results that decode as `result_type`, by peer."""
         peers, data = self._mesh.peers, msgspec.json.encode(request)
         responses = await asyncio.gather(*(self.exchange(peer, data) for peer in peers))
         response_type = msgspec.defstruct("Response", [("result", result_type)])

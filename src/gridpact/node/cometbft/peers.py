@@ -95,7 +95,7 @@ class SeatFollower:
 
     @property
     def needs_restart(self) -> bool:
-        """Whether CometBFT may hold a forbidden connection, or lacks a peer that it must dial."""
+        """Whether CometBFT may be connected to a removed validator, or must dial a new one."""
         peer_filter = self._adapter.peer_filter
         if peer_filter.admitted - peer_filter.seated - peer_filter.leaving:
             return True

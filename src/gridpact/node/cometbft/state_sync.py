@@ -57,7 +57,7 @@ class _CommitResult(msgspec.Struct):
 
 
 def find_witnesses(answers: Mapping[str, _Answer], needed: int) -> list[str]:
-    """Return the peers that gave the most common answer, if they are at least `needed`."""
+    """Return the peers that gave the most common response, or [] if fewer than `needed` did."""
     for answer, count in Counter(answers.values()).most_common(1):
         if count >= needed:
             return [peer for peer in answers if answers[peer] == answer]

@@ -32,7 +32,7 @@ def compute_market_time_s(genesis: Genesis, wall_s: float, last_header_s: int = 
 
 
 def is_stepped(genesis: Genesis) -> bool:
-    """Return whether market time stands still until the embedded engine is told to jump."""
+    """Return whether the chain is a rehearsal whose clock advances only by explicit jumps."""
     return genesis.rehearsal is not None and genesis.rehearsal.speed == 0
 
 

@@ -86,7 +86,7 @@ class EmbeddedEngine(LocalEngine):
         return await cls.start(LedgerStore.create(folder, genesis), header_time)
 
     def read_time_s(self) -> int:
-        """Return the market time; a timed ledger has it even if started without a clock."""
+        """Return the market time; wall time is the default if the ledger's rules need a clock."""
         if not self.application.is_timed:
             return self._clock()
         wall_s = None if self._clock in {simulated_time, wall_time} else self._clock()
@@ -194,7 +194,7 @@ class EmbeddedEngine(LocalEngine):
         self._intake.settle_all(result.receipts)
 
     def _retain_pending(self, chosen: Sequence[Candidate]) -> list[Candidate]:
-        """Return the candidates that a later block may still include, and reject the others."""
+        """Return the transactions that a later block may still include, and reject invalid ones."""
         in_block = {candidate.transaction.id for candidate in chosen}
         pending: list[Candidate] = []
         senders: set[str] = set()

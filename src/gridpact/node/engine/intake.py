@@ -120,7 +120,7 @@ class Intake:
         return transaction
 
     def settle(self, transaction_id: bytes, outcome: Outcome) -> None:
-        """Record an outcome and wake its waiters; transactions of other nodes are ignored."""
+        """Record a transaction's outcome and wake its waiters, if this node admitted it."""
         if not self._remove_pending(transaction_id):
             return
         self._outcomes[transaction_id] = outcome
@@ -141,7 +141,7 @@ class Intake:
         return True
 
     def settle_all(self, receipts: Sequence[Receipt]) -> None:
-        """Settle the transactions of a durable block."""
+        """Record a durable block's receipts as the outcomes of pending transactions."""
         for receipt in receipts:
             if receipt.transaction in self._waiting:
                 self.settle(receipt.transaction, receipt)
@@ -149,7 +149,7 @@ class Intake:
             self.block_settled.set()
 
     def refuse(self, transaction_id: bytes, verdict: Verdict) -> None:
-        """Settle a transaction as rejected."""
+        """Record a rejection as the outcome of a pending transaction."""
         self.settle(transaction_id, Refusal(transaction_id, verdict))
 
     def lose(self, transaction_id: bytes) -> None:

@@ -91,7 +91,7 @@ class LocalEngine(ABC):
         return read_header_time_s(self.application)
 
     def describe_clock_problem(self) -> str:
-        """Return a warning if a timed ledger shows that the clock is wrong, otherwise ""."""
+        """Return a warning if the last block is dated ahead of the local clock, otherwise ""."""
         return describe_lag(self.application)
 
     def fail(self, error: Exception) -> None:

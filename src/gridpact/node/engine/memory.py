@@ -108,11 +108,11 @@ class MemoryEngine:
         return self._application.state.entries.items()
 
     def read(self, series: str, line_type: type[WireType]) -> Sequence[WireType]:
-        """Return the personal records of a series, in order."""
+        """Return the personal records of one series, such as a bill's lines, in order."""
         return cast("list[WireType]", self._records[series])
 
     def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
-        """Return all lines of a series; `length` is ignored."""
+        """Return all lines of a series, such as one bill; `length` is ignored."""
         return self.read(series, line_type)
 
     def summary(self) -> LedgerResult:

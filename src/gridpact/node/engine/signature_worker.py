@@ -28,7 +28,7 @@ def verify_signature(public_key: bytes, digest: bytes, signature: bytes) -> bool
 
 
 def serve(source: BinaryIO, sink: BinaryIO) -> None:
-    """Answer frames until the input ends."""
+    """Verify batches of signatures from `source` until it ends, writing one result byte each."""
     while len(header := source.read(HEADER.size)) == HEADER.size:
         (count,) = HEADER.unpack(header)
         data = source.read(count * CHECK_BYTES)

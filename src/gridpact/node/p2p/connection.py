@@ -21,7 +21,7 @@ from gridpact.node.runtime.frames import LENGTH_BYTES, FrameError, FrameReader, 
 GREETING = 0
 """Channel of the first frame; all other channels belong to the application."""
 DISMISSAL = b"removed"
-"""Second frame on that channel, which tells a removed validator why it is refused."""
+"""Frame sent after the greeting to tell a removed validator why its connection is refused."""
 PROBE_VERSION = 0
 """A peer that greets with this version only asks for a status, and replaces no connection."""
 HELLO_BYTES_MAX = 256

@@ -61,7 +61,7 @@ def decode_status(data: bytes) -> ReceivedStatus:
 
 
 class StatusExchange:
-    """One validator's side of the exchange. It runs on the event loop of its mesh."""
+    """Sends this validator's status reports and stores its peers', on the mesh's event loop."""
 
     def __init__(self, read_height: Callable[[], int], *, is_pushed: bool = True) -> None:
         """Start without any peer's status.

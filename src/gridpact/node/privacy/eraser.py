@@ -66,7 +66,7 @@ class Eraser:
         self._erased: set[str] = set()
 
     async def run(self) -> None:
-        """Look for requests after each block, until the task is cancelled or the engine fails."""
+        """Carry out erasure requests after each block, until cancelled or the engine fails."""
         with suppress(Exception):  # only the wait raises, with an error that the engine reports
             while True:
                 height = self._engine.application.height
@@ -79,7 +79,7 @@ class Eraser:
                 await (self._engine.wait_for_block(height) if is_done else asyncio.sleep(RETRY_S))
 
     async def erase_requested(self) -> bool:
-        """Work on all requests once; return whether none is left.
+        """Attempt each pending erasure request once; return whether all are complete.
 
         Raises:
             StoreError: the disk failed or is full.

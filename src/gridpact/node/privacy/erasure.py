@@ -171,7 +171,7 @@ def _close(
 
 
 def final_slot(entries: Mapping[str, Entry]) -> tuple[str, int]:
-    """Return the market and start of the last final slot, for a barrier that changes no slot."""
+    """Return the market and start of the latest final slot, for a no-op phase change to name."""
     final = [
         (int(key.split("/")[2]), key.split("/")[1])
         for key, entry in entries.items()
@@ -241,7 +241,7 @@ def _remove(
 
 
 def delete_rows(store: LedgerStore, participant: str, payloads: list[int]) -> None:
-    """Atomically replace a closed account's rows by annual totals, with the last block as base.
+    """Atomically replace a closed account's rows by annual totals, and checkpoint the state.
 
     Args:
         payloads: the sequence numbers from `scan_payloads`.

@@ -188,7 +188,7 @@ def _open_entry(key: str, entry: Entry) -> dict[str, object]:
 def _with_lines(
     store: LedgerStore, entries: Mapping[str, Entry], own: list[str], namespace: str
 ) -> Iterator[dict[str, object]]:
-    """Yield bills, credit notes or statements, each with its lines."""
+    """Yield a participant's bills, credit notes or statements, each with its line items."""
     line_types: dict[str, type[Wire]] = {"carbon": CarbonLine, "use": UseLine}
     line_type = line_types.get(namespace, BillLine)
     for key in own:

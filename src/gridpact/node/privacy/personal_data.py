@@ -192,7 +192,7 @@ def _meters_of(
 
 
 def _meters_of_registration(store: LedgerTables, participant: str, own: OwnTransaction) -> set[str]:
-    """Return the meter that a transaction has registered for the participant, or those imported."""
+    """Return the participant's meters that a transaction registers or imports from an old chain."""
     body = own.body
     if isinstance(body, ImportState) and own.row.verdict == Verdict.ACCEPTED:
         values = (item.value for item in body.parties if item.key == metering_key(participant))

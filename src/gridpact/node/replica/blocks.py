@@ -66,7 +66,7 @@ class BlocksSent(Wire, frozen=True):
 
 
 class SnapshotBegun(Wire, frozen=True):
-    """Notice that a snapshot is being taken instead of blocks; the requester should wait."""
+    """Notice that a block request will be answered with a snapshot, which is not ready yet."""
 
     first: Natural
     """First height of the block request."""

@@ -195,7 +195,7 @@ class ReplicaEngine(LocalEngine):
         return Verdict.ACCEPTED
 
     async def _revalidate(self, candidate: Candidate) -> Verdict:
-        """Validate again at the committed height; a nonce that is still ahead may wait."""
+        """Catch up and validate a transaction again, allowing for pending earlier nonces."""
         self._validating.add(candidate.transaction.id)
         try:
             await self._until_readable()
@@ -205,7 +205,7 @@ class ReplicaEngine(LocalEngine):
         return Verdict.ACCEPTED if self._may_wait(candidate, verdict) else verdict
 
     def _may_wait(self, candidate: Candidate, verdict: Verdict) -> bool:
-        """Return whether the nonce is ahead, but its predecessor was admitted here."""
+        """Return whether a transaction's nonce is ahead but the previous one was admitted here."""
         envelope = candidate.transaction.envelope
         follows = self._highest.get(envelope.sender, 0) >= envelope.nonce - 1
         return verdict == Verdict.NONCE_AHEAD and follows

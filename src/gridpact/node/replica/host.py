@@ -216,7 +216,7 @@ class Host:
             self._tell(leadership)
 
     def _announce(self) -> None:
-        """Fire a protocol timer early, unless an in-flight message already carries the update."""
+        """Fire the heartbeat early to announce a commit, unless a sent message carries it."""
         del self._timers[ANNOUNCE]
         if timer := self._view.hurried():
             self.feed(TimerFired(timer))

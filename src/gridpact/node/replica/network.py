@@ -146,7 +146,7 @@ async def make_network(
 
 
 def _update_peers(peers: Peers, mesh: Mesh, keys: dict[str, bytes]) -> None:
-    """Connect to new peers and drop all others."""
+    """Connect to newly added validators, and disconnect those that are no longer members."""
     live = {member.name: member for member in peers.live}
     steps: list[Callable[[], None]] = [
         partial(mesh.drop, name) for name in mesh.peers if name not in live

@@ -12,9 +12,9 @@ from gridpact.node.replica.replicated_ledger import ReplicatedLedger
 from gridpact.node.replica.thread import NetworkThread
 
 ACCEPTED = b"\x00"
-"""Subject reported for a valid proposal without a block."""
+"""Placeholder block ID that reports success when a validation request contains no block."""
 QUESTIONS_MAX = 64
-"""Maximum proposals awaiting validation; a replica with more has discarded the oldest."""
+"""Maximum number of proposals that await validation; beyond it the oldest is dropped."""
 
 
 def list_newcomer_keys(application: Application, weights: tuple[tuple[str, int], ...]) -> Keys:

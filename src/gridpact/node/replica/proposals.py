@@ -168,7 +168,7 @@ class Proposals:
         self._proposed = self._idle_ticks = 0
 
     def on_rejection(self, token: int) -> bool:
-        """Allow the next proposal if the rejected token is the one in flight; return whether so."""
+        """Allow a new proposal if `token` names the one in flight; return whether it does."""
         if token != self._proposed:
             return False
         self._proposed = 0
@@ -229,7 +229,7 @@ class Proposals:
         self.propose()
 
     def _linger_after(self, arrivals: int) -> None:
-        """Hold back the next proposal for a moment if this many transactions are a burst."""
+        """Delay the next proposal briefly if `arrivals` new transactions suggest more will come."""
         if self._leads and arrivals >= BURST_MIN:
             if self._linger is not None:
                 self._linger.cancel()

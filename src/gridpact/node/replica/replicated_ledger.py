@@ -132,7 +132,7 @@ class ReplicatedLedger(LiveLedger):
         return result
 
     def _complete(self, height: int, proof: bytes) -> bytes:
-        """Add to a commit proof the membership changes that only skipped proofs contain.
+        """Add to a commit proof the membership changes from the proofs of blocks not executed.
 
         The replica delivers each change once, possibly with a block that a snapshot has replaced.
         """

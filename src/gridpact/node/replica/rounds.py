@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class LedRounds:
-    """Tracks the latest round of each market since the process started."""
+    """Remembers, per market, which followers acknowledged the end of the last settlement round."""
 
     def __init__(self, markets: Sequence[str]) -> None:
         self._markets = {participation_key(market): market for market in markets}
@@ -38,6 +38,6 @@ class LedRounds:
                 self._waited_for[market] = entry.value.number, acknowledged
 
     def waited_for(self, market: str, number: int) -> tuple[str, ...]:
-        """Return the acknowledging validators, if this one led and the round is the latest."""
+        """Return who acknowledged the latest round's last block; empty unless this node led."""
         latest, validators = self._waited_for.get(market, (0, ()))
         return validators if latest == number else ()

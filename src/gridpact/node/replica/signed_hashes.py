@@ -26,12 +26,12 @@ class SignedHashes:
         self._added = asyncio.Event()
 
     def add(self, point: Point) -> None:
-        """Trust a point that a checkpoint or a committed block names."""
+        """Trust the height and block hash that a checkpoint or a committed block names."""
         self._records[point.height] = point.record
         self._added.set()
 
     def add_records(self, records: Sequence[Record]) -> bool:
-        """Trust ascending records that end at a trusted hash; return False if one is forged."""
+        """Trust ascending block records that end at a trusted hash; return False on a forgery."""
         for record in reversed(records):
             if self._records.get(record.height) != record_hash(record):
                 return False
@@ -40,7 +40,7 @@ class SignedHashes:
         return True
 
     def find_gap(self, first: int, last: int) -> range:
-        """Return the heights from `first` up to the highest one whose record is still missing."""
+        """Return the heights from `first` to the highest block that is not yet authenticated."""
         while last >= first and last in self._proposals:
             last -= 1
         return range(first, last + 1)
@@ -59,6 +59,6 @@ class SignedHashes:
         return self._records.get(height, b"")
 
     def forget_below(self, height: int) -> None:
-        """Discard the hashes that the ledger has passed."""
+        """Discard the trusted hashes below a height, which the ledger has already reached."""
         self._records = {at: known for at, known in self._records.items() if at >= height}
         self._proposals.clear()

@@ -108,7 +108,7 @@ class LedgerSync:
             self._signed.add(Point(block.height - 1, block.parent))
 
     async def to(self, point: Point) -> None:
-        """Catch up until the ledger has reached this point.
+        """Fetch blocks or a snapshot until the ledger has the height and hash of `point`.
 
         Raises:
             StoreError: the ledger has another block hash at this height, there are no peers, or a
@@ -207,7 +207,7 @@ class LedgerSync:
     async def _fetch_records(
         self, peer: str, first: int, point: Point, signed: SignedHashes
     ) -> bool:
-        """Authenticate the records from the point back to a height; return whether all came."""
+        """Fetch and verify block records from `point` back to `first`; return whether all came."""
         while gap := signed.find_gap(first, point.height)[-sync_server.RECORDS_MAX :]:
             answer = await self._ask(peer, RecordsAsked(gap.start, len(gap)))
             if not isinstance(answer, RecordsSent):

@@ -25,7 +25,7 @@ class Ticks:
     """Times the ticks of one engine, and warns of a missing leader and of a wrong clock."""
 
     def __init__(self, engine: LocalEngine, proposals: Proposals, wake: Callable[[], None]) -> None:
-        """Start with work, because no leader is known yet.
+        """Start in the busy state, so that ticks run until a leader is known.
 
         Args:
             wake: keeps the replica's timers running, so that it notices a dead leader.
@@ -67,7 +67,7 @@ class Ticks:
         return bool(has_changed or engine.waiting or self._proposals.has_work)
 
     def _check_clock(self) -> None:
-        """Report a clock that was set to the other validators, and warn once if it is wrong."""
+        """Notify the peers if the local clock has jumped, and warn once if it is wrong."""
         self._proposals.clocks.statuses.report_clock_jump()
         problem = self._engine.describe_clock_problem()
         if problem and not self._has_clock_problem:

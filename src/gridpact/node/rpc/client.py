@@ -161,7 +161,7 @@ class RemoteEngine:
         return (await self._ask(api.Erasure, partial(api.Erase, participant=participant))).report
 
     async def acknowledged(self, market: str, round_number: int) -> api.Acknowledgements | None:
-        """Return the acknowledgements that the last commit of a settlement round waited for.
+        """Return which validators acknowledged the block that ended a settlement round.
 
         Args:
             round_number: the latest round, as stored in `participation/MARKET`.
@@ -315,7 +315,7 @@ class RemoteEngine:
 async def _who_acknowledged(
     path: Path, market: str, round_number: int
 ) -> api.Acknowledgements | None:
-    """Query one node; return None if it is down, times out or is too old for the request."""
+    """Ask one node who acknowledged a round; None if it is down, slow or of an old release."""
     with contextlib.suppress(OSError, LocalApiError):
         async with asyncio.timeout(SILENT_S):
             with unix_address(path) as address:

@@ -56,7 +56,7 @@ class Status(_Message, frozen=True, tag=5):
 
 
 class WhoAcknowledged(_Message, frozen=True, tag=6):
-    """Request for the acknowledgements that a settlement round's last commit waited for."""
+    """Request for the validators that acknowledged the block that ended a settlement round."""
 
     market: str
     round: int
@@ -134,7 +134,7 @@ class Failure(_Message, frozen=True, tag=16):
 
 
 class Acknowledgements(_Message, frozen=True, tag=17):
-    """The validators whose acknowledgements this node waited for as leader of that commit."""
+    """Response to `WhoAcknowledged`: the followers in the commit quorum, if this node led."""
 
     name: str
     """Name of the responding node."""

@@ -98,7 +98,7 @@ def make_key(
 
 
 def bind_key(folder: Path, *, kind: str, chain: bytes, name: str, chain_id: str = "") -> None:
-    """Make a folder with a first key the signer of one chain; see `make_key`.
+    """Add settings and a sign state for one chain to a folder that has a key; see `make_key`.
 
     A signer that is bound already stays as it is, because a new sign state could sign twice.
 

@@ -84,7 +84,7 @@ class Recovery:
         return self.allowed
 
     def clear_behind(self) -> None:
-        """Clear the rejected start, because a node with a complete log has connected."""
+        """Remove the marker of a rejected start, because a node with a complete log connected."""
         if self.behind is not None:
             self._remove(BEHIND)
             self.behind = None

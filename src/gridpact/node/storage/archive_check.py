@@ -47,7 +47,7 @@ def open_archive(
 
 
 def _open_row(state: Mapping[str, Entry], row: ArchivedEntry) -> Entry | None:
-    """Decode an entry whose leaf is verified; return None if it belongs to a closed account."""
+    """Decode an archived entry after its Merkle check; return None if its account is closed."""
     namespace, slash, _ = row.key.partition("/")
     if not slash or namespace not in ARCHIVED_NAMESPACES:
         raise SnapshotError(f"{row.key!r} is of a type that is never archived")

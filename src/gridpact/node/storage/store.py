@@ -287,7 +287,7 @@ class LedgerStore(LedgerTables):
             return proof_at(self._db, height)
 
     def is_unproved(self) -> bool:
-        """Return whether the last record still needs an empty block, whose commit proves it."""
+        """Return whether the last block still needs an empty successor, whose commit proves it."""
         last = self.last_filled()
         return last is not None and last == self.tip() and bool(self.decision_proof(last[0]))
 
@@ -319,7 +319,7 @@ class LedgerStore(LedgerTables):
         self._db.executemany("DELETE FROM private_state WHERE key = ?", deletions[False])
 
     def forget(self, forgetting: Forgetting, base: tuple[int, bytes]) -> None:
-        """Atomically delete a participant's rows and make the last block the base.
+        """Atomically delete a participant's rows and make replay start after the last block.
 
         The deleted bytes remain in the files until `wipe`.
 

@@ -217,7 +217,7 @@ class LedgerTables:
         return rows
 
     def first_rows(self) -> dict[str, bytes]:
-        """Return the initial state for public checks of a ledger that starts after block 1.
+        """Return the state from which an audit starts if the ledger was restored from a snapshot.
 
         It holds the parties, meters, endorsements and deferred transactions (without payloads) as
         they were before the first stored block.
@@ -365,11 +365,11 @@ class LedgerTables:
         }
 
     def events_until(self, height: int) -> int:
-        """Count the events of blocks up to this height."""
+        """Count the stored verdicts of deferred transactions in blocks up to this height."""
         return int(self._value("SELECT count(*) FROM events WHERE height <= ?", height))
 
     def closed_documents(self) -> int:
-        """Count personal records of accounts that were closed before the base."""
+        """Count the personal records of accounts closed before the block where replay starts."""
         return int(self._value(f"SELECT count(*) {_OF_CLOSED}"))
 
     def kept_hash(self, height: int) -> bytes:

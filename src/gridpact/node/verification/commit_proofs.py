@@ -78,7 +78,7 @@ def prove_decision(store: LedgerStore, height: int) -> DecisionFile:
 
 
 def complete_from(engine: str, proofs: Mapping[int, bytes], height: int) -> bytes:
-    """Return a self-contained commit proof from proofs by height, or b"" if one is missing."""
+    """Return a block's commit proof with all earlier membership changes, or b"" if incomplete."""
 
     def find_next(lowest: int) -> bytes:
         return proofs[min(at for at in proofs if at >= lowest)]

@@ -56,12 +56,12 @@ from gridpact.node.engine.verifier import VerifierProcess
 from gridpact.node.storage.tables import Base, LedgerTables, StoredTransaction
 
 PUBLIC_START = ("party", "metering", "endorsement", "schedule", SEATS)
-"""Namespaces that the public checks track, besides deferred transactions."""
+"""State namespaces that an audit without payloads tracks, besides deferred transactions."""
 _VERDICTS = frozenset(map(int, Verdict))
 
 
 def first_state_of(entries: Mapping[str, Entry]) -> dict[str, Entry]:
-    """Return the initial state for public checks, with deferred transactions' payloads removed."""
+    """Return the subset of the state from which an audit without payloads starts."""
     state: dict[str, Entry] = {}
     for key, entry in entries.items():
         if isinstance(entry.value, Claim):
@@ -127,7 +127,7 @@ class PublicHistory:
         """Version of the rules at the base, which knows the transactions of all earlier ones."""
 
     async def run(self, verifier: VerifierProcess, entries: Mapping[str, Entry]) -> None:
-        """Check all blocks, then that parties and meters are those of the base.
+        """Check the blocks, then compare the resulting parties and meters with the base state.
 
         Args:
             entries: the state at the base.
@@ -354,7 +354,7 @@ class PublicHistory:
         self._deferred[key] = (place, KINDS[kind], body)
 
     def _is_barrier(self, sender: str, body: MovePhase) -> bool:
-        """Return whether a phase change took effect, by a timetable, an operator or a quorum."""
+        """Return whether a phase change took effect: by timetable, operator or enough endorsers."""
         party = self._party(sender)
         if body.market in self._timed or (party is not None and Role.OPERATOR in Role(party.roles)):
             return True

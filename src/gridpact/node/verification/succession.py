@@ -12,7 +12,7 @@ from gridpact.node.storage.store import LedgerStore
 
 
 def check_link(successor: Genesis, predecessor: LedgerStore) -> Iterator[str]:
-    """Yield the differences between a genesis and the end of the ledger that it names.
+    """Yield the mismatches between a successor's genesis and its predecessor's final state.
 
     The replays of the two ledgers prove the rest: the predecessor's that its root is that of its
     final state, and the successor's that it imported exactly the entries under that root.

@@ -43,7 +43,7 @@ class Merit(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=
 def update_merits(
     merits: Mapping[str, Merit], proposer: str, punished: Collection[str]
 ) -> dict[str, Merit]:
-    """Return the merits after a turn.
+    """Return each validator's credit and turn count after rewarding and punishing for a turn.
 
     >>> update_merits({"a": Merit(), "b": Merit(50)}, "a", ["b"])
     {'a': Merit(credit=520, turns=1), 'b': Merit(credit=0, turns=0)}

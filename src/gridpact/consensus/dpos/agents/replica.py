@@ -43,12 +43,12 @@ class AgentVoting(QueueVoting):
 
     @property
     def _lacks_accuracy(self) -> bool:
-        """Whether the turn is over but the validators' accuracy at its end is still unknown."""
+        """Whether the turn is over but the accuracy of validators' carbon results is unknown."""
         return self._is_due and self._accuracy_height != self._state.height
 
     @property
     def may_propose(self) -> bool:
-        """Whether this replica may propose; at the end of a turn it first needs the accuracy."""
+        """Whether this replica may propose; to end a turn it needs carbon accuracy scores."""
         return super().may_propose and not self._lacks_accuracy
 
     def on_reconfigure(self, request: Reconfigure) -> None:
@@ -56,7 +56,7 @@ class AgentVoting(QueueVoting):
         self._state.effects.append(Refused(request.token, self._state.leader))
 
     def _request_accuracy(self) -> None:
-        """Request the validators' accuracy from the application, as of the last committed block."""
+        """Ask the application for the accuracy of each validator's carbon results so far."""
         state = self._state
         if self._asked != (state.view, state.height):
             self._asked = (state.view, state.height)
@@ -64,7 +64,7 @@ class AgentVoting(QueueVoting):
             state.effects.append(Judge(-state.height, b""))
 
     def on_accuracy(self, response: Judged) -> None:
-        """Store the reported accuracy unless it is stale, and resume a pending validation."""
+        """Store the validators' carbon accuracy scores unless stale, and resume validation."""
         if -response.token != self._state.height:
             return
         self._accuracy, self._accuracy_height = response.accuracy, self._state.height
@@ -72,7 +72,7 @@ class AgentVoting(QueueVoting):
             self._judge_change(self._judging)
 
     def end_turn(self) -> None:
-        """End the turn if it is over, once the accuracy after its last block is known."""
+        """Propose the block that ends a finished turn, once carbon accuracy scores are known."""
         if self._lacks_accuracy and super().may_propose:
             self._request_accuracy()
         super().end_turn()
@@ -100,7 +100,7 @@ class AgentVoting(QueueVoting):
         state.send_all(word)
 
     def on_word(self, peer: str, message: Word, data: bytes) -> None:
-        """Store a validator's latest report, unless its ticket is invalid."""
+        """Store a validator's latest turn report, unless its lottery ticket is invalid."""
         members, previous = self._elected, self._words.get(peer)
         nonce = message.nonce if message.height == self._state.period.height else None
         if nonce is not None and not wins(members.seed, peer, nonce, members.merits):
@@ -111,7 +111,7 @@ class AgentVoting(QueueVoting):
     def _build_turn_end(
         self, weights: tuple[tuple[str, int], ...], evidence: list[Equivocation]
     ) -> Change:
-        """Build the change that ends this turn from the reports collected here."""
+        """Build the membership change that ends this turn from the validators' turn reports."""
         height = self._state.period.height
         words = [
             (name, *self._words[name])
@@ -121,7 +121,7 @@ class AgentVoting(QueueVoting):
         return self._derive_change(evidence, self._state.name, words)
 
     def _derive_change(self, evidence: list[Equivocation], holder: str, words: Words) -> Change:
-        """Derive the change that ends this turn. Any replica can recompute it from these inputs."""
+        """Derive the next committee, queue and merits; any replica can recompute them."""
         state, members = self._state, self._elected
         view, seed, names = state.view, members.seed, list(members.names)
         if not members.left_after(view, evidence):
@@ -135,7 +135,7 @@ class AgentVoting(QueueVoting):
         return Change([(name, 1) for name in names], round_bytes(notes))
 
     def _judge_change(self, proposal: PrePrepare) -> None:
-        """Accept a change only if the turn is over and the change follows from its evidence."""
+        """Accept a proposed committee only if the turn is over and its evidence leads to it."""
         if self._lacks_accuracy:
             self._request_accuracy()
             return

@@ -107,7 +107,7 @@ class Proposers(Members):
         return [name for name in self.queue.waiting if name not in removed]
 
     def next_queue(self, view: int, names: Sequence[str], doubled: list[Equivocation]) -> Queue:
-        """Return the queue and bans after the turn that ends in a view.
+        """Return the proposer queue and the bans that apply after the current turn.
 
         Args:
             view: The view of the turn's last proposer.

@@ -54,7 +54,7 @@ class QueueVoting(Voting):
             self._propose(change_bytes(self._change(self._members.voters)))
 
     def _change(self, weights: tuple[tuple[str, int], ...]) -> Change:
-        """Build the change that ends this turn, including evidence that is not yet committed."""
+        """Build the membership change that ends this turn, with new equivocation evidence."""
         # Only equivocation earns a ban this long, so its evidence is committed already.
         convicted = {
             name for name, remaining in self._members.queue.banned if remaining > BANNED_ELECTIONS
@@ -65,7 +65,7 @@ class QueueVoting(Voting):
     def _build_turn_end(
         self, weights: tuple[tuple[str, int], ...], evidence: list[Equivocation]
     ) -> Change:
-        """Derive the change that ends this turn. Any replica can recompute it from the evidence."""
+        """Derive the membership change with the next proposer queue; any replica can redo this."""
         names = [name for name, _ in weights]
         queue = self._members.next_queue(self._state.view, names, evidence)
         return Change(list(weights), queue_bytes(queue))
@@ -78,7 +78,7 @@ class QueueVoting(Voting):
             super()._judge_block(proposal)
 
     def _judge_change(self, proposal: PrePrepare) -> None:
-        """Validate a change. The application is asked only if the voters or weights change."""
+        """Validate a membership change; ask the application only if voters or weights differ."""
         change = read_change(proposal.payload)
         if change is None or not self._is_valid_change(change):
             self.on_judged(self._validation_token, b"")

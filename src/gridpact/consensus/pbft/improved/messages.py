@@ -17,7 +17,7 @@ class Present(HeightMessage, frozen=True, tag=11):
 
     digest: Digest
     newcomers: Annotated[list[str], Meta(max_length=VOTERS_MAX)]
-    """Validators that the sender knows and that have no points entry yet, sorted by name."""
+    """Sorted names of the validators known to the sender that have no reputation entry yet."""
 
 
 class Turn(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):

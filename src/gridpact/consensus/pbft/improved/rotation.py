@@ -114,7 +114,7 @@ class Turns:
         return Change([(name, 1) for name in group], _encode(notes))
 
     def _points(self) -> dict[str, int]:
-        """Return the points of all validators before this turn."""
+        """Return the reputation points of all validators before this turn."""
         turn = self._last_turn()
         if turn is not None:
             return dict(turn.points)

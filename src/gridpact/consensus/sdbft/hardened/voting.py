@@ -91,7 +91,7 @@ class SynchronousVoting(Voting):
             state.effects.append(Late(peer, took_ms, bound_ms))
 
     def _consider(self, slot: Slot) -> None:
-        """Consider a proposal only if the leader's matching vote has arrived and was echoed."""
+        """Process a proposal only once the leader's vote for it has arrived and was echoed."""
         state = self._state
         leader = state.leader
         if leader and leader != state.name:
@@ -124,7 +124,7 @@ class SynchronousVoting(Voting):
         self.advance()
 
     def may_commit(self) -> bool:
-        """Return whether the locked block is the accepted one and its wait ended cleanly."""
+        """Return whether the block voted for is prepared, and 2 delta passed without conflict."""
         state, accepted, locked = self._state, self._state.accepted, self._state.locked
         # Two majorities may share only a Byzantine delegate, so a prepared certificate alone does
         # not exclude a conflicting one. The wait does.
