@@ -60,7 +60,7 @@ class CycleOutcome(NamedTuple):
     """The outcome of closing a cycle for one member."""
 
     flows: Flows
-    """Final flows, with `held` at zero."""
+    """The member's allowance totals after the close, with `held` at zero."""
     missing: int
     owed: int
     fine_nano: int

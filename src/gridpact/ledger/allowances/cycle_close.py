@@ -121,7 +121,7 @@ def _shares_of_fines(outcomes: Mapping[str, CycleOutcome]) -> dict[str, int]:
 def _post_fines(
     draft: Draft, outcomes: Mapping[str, CycleOutcome], shares: Mapping[str, int]
 ) -> None:
-    """Charge fines, pay shares, and leave the rest to the market fund."""
+    """Post members' fines and their shares of the fines; the market fund gets the rest."""
     legs = []
     for owner, outcome in outcomes.items():
         change_nano = shares.get(owner, 0) - outcome.fine_nano
@@ -132,7 +132,7 @@ def _post_fines(
 
 
 def _carry_over(draft: Draft, owner: str, scheme: str, outcome: CycleOutcome) -> None:
-    """Write the member's next holding, or delete it if empty so that the account can close."""
+    """Carry a member's banked and owed allowances to the next cycle, or delete an empty holding."""
     key = holding_key(owner, scheme)
     if not (outcome.flows.banked or outcome.owed):
         draft.delete(key)

@@ -181,7 +181,7 @@ def _is_valid_allocation(allocation: Allocation) -> bool:
 
 
 def _shares(claimed: Claimed, body: OpenCycle) -> Mapping[str, int] | Verdict:
-    """Return each member's allowances by id, or the rejection code."""
+    """Return the allowances allocated to each member for a new cycle, or the rejection code."""
     draft, allocation = claimed.draft, body.allocation
     if allocation.basis == Basis.STATED:
         shares = {

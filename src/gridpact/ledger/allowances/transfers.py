@@ -139,7 +139,7 @@ def _move(
 
 
 def _clamp(paid_nano: int) -> int:
-    """Clamp a running total, so that its overflow cannot fail a trade."""
+    """Clamp a running total of allowances or money, so that its overflow cannot fail a trade."""
     return max(-TURNOVER_MAX_NANO, min(TURNOVER_MAX_NANO, paid_nano))
 
 

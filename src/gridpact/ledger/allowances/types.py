@@ -250,7 +250,7 @@ class Duty(Wire, frozen=True):
     obliged: Flag
     """0 if the member holds allowances without an allocation, so its emissions are not counted."""
     known: Flag
-    """1 once the emissions have been verified."""
+    """1 once the member's emissions in the cycle have been verified."""
     emitted_ug: Natural
     rest_ug: Natural
     """Emissions of less than one unit, carried over from the previous cycle."""

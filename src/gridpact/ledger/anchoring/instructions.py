@@ -79,13 +79,13 @@ class Instruction(Wire, frozen=True):
     phase: Natural
     """Number of the phase in which the instruction was issued."""
     parts: list[Noted]
-    """One entry per functional node, in the order of `nodes`."""
+    """The data hash that each functional node has recorded, in the order of `nodes`."""
     package: Noted
     share: Annotated[bytes, Meta(max_length=32)]
 
 
 def instruction_key(substation: str, nonce: int) -> str:
-    """Return the key of an instruction, given its substation and transaction nonce."""
+    """Return the key of a trace instruction, given its substation and transaction nonce."""
     return f"instruction/{substation}/{nonce}"
 
 
@@ -161,7 +161,7 @@ def note_share(call: Call, body: NoteShare, _: None) -> Verdict:
 
 
 def _visible_instruction(draft: Draft, substation: str, nonce: int) -> Instruction | None:
-    """Return an instruction only if it was issued before the last barrier."""
+    """Return a substation's trace instruction if it predates the last barrier, else None."""
     instruction = draft.get(instruction_key(substation, nonce), Instruction)
     return instruction if instruction is not None and instruction.phase < draft.phase else None
 

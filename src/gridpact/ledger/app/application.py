@@ -167,7 +167,7 @@ class Application(Executor):
 
     @property
     def is_timed(self) -> bool:
-        """Whether header times are market time: in a rehearsal, with a timetable or proposals."""
+        """Whether block times are market time, as with a rehearsal, a timetable or governance."""
         keys = self.state.entries.keys()
         return self.genesis.rehearsal is not None or not keys.isdisjoint(self._timing_keys)
 
@@ -230,7 +230,7 @@ class Application(Executor):
         return verdict if verdict != _ACCEPTED else self.check_tx(candidate, last_nonce)
 
     def is_early(self, transaction: Transaction, time_s: int) -> bool:
-        """Return whether the transaction is a phase that is not yet due at this header time."""
+        """Return whether the transaction requests a slot phase that is not due at `time_s`."""
         body = transaction.body
         if type(body) is not MovePhase:
             return False

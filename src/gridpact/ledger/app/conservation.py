@@ -26,7 +26,7 @@ def money_residual_nano(state: State) -> int:
 
 
 def escrow_residual_nano(state: State) -> int:
-    """Return total account escrow minus the escrow that orders, contracts and others reserve."""
+    """Return the accounts' total escrow minus all recorded reservations; 0 if they agree."""
     residual = sum(
         account.escrow_nano
         for key in state.group("account")

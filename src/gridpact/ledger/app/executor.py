@@ -70,7 +70,7 @@ class Executor:
 
     @property
     def phase(self) -> int:
-        """Number of the last phase."""
+        """Sequence number of the last barrier, counted across all markets."""
         return cast(Clock, self.state.entries[CLOCK].value).phase
 
     def party(self, party: str) -> Party | None:

@@ -90,7 +90,7 @@ def apply_archive_period(claimed: Claimed, body: ArchivePeriod, _: None) -> Verd
 
 
 def _move_to_archive(draft: Draft, period: str, keys: Iterable[str]) -> None:
-    """Move those of the keys that exist from the live state to the end of a period's archive."""
+    """Move the entries under `keys`, where present, from the live state to a period's archive."""
     archive = draft.get(archive_key(period), Archive) or Archive(0, [])
     tree = Frontier(archive.entries, tuple(archive.frontier))
     for key in keys:
@@ -103,7 +103,7 @@ def _move_to_archive(draft: Draft, period: str, keys: Iterable[str]) -> None:
 
 
 def _name_bills(draft: Draft, period: str) -> list[str]:
-    """Return the names of a period's bills: its own, and one for each seller of an organiser."""
+    """Return a period's bill names: the community's, and one per seller of supply contracts."""
     sellers = map(owner_of, draft.group("supply"))
     return [period, *(seller_bill(period, seller) for seller in sellers)]
 
@@ -158,7 +158,7 @@ def apply_archive_day(claimed: Claimed, body: ArchiveDay, _: None) -> Verdict:
 
 
 def _list_slots(rules: Rules, draft: Draft, market: Market, day: str) -> list[int]:
-    """Return the start times of a day's slots; none if the market could open past slots again."""
+    """Return the start times of a day's slots to archive; empty without a timetable."""
     if draft.entry(schedule_key(market.market)) is None:  # only a schedule forbids past tariffs
         return []
     utc_day = range(midnight_s(day), midnight_s(day) + SECONDS_PER_DAY)

@@ -12,7 +12,7 @@ _TAG = b"gridpact/certificates/v1"
 
 
 class _Identity(Wire, frozen=True):
-    """The fields that a bundle's lineage hash covers."""
+    """The fields of a certificate bundle that are hashed to identify it and its ancestry."""
 
     parents: list[Hash]
     """Lineage hashes of the parents: none after issuance, one after a split, two after a merge."""
@@ -51,7 +51,7 @@ def pad_to_slots(numbers: Sequence[int], slots: int) -> list[int]:
 
 
 def first_come(limit: int, numbers: Sequence[int]) -> list[int]:
-    """Reduce the numbers, starting from the end, so that their sum is at most `limit`.
+    """Allocate `limit` to the requested amounts in order, first come, first served.
 
     >>> first_come(5, [3, 1, 4])
     [3, 1, 1]
@@ -170,7 +170,7 @@ def _merge_pair(before: Bundle, after: Bundle) -> Bundle | None:
 
 
 def _merge_trades(before: Bundle, after: Bundle) -> list[int] | None:
-    """Merge the trade lists of two bundles, or return None if they conflict in a slot."""
+    """Merge two bundles' trade numbers per slot; None if a slot has two different trades."""
     if not before.trades and not after.trades:
         return []
     none = [NO_TRADE] * len(before.counts)

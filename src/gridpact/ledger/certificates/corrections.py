@@ -191,7 +191,7 @@ def _replace_at(numbers: Sequence[int], index: int, number: int) -> list[int]:
 def _withdraw_excess(
     rules: Rules, draft: Draft, owner: str, name: str, day: str, register: Registers
 ) -> Registers:
-    """Withdraw certificates that exceed the certifiable output, and return the updated register."""
+    """Withdraw certificates beyond a device's certifiable output; return its updated readings."""
     official_wh = [min(pair) for pair in zip(register.elsewhere_wh, register.given_wh, strict=True)]
     register = msgspec.structs.replace(register, elsewhere_wh=official_wh)
     certifiable_wh = [
@@ -241,7 +241,7 @@ def _settle(
     after: Registers,
     index: int,
 ) -> None:
-    """Book the difference with the grid on the credit note of the slot's bill."""
+    """Settle a corrected reading's energy difference at the grid tariff, on a credit note."""
     key = slot_key(body.market, body.slot_start_s)
     slot = draft.require(key, SlotState)
     reference = f"{after.register}/final"
@@ -315,7 +315,7 @@ def apply_official(claimed: Claimed, body: ReportOfficial, payload: OfficialPayl
 def _validate_official(
     rules: Rules, draft: Draft, sender: str, body: ReportOfficial, payload: OfficialPayload
 ) -> tuple[str, Registers] | Verdict:
-    """Validate a report; return the owner and its register with the official energy marked."""
+    """Validate a report of externally certified energy; return the owner and marked readings."""
     zone = zone_of(rules, draft, body.zone)
     if zone is None:
         return Verdict.UNKNOWN_ZONE
@@ -339,7 +339,7 @@ def _validate_official(
 
 
 def elsewhere_wh(register: Registers, slots: Sequence[int]) -> list[int]:
-    """Return the officially certified energy after marking these slots, or all slots if empty."""
+    """Return externally certified Wh per slot once all output in `slots` (empty: all) is added."""
     official = set(slots or range(len(register.given_wh)))
     return [
         given_wh if index in official else official_wh

@@ -67,7 +67,7 @@ def register_device(call: Call | Claimed, body: RegisterDevice, payload: DeviceP
 
 
 def _are_valid_terms(terms: DeviceTerms, scheme: Scheme) -> bool:
-    """Return whether the scheme admits the technology and the parameters are consistent with it."""
+    """Return whether a device's technology is admitted, and its efficiency and metering fit it."""
     if terms.technology == LOAD:
         return not terms.efficiency_ppm
     if terms.technology not in scheme.technologies:

@@ -98,7 +98,7 @@ def put_bundles(draft: Draft, owner: str, day: str, bundles: Sequence[Bundle]) -
 
 
 def put_unretired(draft: Draft, owner: str, day: str, bundles: Sequence[Bundle]) -> None:
-    """Store a member's bundles without changing its count, since retired certificates still count.
+    """Store a member's bundles but keep its certificate count for scoring, as in a retirement.
 
     Bundles are merged where possible, and an empty holding is deleted.
     """
@@ -107,13 +107,13 @@ def put_unretired(draft: Draft, owner: str, day: str, bundles: Sequence[Bundle])
 
 
 def is_enough(taken: Sequence[Bundle], counts: Sequence[int]) -> bool:
-    """Return whether the bundles hold the requested count, or any certificate if none was given."""
+    """Return whether `taken` has as many certificates as `counts` asks for; if empty, any."""
     total = sum(sum(bundle.counts) for bundle in taken)
     return total > 0 and (not counts or total == sum(counts))
 
 
 def shortage(held: Sequence[Bundle], pick: Pick) -> Verdict:
-    """Return the rejection code for a pick that falls short: certificates locked, or not held."""
+    """Return why a member cannot supply the selected certificates: locked, or not held."""
     freed = [msgspec.structs.replace(bundle, locked_by=FREE) for bundle in held]
     taken, _ = take(freed, pick.device, pick.counts)
     are_there = is_enough(taken, pick.counts)

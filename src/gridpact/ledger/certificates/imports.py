@@ -128,7 +128,7 @@ def _final_days(rules: Rules, draft: Draft) -> list[_Day]:
 def _is_new(
     draft: Draft, owner: str, name: str, device: Device, day: str, slots: list[int]
 ) -> bool:
-    """Return whether a report of these slots would change anything."""
+    """Return whether a device has output in these slots not yet marked as externally certified."""
     measured = draft.get(measured_key(owner, day), MeasuredDay)
     return any(
         register.register == register_of(name, device)

@@ -42,7 +42,7 @@ _AMOUNT_REJECTIONS = (Verdict.ALREADY_CERTIFIED, Verdict.BEYOND_METERED, Verdict
 
 
 class Issuance(NamedTuple):
-    """New certificates of one device and day, and the remainder for its next issuance."""
+    """New certificates of one device and day, and the energy carried to its next issuance."""
 
     certified_wh: list[int]
     """Total certified energy per slot, including earlier issuances."""
@@ -232,7 +232,7 @@ def certify(
 def _issue(
     draft: Draft, body: IssueCertificates, zone: Zone, due: PendingOutput, takers: Takers | None
 ) -> None:
-    """Write one device's certificates and its remainder for the next issuance."""
+    """Issue a device's certificates for a day, and carry its leftover energy forward."""
     owner, device, register = due.owner, due.device, due.register
     issued = certify(device, zone.scheme.certificate_wh, register, due.free_wh)
     draft.put(
@@ -258,7 +258,7 @@ def _issue(
 
 
 def _deliver(draft: Draft, owner: str, day: str, new: Bundle, takers: Takers | None) -> None:
-    """Deliver new certificates with the sold energy, and the remainder to the producer."""
+    """Deliver new certificates for sold energy to their recipients; the producer gets the rest."""
     rest: Bundle | None = new
     measured = draft.require(measured_key(owner, day), MeasuredDay)
     if takers is not None and measured.sold:
@@ -278,7 +278,7 @@ def _deliver(draft: Draft, owner: str, day: str, new: Bundle, takers: Takers | N
 
 
 def put_register(draft: Draft, owner: str, day: str, changed: Registers) -> None:
-    """Write one register of a member's day."""
+    """Replace one meter's or device's readings and certified energy in a member's daily record."""
     measured = draft.require(measured_key(owner, day), MeasuredDay)
     registers = [
         changed if register.register == changed.register else register

@@ -78,7 +78,7 @@ def month_of(day: str) -> str:
 
 
 def month_group(month: str) -> str:
-    """Return the group of a month's days that have final slots."""
+    """Return the name of the state index that lists a month's days with final slots."""
     return f"final-slots/{month}"
 
 

@@ -65,7 +65,7 @@ def _keep_day(
     starts: Sequence[int],
     devices: Mapping[str, Mapping[str, Device]],
 ) -> None:
-    """Append slots to all of a day's lists, keeping them equally long."""
+    """Append newly final slots, with members' readings and trades, to the records of their day."""
     final = draft.get(final_slots_key(day), FinalSlots) or FinalSlots([])
     slots, before = [*final.starts_s, *starts], len(final.starts_s)
     draft.put(final_slots_key(day), FinalSlots(slots))
@@ -202,7 +202,7 @@ def _extend_registers(
     before: int,
     more: int,
 ) -> dict[str, Registers]:
-    """Extend a member's registers by `more` slots; a register without readings gets zeros."""
+    """Append `more` slots to the readings of each meter and device; missing readings are zeros."""
     known = {entry.register: entry for entry in measured.registers}
     nothing = [0] * more
     extended = {}

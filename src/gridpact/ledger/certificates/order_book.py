@@ -36,7 +36,7 @@ BundlesByDay = dict[str, list[Bundle]]
 
 @dataclass(frozen=True, slots=True)
 class _Good:
-    """A parsed good name and the days and slot of its certificates."""
+    """A tradable class of certificates: its parsed name, and its production days and slot."""
 
     zone_name: str
     zone: Zone

@@ -17,7 +17,7 @@ from gridpact.ledger.kernel import Draft
 def count_own(
     draft: Draft, owner: str, day: str, before: Sequence[Bundle], after: Sequence[Bundle]
 ) -> None:
-    """Update a member's count after a change to its holding for one production day.
+    """Update a member's certificate count for scoring after its holding of one day changed.
 
     Do not call this for retirements, because retired certificates still count.
     """
@@ -40,11 +40,11 @@ def count_own(
 
 
 def own_counts(draft: Draft, owner: str, zone: str) -> list[tuple[str, int]]:
-    """Return a member's own certificates of a zone, by day of production."""
+    """Return how many of a zone's certificates a member holds or retired, by production day."""
     stored = draft.get(own_key(owner, zone), OwnCertificates)
     return stored.counts if stored is not None else []
 
 
 def put_own(draft: Draft, owner: str, zone: str, counts: list[tuple[str, int]]) -> None:
-    """Store a member's daily counts for a zone, deleting the entry if there are none."""
+    """Store a member's daily certificate counts for a zone, or delete the entry if empty."""
     draft.put_or_delete(own_key(owner, zone), OwnCertificates(counts) if counts else None)

@@ -69,7 +69,7 @@ class Share(NamedTuple):
     taker: str
     energy_wh: int
     is_taken_over: bool
-    """Whether the taker takes the certificates over from the buyer for a premium."""
+    """Whether the recipient is not the energy's buyer, and pays a premium for the certificates."""
 
 
 def shares_of(

@@ -183,7 +183,7 @@ def _write(
     energies_wh: list[int],
     storage: str | None,
 ) -> None:
-    """Add a retirement to the sender's usage statement of a day, and mark its energy as covered."""
+    """Add retired certificates to the sender's usage statement of a day, as covered consumption."""
     draft = call.draft
     use = draft.require(use_key(call.sender, day), DailyUse)
     retired_wh = use.retired_wh
@@ -223,7 +223,7 @@ def _charge(call: Call, storage: str, day: str, energies_wh: list[int]) -> None:
 
 
 def storage_register(draft: Draft, owner: str, storage: str, day: str) -> Registers | None:
-    """Return a storage device's register for a day, or None."""
+    """Return a storage device's charging and discharging readings of a day, or None."""
     measured = draft.get(measured_key(owner, day), MeasuredDay)
     registers = measured.registers if measured is not None else []
     return next(

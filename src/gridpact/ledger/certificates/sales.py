@@ -89,7 +89,7 @@ class CertificateDelivery(NamedTuple):
 
 
 MembersByPart = dict[tuple[int, int], str]
-"""Member by (slot index, part number); members with closed accounts are absent."""
+"""Member id by (slot index, number of the sale in that slot); closed accounts are absent."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +98,7 @@ class Takers:
 
     takers: MembersByPart
     buyers: MembersByPart
-    """Original buyers of the parts that another member takes over."""
+    """Buyers of the energy whose certificates go to another member that pays a higher premium."""
     postings: PremiumPostings
 
     @classmethod
@@ -145,7 +145,7 @@ class Takers:
         return [deliveries[key] for key in sorted(deliveries)]
 
     def _taker(self, owner: str, part: SoldPart, count: int) -> str | None:
-        """Return a part's recipient, falling back to its buyer if the premium cannot be paid."""
+        """Return the member that gets a sale's certificates: the premium payer, else the buyer."""
         position = part.place, part.part
         taker, buyer = self.takers.get(position), self.buyers.get(position)
         if taker is None or buyer is None:  # no takeover, or one of the two accounts is closed

@@ -25,7 +25,7 @@ def write_use(
     retired_wh: Sequence[int],
     line: UseLine | None = None,
 ) -> None:
-    """Write the statement with these values, appending `line` if one is given."""
+    """Write a member's daily consumption and retired certificates, appending `line` if given."""
     key = use_key(owner, day)
     previous = draft.get(key, DailyUse) or NO_USE
     new_lines = () if line is None else (line,)

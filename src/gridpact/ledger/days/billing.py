@@ -56,7 +56,7 @@ class _Billing(NamedTuple):
     members: dict[str, MemberDay]
     """The members whose result is new or has changed."""
     posted: dict[str, list[BillLine]]
-    """The energy lines whose amounts are on these members' accounts so far."""
+    """Each member's energy bill lines whose amounts are already posted to its account."""
     region: str
 
 
@@ -111,12 +111,12 @@ def apply_bill_day(claimed: Claimed, body: BillDay, _: None) -> Verdict:
 
 
 def is_due(draft: Draft, market: Market, day: str) -> bool:
-    """Return whether a day is final and open, and unbilled or changed since it was billed."""
+    """Return whether a final, still correctable day is unbilled or has changed since billing."""
     return check_billed(draft, market, day) == Verdict.CORRECTION_PENDING
 
 
 def check_billed(draft: Draft, market: Market, day: str) -> Verdict:
-    """Check that the periods' bills have the current result of an open day.
+    """Check that a still correctable day is billed according to its latest readings.
 
     Rejections: DAY_ENDED, DAY_NOT_FINAL, CORRECTION_PENDING.
     """
@@ -137,7 +137,7 @@ def _read_final_day(draft: Draft, market: Market, day: str) -> DayReadings | Ver
 
 
 def _hash_inputs(draft: Draft, market: str, readings: DayReadings) -> bytes:
-    """Hash everything that can still change a final day's lines.
+    """Hash the memberships, reading versions and daily bills from which a final day is billed.
 
     An office checks every open day after each import, and recomputing them all would be slow.
     """

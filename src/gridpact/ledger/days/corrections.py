@@ -33,7 +33,7 @@ class Exchange(NamedTuple):
 
 
 class SlotShare(NamedTuple):
-    """A member's result in a slot."""
+    """A member's metered energy in a slot, with its purchases from and sales to other members."""
 
     tariff: SlotTariff
     energy: BillableEnergy
@@ -42,12 +42,12 @@ class SlotShare(NamedTuple):
 
 
 class DividedDay(NamedTuple):
-    """Every member's result in each slot of a day."""
+    """Every member's energy allocation in each slot of a day, as settled and as corrected."""
 
     settled: dict[str, list[SlotShare]]
-    """The results on the daily bills."""
+    """Each member's energy allocation per slot, as it stands on the daily bills."""
     corrected: dict[str, list[SlotShare]]
-    """The results according to the latest readings and memberships."""
+    """Each member's energy allocation per slot, by the latest readings and memberships."""
 
 
 def divide_day(draft: Draft, market: Market, day: DayReadings) -> DividedDay:
@@ -81,7 +81,7 @@ def divide_slot(
     tariff: SlotTariff,
     payer: FeePayer,
 ) -> dict[str, SlotShare]:
-    """Keep the trades that the given energies cover, and share the rest at the settled price.
+    """Reallocate a slot: keep trades as far as `energies` cover them, and share the other energy.
 
     With the recorded energies, the result equals the slot's settlement. It depends on no earlier
     correction, so returning to those energies undoes all corrections exactly.
@@ -125,7 +125,7 @@ def divide_slot(
 
 
 def _reduce_nano(amount_nano: int, traded_wh: int, kept_wh: int) -> int:
-    """Return the amount for the part of a member's trades that is kept.
+    """Scale the money for a member's trades down to the energy that remains after a correction.
 
     Energy is taken back at the member's own price. At the slot's mean price, a member whose
     consumption is corrected to zero would still owe money. The market fund takes the difference.

@@ -62,16 +62,16 @@ class DayReadings:
 
     prices: DayPrices
     percents: dict[str, dict[str, int]]
-    """Participation factor of each point that takes part, for every member with a membership."""
+    """Participation factor in percent, by member and then by participating metering point."""
     points: dict[str, list[MarkedPoint]]
-    """Readings of the points that take part, for the members that have them for all points."""
+    """Readings of each member's participating metering points, if none of them is missing."""
     versions: dict[str, int]
     is_stated: bool
     """Whether the grid operator has allocated the day's shared energy."""
 
     @classmethod
     def read(cls, draft: Draft, market: str, prices: DayPrices) -> DayReadings:
-        """Read the entries of a day."""
+        """Load a day's memberships and the metering operator's readings from the state."""
         at_s = midnight_s(prices.day)
         percents = {
             owner_of(key): {
@@ -104,7 +104,7 @@ class DayReadings:
         return self.percents.get(owner) != {}
 
     def limit(self, owner: str, slot: range, metered: BillableEnergy) -> BillableEnergy:
-        """Return a member's energy with the parts that may be exchanged with other members."""
+        """Return `metered` with the import and export that a member may exchange with others."""
         import_wh, export_wh = metered.import_wh, metered.export_wh
         percents, points = self.percents.get(owner, {}), self.points.get(owner, [])
         percent = min(percents.values(), default=WHOLE_PERCENT)

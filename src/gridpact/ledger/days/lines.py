@@ -25,7 +25,7 @@ _Row = tuple[LineKind, str, int, int]
 
 
 def get_part(line: BillLine) -> str:
-    """Return the part of a day that a summary line covers, such as `traded` or `shared`."""
+    """Return the category that ends a summary line's reference, such as `traded` or `shared`."""
     return line.reference.rpartition(".")[2]
 
 

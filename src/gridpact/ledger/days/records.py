@@ -19,7 +19,7 @@ def read_by_member(
 
 
 def diff_lines(before: MemberDay | None, now: MemberDay) -> list[BillLine]:
-    """Return the lines to book: all of a new day, or reversals and replacements of changed ones."""
+    """Return a member's bill lines to post: all on first settlement, later only corrections."""
     if before is None:
         return now.lines
     times = now.settled - 1

@@ -69,7 +69,7 @@ _SlotFunction = Callable[[Draft, Market, int, SlotState], _Result]
 
 
 class _Settlement(NamedTuple):
-    """The result of a slot for one set of readings."""
+    """The bill lines, members' records and totals of a slot, for one set of readings."""
 
     lines: dict[str, list[BillLine]]
     totals: SharedEnergy
@@ -87,7 +87,7 @@ class RealSettlement:
     """The `settled` and `final` transitions of a mechanism in a real market."""
 
     positions: Settling
-    """The mechanism's settlement without terms, which names its escrow and archived entries."""
+    """The mechanism's default settlement, which defines the escrow and the entries to archive."""
     confirm: Divide
     """Returns the lines of the trades, as far as the readings of both sides confirm them."""
     get_payer: Callable[[Market], FeePayer] = lambda _: FeePayer.BUYER
@@ -137,7 +137,7 @@ class RealSettlement:
         )
 
     def finalize(self, draft: Draft, market: Market, start_s: int, slot: SlotState) -> SlotState:
-        """Put the changes from late readings or allocations on credit notes, and archive."""
+        """Issue credit notes for late readings or allocations, then archive the final slot."""
         self.on_readings(draft, market, start_s, slot)
         day, after = self._settle_latest(draft, market, start_s, slot)
         latest = latest_readings(draft, market, start_s)
@@ -199,7 +199,7 @@ class RealSettlement:
         readings: Readings,
         energies: Mapping[str, BillableEnergy],
     ) -> _Settlement:
-        """Confirm the trades, share the remainder, and leave the rest to the grid."""
+        """Divide a slot's energy into metered trades, shared energy, and exchange with the grid."""
         limited = {
             owner: [Reading(owner, owner, 0, Quality.MEASURED, own.need_wh, own.surplus_wh)]
             for owner, own in energies.items()
@@ -244,14 +244,14 @@ def _choose(real: _SlotFunction[_Result], other: _SlotFunction[_Result]) -> _Slo
 
 
 def _for_comparison(line: BillLine) -> BillLine:
-    """Keep the energy and price of a line that somebody else bills, but not its amount."""
+    """Zero a bill line's amount if the member's own supplier or the grid operator bills it."""
     return msgspec.structs.replace(line, amount_nano=0) if line.kind in BILLED_BY_OTHERS else line
 
 
 def _read_prices(
     draft: Draft, market: Market, start_s: int, slot: SlotState, payer: FeePayer
 ) -> DayPrices:
-    """Return the record of a slot's day; the day's first settlement creates it."""
+    """Return the stored prices and terms of a slot's day, or build them at its first settlement."""
     day = slot.tariff.billing_day
     stored = draft.get(day_prices_key(market.market, day), DayPrices)
     if stored is not None and stored.start_s <= start_s < stored.end_s:
@@ -277,7 +277,7 @@ def _read_prices(
 
 
 def _store(draft: Draft, market: str, start_s: int, day: DayReadings, result: _Settlement) -> None:
-    """Write a slot's result into the records of its day, in place of an earlier result."""
+    """Store a settled slot's totals, price and members' energy, replacing earlier values."""
     totals, prices = result.totals, day.prices
     draft.put(shared_key(market, start_s), totals)
     price = SlotPrice(start_s, totals.price_micro_per_kwh, totals.shared_wh)
@@ -297,7 +297,7 @@ _START: Callable[[SlotPrice | TradedSlot], int] = attrgetter("start_s")
 
 
 def _find(records: list[_Record], start_s: int) -> _Record | None:
-    """Return the record of a slot; a day's records are sorted by their start."""
+    """Return the record of the slot at `start_s` from a list sorted by start, or None."""
     index = bisect_left(records, start_s, key=_START)
     return records[index] if index < len(records) and records[index].start_s == start_s else None
 

@@ -55,7 +55,7 @@ class TradedDay(Wire, frozen=True):
     """A member's settled slots of one day, in chronological order. Corrections never edit it."""
 
     has_membership: Flag
-    """1 if an office bills the member."""
+    """1 if the member has a membership, so that the community's office invoices it."""
     slots: list[TradedSlot]
 
     def is_needed(self) -> bool:

@@ -257,7 +257,7 @@ class PointDay(Wire, frozen=True):
 
 
 class MemberDay(Wire, frozen=True):
-    """A member's result for a settled day."""
+    """A member's energy sums and bill lines for a settled day."""
 
     settled: PositiveQuantity
     """The number of times the day was settled."""
@@ -353,7 +353,7 @@ def marks_key(owner: str, market: str, day: str) -> str:
 
 
 def member_day_key(owner: str, market: str, day: str) -> str:
-    """Return the state key of a member's result for a settled day."""
+    """Return the state key of a member's energy sums and bill lines for a settled day."""
     return f"member-day/{owner}/{market}/{day}"
 
 

@@ -151,7 +151,7 @@ def cut_offers(draft: Draft, key: str, quantity: int) -> None:
 
 
 def _unit_nano(rules: Rules, draft: Draft, register: Register | None, good: str) -> int | Verdict:
-    """Return the cost of one unit at a price of 1, or the rejection code."""
+    """Return the cost in nano of one unit of a good at a price of 1 micro, or the rejection."""
     return Verdict.UNKNOWN_GOOD if register is None else register.unit_nano(rules, draft, good)
 
 
@@ -251,7 +251,7 @@ def _match(rules: Rules, draft: Draft, register: Register, good: str, unit_nano:
 
 
 def _columns(side: Sequence[_RestingOrder]) -> Orders:
-    """Convert one side to the arrays of the energy matcher, ranked by owner and nonce."""
+    """Convert a good's bids or offers to the matcher's arrays, ranked by owner and nonce."""
     from gridpact.ledger.orderbook.orders import Orders
 
     orders = [resting.order for resting in side]

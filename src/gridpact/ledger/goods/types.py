@@ -69,7 +69,7 @@ class GoodsOrders(Wire, frozen=True):
 
     side: Side
     unit_nano: PositiveQuantity
-    """Cost of one unit at a price of 1."""
+    """Cost in nano-currency of one unit of the good at a `price_micro` of 1."""
     orders: Annotated[list[GoodsOrder], Meta(min_length=1)]
 
     @property

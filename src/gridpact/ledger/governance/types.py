@@ -98,14 +98,14 @@ class TakeSeat(Wire, frozen=True):
 
 
 class Outcome(IntEnum):
-    """How a proposal ended. An open one that has expired is not rewritten."""
+    """The status of a proposal. One that expires keeps the status OPEN."""
 
     OPEN = 0
     ENACTED = 1
     REJECTED = 2
     WITHDRAWN = 3
     SUPERSEDED = 4
-    """Other terms were enacted first, which these terms would silently undo."""
+    """Another proposal changed the market terms first, and this one would silently undo that."""
 
 
 class ChangeProposal(Wire, frozen=True):

@@ -21,14 +21,14 @@ SEATS_MAX = 100
 
 
 class Obstacle(NamedTuple):
-    """A reason why changes cannot take effect."""
+    """A reason why a proposal cannot take effect, as a rejection code and a message."""
 
     verdict: Verdict
     text: str
 
 
 def change_parties(parties: Mapping[str, Party], changes: Changes) -> dict[str, Party]:
-    """Return the parties after valid changes; `parties` needs only those that they name."""
+    """Return the parties after a valid proposal; `parties` may omit any that it does not name."""
     after = dict(parties)
     for admission in changes.admit:
         after[admission.seat.name] = Party(admission.public_key, int(Role.VALIDATOR), 0, 0)
@@ -44,7 +44,7 @@ def change_parties(parties: Mapping[str, Party], changes: Changes) -> dict[str, 
 
 
 def change_seats(seats: Seats, changes: Changes) -> Seats:
-    """Return the seats after valid changes."""
+    """Return the validators' seats after a valid proposal's admissions and removals."""
 
     def keep(group: list[Seat]) -> list[Seat]:
         return [seat for seat in group if seat.name not in changes.remove]

@@ -195,7 +195,7 @@ def verify_map_proof(root: bytes, key: bytes, content: bytes | None, proof: MapP
 
 
 def _well_formed(root: object, key: object, content: object, proof: object) -> bool:
-    """Whether all parts have the types and sizes that a canonical proof has."""
+    """Whether a root, key, content hash and Merkle proof have canonical types and sizes."""
     if not (_is_hash(root) and isinstance(key, bytes) and isinstance(proof, MapProof)):
         return False
     if not (content is None or _is_hash(content)):

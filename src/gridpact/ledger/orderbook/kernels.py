@@ -325,7 +325,7 @@ def line_up(
     space: IntArray,
     queue_space: IntArray,
 ) -> tuple[bool, Queue]:
-    """Sort one side into a queue, and return whether its ranks are unique and the queue."""
+    """Sort bids or offers by priority; return (whether their ranks are unique, the queue)."""
     price, energy, _, submitted, rank = orders
     count = rank.size
     rows, quote, offered = (

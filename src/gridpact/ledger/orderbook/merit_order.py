@@ -60,13 +60,13 @@ def match(
 
 
 def _sort_queue(levels: IntArray, orders: Columns, tie: TieRule) -> IntArray:
-    """Return the rows by ascending level, and within a level by the tie rule."""
+    """Return the orders' row numbers by ascending price level, then by the tie rule."""
     *_, submitted_ms, rank = orders
     return np.lexsort((rank, submitted_ms, levels) if tie == TieRule.TIME else (rank, levels))
 
 
 def _fill(levels: IntArray, energy_wh: IntArray, volume_wh: int, tie: TieRule) -> IntArray:
-    """Return each order's share when a queue of ascending levels is filled to `volume_wh`."""
+    """Return each order's filled Wh when a queue sorted by price level trades `volume_wh`."""
     ends = energy_wh.cumsum()
     fills_wh: IntArray = np.maximum(0, np.minimum(ends, volume_wh) - (ends - energy_wh))
     if tie == TieRule.PRO_RATA:

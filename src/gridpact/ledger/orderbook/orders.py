@@ -53,7 +53,7 @@ class Senders(NamedTuple):
     """Slot and prices under which the book clears; None if it is not a ledger's slot."""
 
     def at(self, rows: IntArray) -> Senders:
-        """Return the senders of some rows."""
+        """Return a copy that keeps only the senders of the orders in `rows`."""
         return self._replace(names=[self.names[row] for row in rows.tolist()])
 
 
@@ -192,7 +192,7 @@ def both_columns(bids: Orders, offers: Orders) -> tuple[Columns, Columns]:
 
 
 def _columns(side: str, orders: Orders, problems: list[Problem]) -> Columns | None:
-    """Return the five columns as contiguous int64, or None after noting problems."""
+    """Return one side's order columns as contiguous int64, or None after adding to `problems`."""
     count = np.size(orders.price_micro_per_kwh)
     if count > ORDERS_MAX:
         fact = f"{count} orders; at most {ORDERS_MAX} fit one clearing"

@@ -60,7 +60,7 @@ CARBONS = ("load_ug", "charged_ug", "discharged_ug")
 Purchases = Mapping[str, tuple[int, int]]
 """Energy in Wh that counts as bought (from members, externally) in one slot, by participant."""
 _Parts = dict[str, list[MemberCarbon]]
-"""Per-slot carbon parts of each participant, in id order."""
+"""Each participant's submitted energy and carbon per slot, in id order."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -212,7 +212,7 @@ def _pairs(parts: Iterable[MemberCarbon]) -> Iterable[tuple[int, int]]:
 
 
 def _validate_slots(draft: Draft, market: Market, body: AllotSlotCarbon) -> Verdict:
-    """Validate the slot totals without the members' parts."""
+    """Check that each slot's energy and carbon totals balance, ignoring members' figures."""
     verdict = _validate_range(draft, market, _starts(market, body.first_start_s, len(body.slots)))
     rules = market.carbon
     if verdict != Verdict.ACCEPTED or rules is None:
@@ -238,7 +238,7 @@ def _emissions_match(rules: CarbonRules, slot: SlotCarbon) -> bool:
 def _validate_parts(
     claimed: Claimed, market: Market, starts: range, slots: Sequence[SlotCarbon], parts: _Parts
 ) -> Verdict:
-    """Check that the members' parts are complete, match the readings and sum to the totals."""
+    """Check that members' carbon figures are complete, match readings and sum to slot totals."""
     draft = claimed.draft
     states = [draft.require(slot_key(market.market, start_s), SlotState) for start_s in starts]
     first_by_opening = {(s.opened_phase, s.tariff.billing_day): s for s in states}.values()
@@ -288,7 +288,7 @@ def _stored_ug(draft: Draft, market: Market, owner: str) -> int:
 def _store_after(
     draft: Draft, market: Market, owner: str, slots: Sequence[MemberCarbon]
 ) -> CarbonStore | None:
-    """Return the carbon in the member's storage after these slots, or None if none moved."""
+    """Return the carbon in a member's battery after these slots; None without carbon in or out."""
     if not any(part.charged_ug or part.discharged_ug for part in slots):
         return None
     change_ug = sum(part.charged_ug - part.discharged_ug for part in slots)

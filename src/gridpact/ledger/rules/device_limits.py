@@ -75,7 +75,7 @@ def unit_limits_key(member: str) -> str:
 
 
 def compute_output_range(limits: UnitLimits) -> PowerRange | None:
-    """Return the active power that satisfies both (4) and (5), or None if there is none.
+    """Return the active power range within a unit's P and Q limits, or None if it is empty.
 
     >>> compute_output_range(UnitLimits(0, 9_000, 750, 3_000, 800))
     PowerRange(min_w=1000, max_w=4000)

@@ -251,7 +251,7 @@ def provider_key(provider: str) -> str:
 
 
 def of_slot(key: str) -> str:
-    """Group a key by slot or day, by dropping its owner segment."""
+    """Return the index name for a member's slot or day entry: its key without the owner segment."""
     namespace, _, rest = key.split("/", 2)
     return f"{namespace}/{rest}"
 

@@ -126,7 +126,7 @@ class Settling(ABC):
 
 @dataclass(frozen=True, slots=True)
 class MeteredMarket(Settling):
-    """Settlement that shares metered energy among members and the remainder with the grid."""
+    """Settlement that shares metered energy among members and settles the rest with the grid."""
 
     divide: Divide
     """Divides a slot's energy. It must depend only on the state and the readings."""
@@ -155,7 +155,7 @@ class MeteredMarket(Settling):
     def bills(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
     ) -> tuple[dict[str, list[BillLine]], SharedEnergy]:
-        """Complete each member's share of the division with its grid import and export."""
+        """Return each member's bill lines for shared and grid energy, and the slot's totals."""
         division = self.divide(draft, market, start_s, slot, readings)
         return add_grid_lines(division, start_s, slot.tariff, readings)
 

@@ -100,7 +100,7 @@ def apply_report_participation(claimed: Claimed, body: ReportParticipation, _: N
 
 
 def _validate(rules: Rules, draft: Draft, body: ReportParticipation) -> Verdict:
-    """Validate everything except the signatures."""
+    """Validate a report of consensus participation, except for its signatures."""
     market = rules.markets.get(body.market)
     if market is None:
         return Verdict.UNKNOWN_MARKET
@@ -136,7 +136,7 @@ class TookPart(NamedTuple):
 
 
 def end_of_round(draft: Draft, rules: Rules, market: Market, number: int) -> TookPart:
-    """Return the participation in the previous round and open the report for this one.
+    """Return the validators credited for the previous round, and start this round's record.
 
     The block that ends a round is committed before its participation can be reported, so the report
     counts one round later.

@@ -82,7 +82,7 @@ def connection_key(member: str, market: str) -> str:
 
 
 def members_of(payload: RoutesPayload) -> list[str]:
-    """Return the members that the payload concerns."""
+    """Return the members whose grid connection points the payload lists."""
     return [name for name, _ in payload.members]
 
 

@@ -168,7 +168,7 @@ def _open_slot(draft: Draft, market: Market, start_s: int) -> SlotState | None:
 
 
 def _clock_after(clock: Clock, body: MovePhase, starts: range, market_index: int) -> Clock:
-    """Return the clock after the phase. Only gate closure advances the expiry reference."""
+    """Return the market clock after a phase change; only gate closure advances `closed_s`."""
     closed_s = list(clock.closed_s)
     if body.phase == Phase.CLOSED:
         closed_s[market_index] = max(closed_s[market_index], starts[-1])

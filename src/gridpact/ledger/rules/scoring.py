@@ -53,7 +53,7 @@ def scores_of(draft: Draft, market: str) -> dict[str, ScoreParts]:
 
 
 def note_deliveries(draft: Draft, rules: Rules, market: Market, starts: range) -> None:
-    """Accumulate both sides' deliveries for slots that are becoming final."""
+    """Add the energy delivered in newly final slots to sellers' and buyers' totals for scoring."""
     if market.scores is None:
         return
     by_day: dict[str, list[Delivery]] = defaultdict(list)

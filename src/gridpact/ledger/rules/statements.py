@@ -36,7 +36,7 @@ def check_lines(series: str, value: Wire, documents: list[Document]) -> Iterator
 
 
 def _lines_of(value: Wire) -> Bill | CarbonStatement | DailyUse | None:
-    """Return the struct that commits to a value's lines; for a credit note, its change."""
+    """Return the bill or statement that commits to a state value's lines, or None."""
     if isinstance(value, CreditNote):
         return value.change
     return value if isinstance(value, Bill | CarbonStatement | DailyUse) else None

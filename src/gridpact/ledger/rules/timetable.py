@@ -35,7 +35,7 @@ class TradingDay(Wire, frozen=True):
     """For each of `OPEN_PHASES`, the header time at which a slot last entered it; 0 before."""
 
     def count(self, phase: Phase) -> int:
-        """Return the number of leading slots that have reached a phase."""
+        """Return how many of the day's slots, counted from the first, have reached a phase."""
         return self.reached[OPEN_PHASES.index(phase)]
 
     def get_moved_s(self, phase: Phase) -> int:

@@ -33,7 +33,7 @@ UG_ALWAYS = 1000
 
 
 class CarbonTotals(Wire, frozen=True):
-    """The destinations of a slot's carbon, summed over all members."""
+    """A slot's total carbon by destination: loads, storage charging, losses and export."""
 
     load_ug: Natural
     charged_ug: Natural
@@ -51,7 +51,7 @@ class ReportCarbon(Wire, frozen=True):
 
 
 class CheckedSlot(Wire, frozen=True):
-    """The validators that reported a result for a slot, sorted by name."""
+    """The validators whose carbon result for a slot was accurate or wrong, sorted by name."""
 
     start_s: Natural
     accurate: list[Name]
@@ -73,7 +73,7 @@ def accuracy_key(market: str) -> str:
 
 
 def summarize_carbon(slot: SlotCarbon) -> CarbonTotals:
-    """Return the part of a slot's balance that depends on the tracing."""
+    """Return a slot's traced carbon totals: loads, storage charging, losses and export."""
     return CarbonTotals(slot.load_ug, slot.charged_ug, slot.lost_ug, slot.exported_ug)
 
 

@@ -210,7 +210,7 @@ def _are_known(draft: Draft, terms: TraceTerms) -> bool:
 def _are_valid(
     rules: Rules, terms: TraceTerms, market: Market, grid_company: str, closed_s: int
 ) -> bool:
-    """Return whether the names are distinct and the deadlines are valid."""
+    """Return whether a trace job's providers and substations are distinct, with valid deadlines."""
     names = {GRID, CENTRE, grid_company, *terms.providers}
     return (
         len(names) == 3 + len(terms.providers)

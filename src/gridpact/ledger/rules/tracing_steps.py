@@ -249,7 +249,7 @@ def _apply_effects(job: TraceJob, effects: Sequence[Effect], now: Now) -> TraceJ
 
 
 def _pay_unjudged(job: TraceJob) -> TraceJob:
-    """Add one fee for each result from a provider without a strike in this job."""
+    """Pay providers without a strike one fee per result, as the grid operator failed to judge."""
     fee = job.terms.fee_nano
     owed = [
         TracePayment(GRID, run.provider, fee)
@@ -265,7 +265,7 @@ def _end_job(job: TraceJob, state: TraceState, now: Now) -> TraceJob:
 
 
 def _next_deadline_s(job: TraceJob, now: Now) -> int:
-    """Return the next deadline, which allows as much time as the first results had."""
+    """Return a trace job's next deadline, with as much time as providers had for first results."""
     length_s = job.terms.results_by_s - job.terms.packages_by_s
     return min(max(job.terms.results_by_s, now.closed_s + length_s), INT64_MAX)
 

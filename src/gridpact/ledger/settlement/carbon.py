@@ -33,7 +33,7 @@ def purchases_wh(contracts: Sequence[Contract], net_wh: int) -> tuple[int, int]:
 def purchases_that_count(
     from_members_wh: int, supplied_wh: int, *, certified: bool
 ) -> tuple[int, int]:
-    """Return the purchases that count as members' generation and as the supplier's mix.
+    """Return the Wh bought from members and from the supplier that carry market-based carbon.
 
     Without certificates, market-based carbon follows contracts. Certificates can be sold separately
     and are retired after carbon is allocated, so with them both values are 0 here and the carbon

@@ -50,7 +50,7 @@ class CompositeParts(Wire, frozen=True):
 
 
 def rate_round(energies: Mapping[str, RoundEnergy]) -> dict[str, CompositeParts]:
-    """Return the components of all members that had contracts in a round.
+    """Return the reputation and energy scores of each member with contracts in a round.
 
     >>> rate_round({"ann": RoundEnergy(1000, 0, 250), "bob": RoundEnergy(400, 0, 0)})["ann"]
     CompositeParts(reputation_micro=75000000, amount_micro=100000000)

@@ -23,7 +23,7 @@ def match_pro_rata(
 def price_remainder(
     band: tuple[int, int], traded_wh: int, traded_nano: int, remainder_wh: int
 ) -> int:
-    """Return the price of the remainder, in micro-currency per kWh.
+    """Return the price of the energy shared outside trades, in micro-currency per kWh.
 
     It is the mean price of the trades and the middle of the band, weighted by the traded energy
     and the remainder. A trade therefore moves the amount paid for the remainder by at most half

@@ -54,7 +54,7 @@ class ScoreParts(Wire, frozen=True):
 
 
 def first_parts(*, has_quota: bool) -> ScoreParts:
-    """Return the initial components of a participant with or without an emissions quota."""
+    """Return a new participant's reputation score: all components 0, carbon only with a quota."""
     return ScoreParts(0, 0, 0, 0, 0 if has_quota else None, 0, 0)
 
 

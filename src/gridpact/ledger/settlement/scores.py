@@ -116,7 +116,7 @@ def after_trades(
     line_faults: Mapping[str, int],
     rules: ScoreRules = PAPER_RULES,
 ) -> dict[str, ScoreParts]:
-    """Update W_a, W_d and W_b once all deals of a settlement round are metered.
+    """Update the credit, volume and line scores (W_a, W_d, W_b) from a round's metered deals.
 
     Args:
         board: current components; it must contain every party to the deals.
@@ -164,7 +164,7 @@ def is_default(contracted_wh: int, delivered_wh: int, rules: ScoreRules = PAPER_
 
 
 def _credit_micro(before_micro: int, volume: _Volume, total_wh: int, rules: ScoreRules) -> int:
-    """Return W_a after a round.
+    """Return a participant's contract fulfilment score W_a after a settlement round.
 
     Source: [XIONG23], eq. (14)-(17). Ours: the upper limit is 100, which section 5.2 misprints as
     zero; over-delivery is not a default.
@@ -179,7 +179,7 @@ def _credit_micro(before_micro: int, volume: _Volume, total_wh: int, rules: Scor
 
 
 def _volume_micro(volume: _Volume, largest_wh: int, smallest_wh: int, rules: ScoreRules) -> int:
-    """Return W_d for a round.
+    """Return a participant's traded volume score W_d for a settlement round.
 
     Source: [XIONG23], eq. (18). Ours: 0 for a participant without trades, and for all participants
     if nothing was traded.
@@ -199,7 +199,7 @@ def after_round(
     acknowledged: Collection[str],
     rules: ScoreRules = PAPER_RULES,
 ) -> dict[str, ScoreParts]:
-    """Credit W_g to the validators in a round's quorum, then apply any decay that is due.
+    """Raise the participation score W_g of a round's quorum, then apply any decay that is due.
 
     Args:
         round_number: settlement round k >= 1, not a block height.
@@ -229,7 +229,7 @@ def after_round(
 
 
 def after_certificates(board: Board, held: Mapping[str, int]) -> dict[str, ScoreParts]:
-    """Update W_gc after green certificates were issued, traded or retired.
+    """Update the certificate score W_gc after certificates were issued, traded or retired.
 
     Args:
         held: unexpired certificates by owner, either active or retired for its own use. Sold
@@ -247,7 +247,7 @@ def after_certificates(board: Board, held: Mapping[str, int]) -> dict[str, Score
 
 
 def after_cycle(board: Board, positions: Mapping[str, CarbonPosition]) -> dict[str, ScoreParts]:
-    """Update W_ce after a carbon cycle has closed.
+    """Update each participant's carbon score W_ce after a carbon cycle has closed.
 
     Args:
         positions: positions of all participants with a quota.

@@ -79,7 +79,7 @@ def select_entries(
 
 
 def may_import(key: str, entry: Entry, namespaces: Mapping[str, Namespace]) -> bool:
-    """Return whether any successor may receive an entry.
+    """Return whether a state entry is of a kind that a successor chain may import.
 
     Validators agree to a genesis file that shows only a root, so the imported entries must grant no
     privileged roles. Sealed entries other than secrets are excluded because they can describe
@@ -99,7 +99,7 @@ def get_owner(key: str, namespaces: Mapping[str, Namespace]) -> str:
 
 
 def commit_to(item: CarriedEntry | CarriedRow) -> tuple[str, bytes]:
-    """Return the key and the commitment with which an entry enters the root."""
+    """Return the key and the value hash of an entry that is handed to a successor chain."""
     if isinstance(item, CarriedRow):
         return item.entry.key, sha256(encode(item))
     return item.key, sha256(item.salt + item.value)  # as in the state; a bill commits to its lines
@@ -111,7 +111,7 @@ def sort_keys(keys: Iterable[str], namespaces: Mapping[str, Namespace]) -> list[
 
 
 def compute_root(commitments: Sequence[tuple[str, bytes]], rest: bytes) -> bytes:
-    """Return the root of a list of entries, given its first ones and the root of the `rest`.
+    """Return the hash-chain root of `commitments` followed by the entries whose root is `rest`.
 
     The root is a hash chain, so each import is checked before it takes effect, however the
     entries are divided among transactions.

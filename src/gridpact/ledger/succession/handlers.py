@@ -37,7 +37,7 @@ from gridpact.ledger.succession.types import (
 
 
 def check_open(entries: Mapping[str, Entry], kind: int) -> Verdict:
-    """Reject all transactions on a frozen chain, and all but imports while one is pending.
+    """Reject all transactions on a frozen chain, and all but imports until its state is imported.
 
     Rejections: CHAIN_FROZEN, IMPORT_PENDING.
     """
@@ -96,7 +96,7 @@ def import_state(call: Call, body: ImportState, payload: CarriedEntries) -> Verd
 
 
 def _write_entry(call: Call, owner: str, carried: CarriedEntry, *, is_party: bool) -> bool:
-    """Stage an entry of the state; return whether it is allowed."""
+    """Stage a state entry from the predecessor chain; return whether it may be imported."""
     key, leaves = carried.key, call.rules.leaves
     entry = entry_of(leaves, key, carried.salt, carried.value)
     # Imported entries overwrite the clock, system accounts and terms that the genesis wrote.
@@ -108,7 +108,7 @@ def _write_entry(call: Call, owner: str, carried: CarriedEntry, *, is_party: boo
 
 
 def _write_row(call: Call, owner: str, row: CarriedRow) -> bool:
-    """Stage an archived entry; return whether it is allowed."""
+    """Stage an archived entry from the predecessor chain; return whether it may be imported."""
     item = row.entry
     if item.key.partition("/")[0] not in ARCHIVED_NAMESPACES:
         return False
@@ -121,7 +121,7 @@ def _write_row(call: Call, owner: str, row: CarriedRow) -> bool:
 
 
 def _write_lines(call: Call, owner: str, carried: CarriedEntry, entry: Entry) -> bool:
-    """Stage an entry's lines; return whether they match the entry and it belongs to `owner`."""
+    """Stage an imported bill's or statement's lines; return whether they match it and `owner`."""
     key = carried.key
     lines = [Document(owner, key, index, *line) for index, line in enumerate(carried.lines)]
     call.draft.documents.extend(lines)

@@ -182,7 +182,7 @@ def _take_step(
     change: Callable[[SupplyContract, Signature], SupplyContract | Verdict | None],
     *days: str,
 ) -> Verdict:
-    """Replace a contract by the result of `change`, or remove it if that is None.
+    """Apply a signed `change` to a supply contract or offer; a result of None removes it.
 
     Rejections: UNKNOWN_MARKET, RANGE_WRONG, SIGNATURE_BACKDATED, SUPPLY_UNKNOWN.
     """

@@ -139,7 +139,7 @@ class SupplyContract(Wire, frozen=True):
     price_changes: list[PriceChange]
     """The announced prices, in the order of their first days."""
     endings: list[Ending]
-    """The endings that took effect; one by agreement has an item for each party."""
+    """The terminations that took effect; a mutually agreed one has a record for each party."""
     end_request: Ending | None
     """An ending by agreement that the other party has not signed yet."""
 
