@@ -100,12 +100,12 @@ def _is_in_custody(person: Person, ledger_key: bytes | None) -> bool:
 
 
 def open_author(person: Person, office_key: SigningKey) -> Author:
-    """Return an author that signs with the key that the office holds for a member."""
+    """Return a signer of a member's transactions, using the key that the office holds for it."""
     return Author(person.id, SigningKey(office_key.open(base64.b64decode(person.sealed_key))).sign)
 
 
 def read_instructions(office: Office, person: Person) -> dict[str, Any]:
-    """Return the instructions that a member has given."""
+    """Return the standing instructions that a member has given to its trading agent."""
     return decode_instructions(office.value(instructions_key(person.id), StoredInstructions))
 
 

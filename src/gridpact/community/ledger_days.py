@@ -1,4 +1,4 @@
-"""Lookups of days in a community's ledger; a day's missing entry is returned as None."""
+"""Lookups of a day's readings, prices and settlement in the ledger; None if there are none."""
 
 from __future__ import annotations
 

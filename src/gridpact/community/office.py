@@ -384,7 +384,7 @@ class Office:
         self._apply_market()
 
     def _apply_market(self) -> None:
-        """Check the settings against the ledger's market, and take over its terms or key."""
+        """Check the settings against the ledger's market, and adopt its prices or sharing key."""
         market = CONTRACTS if has_supply_contracts(self.market) else self.market.mechanism
         _require_same("market", self.settings.market, market)
         if self.is_trading:
@@ -406,7 +406,7 @@ class Office:
             raise InputError([Problem(SETTINGS, text)])
 
     def value(self, key: str, wire_type: type[WireType]) -> WireType | None:
-        """Return a value of the state, or None."""
+        """Return the value of a ledger entry, or None if it is absent or has another type."""
         entry = self.entries.get(key)
         return entry.value if entry is not None and isinstance(entry.value, wire_type) else None
 

@@ -188,7 +188,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         )
 
     def _list_own_prices(self, name: str) -> Steps:
-        """Return a price's steps on the days before a market."""
+        """Return a price in cents by its first day, for the days before trading began."""
         price = getattr(self.prices, name)
         steps = [(FIRST_DATE, get_price(price, FIRST_DATE)), *steps_of(price)]
         return {day: micro / MICRO_PER_CENT for day, micro in steps if self.has_own_prices(day)}
@@ -239,7 +239,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, frozen=True):
         return None if grams is None else round(grams * 1000)
 
     def tariff(self, name: str) -> list[tuple[date, int]]:
-        """Return the prices of a tariff, each with its first day; none where it has none."""
+        """Return a tariff's prices, each with its first day; empty for an unknown tariff."""
         return steps_of(self.tariffs.get(name, {}))
 
     @property

@@ -117,7 +117,7 @@ def build_allotment(
     allocations: Sequence[SlotAllocation],
     connections: bytes,
 ) -> Iterator[Request]:
-    """Yield the members' parts of consecutive slots, then the totals that put them in force."""
+    """Yield requests that record each member's carbon, then the slot totals that activate it."""
     for row, member in enumerate(members):
         payload = MemberCarbonPayload([allocation.members[row] for allocation in allocations])
         body = AllotMemberCarbon(market, first_start_s, member, 0)
@@ -168,7 +168,7 @@ def _describe(plan: DayPlan) -> str:
 
 
 def _list_unallocated(view: LedgerView, plan: DayPlan) -> Iterator[range]:
-    """Yield the runs of slots whose allotment is neither in force nor waiting for a barrier."""
+    """Yield the ranges of slot starts whose carbon allocation is neither applied nor pending."""
     market = plan.market.market
     bodies = (cast("AllotSlotCarbon", pending.body) for pending in view.pending(Kind.SLOT_CARBON))
     waiting = {body.first_start_s for body in bodies if body.market == market}

@@ -39,7 +39,7 @@ MW_PER_W = 1e-6
 
 
 class Connections(Wire, frozen=True):
-    """Inputs of tracing that are not in the member payloads on the ledger."""
+    """The inputs of carbon tracing that are not on the ledger: grid, power factor and buses."""
 
     network: str
     """Reference of the grid model."""
@@ -79,7 +79,7 @@ class TracedSlot:
     members: list[MemberCarbon]
     trace: Trace
     homes: HomeFlow
-    """The flow that was traced."""
+    """The power flow to and from the households, on which the carbon was traced."""
 
 
 class SlotTracer:

@@ -146,7 +146,7 @@ def plan_retirement(view: LedgerView, member: str, day: str) -> list[Request]:
 def build_retirement(
     scheme: Scheme, day: str, holding: Holding, uses: Mapping[str, DailyUse]
 ) -> list[Request]:
-    """Return the retirement of a holding against uncovered consumption, if any of it matches.
+    """Return the request that retires held certificates against uncertified consumption.
 
     Args:
         day: production day of the holding.

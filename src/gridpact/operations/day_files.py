@@ -43,7 +43,7 @@ class DayFile:
 
 
 def read_day_file(view: LedgerView, market: str, member: str, day: str) -> DayFile | None:
-    """Return a member's values for a day, or None if its metering points are unknown."""
+    """Return a member's imported readings of a day, or None if its metering points are unknown."""
     energy = view.get(energy_key(member, market, day), DayEnergy)
     membership = view.get(membership_key(member, market), Membership)
     points = {}
@@ -67,7 +67,7 @@ def read_day_file(view: LedgerView, market: str, member: str, day: str) -> DayFi
 def find_reference_points(
     view: LedgerView, market: str, member: str, day: str, names: list[str]
 ) -> list[MarkedPoint]:
-    """Return the values of metering points on a comparable earlier day, for those that have one."""
+    """Return substitute readings from an earlier day, for each named metering point with any."""
     references: dict[str, MarkedPoint] = {}
     for days in REFERENCE_DAYS if names else ():
         earlier = (date.fromisoformat(day) - timedelta(days)).isoformat()
@@ -78,7 +78,7 @@ def find_reference_points(
 
 
 def sum_points(points: list[MarkedPoint], day: range, starts: range) -> list[SlotReading]:
-    """Return the total of metering points in each slot; only unmarked values count as measured.
+    """Sum metering points' readings per slot; any quality mark makes the slot an estimate.
 
     Args:
         day: the Unix seconds of the local day.

@@ -27,7 +27,7 @@ STANDBY_OPTIONS = (
 
 
 def check_changes(view: LedgerView, changes: Changes) -> Obstacle | None:
-    """Return the reason why the ledger would reject these changes now, or None."""
+    """Return the reason why the ledger would reject a proposal's changes now, or None."""
     parties = {key.partition("/")[2]: party for key, party in view.scan("party/", Party).items()}
     return find_obstacle(rules_of(view.genesis), view, parties, changes)
 

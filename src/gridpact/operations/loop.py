@@ -269,7 +269,7 @@ class Loop:
         return running.requests or ()
 
     def _apply_standby(self, requests: _Batch, result: _Round) -> _Batch:
-        """Remove the requests of roles that are left to another node for now."""
+        """Drop the requests of role duties while this node is on standby for another node."""
         work = [request for task, request in requests if task.role is not None]
         wait_s = self._standby.compute_wait_s(work, time.monotonic()) if self._standby else 0
         if not wait_s:

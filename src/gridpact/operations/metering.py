@@ -32,11 +32,11 @@ class MeterDay(NamedTuple):
     owner: str
     meter: str
     is_main: bool
-    """Whether it is the member's first meter, which carries the energy of the member's files."""
+    """Whether it is the member's first meter, under which its imported readings are reported."""
 
     @property
     def terms(self) -> MarketTerms:
-        """The terms of the day, in a real market."""
+        """The market terms in force on the day; a simulation has none."""
         market = self.plan.market.market
         return cast("MarketTerms", get_terms(self.view, market, self.plan.day.start_s))
 
@@ -59,12 +59,12 @@ class MeterDay(NamedTuple):
         return _EMPTY if self.terms.readings == ReadingSource.METERING_OPERATOR else None
 
     def sum_by_slot(self, points: list[MarkedPoint]) -> list[SlotReading]:
-        """Return the total of metering points in each slot of the day."""
+        """Return the summed readings of metering points for each slot of the day."""
         bounds_s = compute_day_bounds_s(date.fromisoformat(self.plan.day.day), self.terms.time_zone)
         return sum_points(points, range(*bounds_s), self.plan.starts)
 
     def report(self, first_s: int, payload: BatchPayload, verb: str, due_s: int | None) -> Request:
-        """Return the request that reports consecutive slots."""
+        """Return the request that reports the meter's readings of consecutive slots."""
         body = ReportBatch(self.plan.market.market, first_s, self.owner, self.meter)
         what = f"{verb} the readings of {self.meter} for {self.plan.day.day}"
         return Request(Kind.READING_BATCH, body, payload, what, due_s)

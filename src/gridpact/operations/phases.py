@@ -62,7 +62,7 @@ def move_phases(context: Context) -> Iterator[Step]:
 
 
 def _find_follower(plan: DayPlan, phase: DuePhase, now_s: int) -> DuePhase | None:
-    """Return the next phase of the same slots if it is due at once, which saves a block."""
+    """Return the slots' following phase change if it is due too, so that both share a block."""
     if phase.phase == Phase.METERED:
         return replace(phase, phase=Phase.SETTLED)
     if phase.phase != Phase.CLOSED:

@@ -23,7 +23,7 @@ Roster = Callable[[LedgerView], Sequence[Assignment]]
 
 @dataclass(slots=True)
 class Plan:
-    """The steps that all duties returned for one state."""
+    """The requests, jobs and wake-ups that all duties returned for one state of the ledger."""
 
     position: Position
     steps: dict[Assignment, list[Step]] = field(default_factory=dict)

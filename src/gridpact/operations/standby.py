@@ -53,7 +53,7 @@ class Standby:
 
 
 def _identify(request: Request) -> tuple[str, int]:
-    """Return a key that stays the same until somebody does the work."""
+    """Return a key for outstanding work that stays the same until some node has done it."""
     # All slots of a day share a description. Without the slot, an operator that works through a
     # backlog would look absent. The rest of the body changes as more slots become due.
     return request.what, request.body.first_start_s if isinstance(request.body, MovePhase) else 0

@@ -28,7 +28,7 @@ class Attempt:
 def trace_attempts(
     batches: Iterable[Batch], payments: Iterable[Payment]
 ) -> dict[str, list[Attempt]]:
-    """Pair the items of batches with their bookings and returns, by payment reference."""
+    """Pair each debit or payout sent to the bank with its booking and return, by reference."""
     sent = defaultdict(list)
     for batch in batches:
         for item in batch.items:

@@ -27,22 +27,22 @@ _WINDOW = timedelta(days=40)
 
 
 class Likeness(Enum):
-    """The relation between a new row and an earlier one."""
+    """The way in which a new bank row duplicates, or may duplicate, a row imported earlier."""
 
     SAME = auto()
     """Both are the same transaction."""
     COVERED = auto()
-    """The row's money was read before, as a batch's total or as its parts."""
+    """The money was imported before, as a batch's total or as its single transactions."""
     ANONYMOUS = auto()
     """Day and amount are equal, and neither row names a reference or a member."""
     POSSIBLE = auto()
     """The rows may be the same money, but the files do not prove it."""
     POSSIBLE_PART = auto()
-    """The row and its neighbours add up to an earlier row that names nobody."""
+    """The row and other new rows add up to an earlier row that names no reference or member."""
 
 
 class Duplicate(NamedTuple):
-    """A row's relation to an earlier one, which is given by its key."""
+    """A certain or possible duplicate; `original` is the key of the bank row imported earlier."""
 
     likeness: Likeness
     original: int
@@ -68,7 +68,7 @@ def find_duplicates(
 
 
 class _Search:
-    """The rows on both sides that have no counterpart yet."""
+    """State of a search for duplicates: the new and the earlier bank rows not paired yet."""
 
     def __init__(
         self, rows: Sequence[BankRow], earlier: Mapping[int, Payment], scanner: Scanner
@@ -157,7 +157,7 @@ class _Search:
         *,
         by_day: bool = True,
     ) -> None:
-        """Pair rows that have the same amount and identity, if `compare` relates them."""
+        """Pair new and earlier rows with equal amount and `identify` key, if `compare` agrees."""
         buckets: dict[Hashable, list[int]] = defaultdict(list)
         for key, row in self.old.items():
             if identity := identify(row):

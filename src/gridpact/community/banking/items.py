@@ -118,7 +118,7 @@ class Batch:
 
     @property
     def cents(self) -> int:
-        """Total of its items."""
+        """Sum of the batch's direct debits (positive) or payouts (negative)."""
         return sum(item.cents for item in self.items)
 
 
@@ -147,7 +147,7 @@ class OpenItem:
         return self.owed_cents - self.paid_cents
 
     def after(self, cents: int) -> OpenItem:
-        """Return the item after a further payment."""
+        """Return a copy of the open item with a further payment added to `paid_cents`."""
         return replace(self, paid_cents=self.paid_cents + cents)
 
 
@@ -193,7 +193,7 @@ def open_items(
 
 
 def apply_payments(items: dict[str, OpenItem], payments: Iterable[Payment]) -> dict[str, OpenItem]:
-    """Add payments to the items that they name, and return these."""
+    """Add payments to the open items with their references, in place, and return `items`."""
     for payment in payments:
         for reference, cents in payment.parts:
             if reference in items:
@@ -202,7 +202,7 @@ def apply_payments(items: dict[str, OpenItem], payments: Iterable[Payment]) -> d
 
 
 def complete_item(sent: BatchItem, item: OpenItem | None) -> BatchItem:
-    """Fill in the account and signature date, which older batches lack, from the documents."""
+    """Fill in the IBAN and mandate date that batch items stored by older releases lack."""
     if sent.iban:
         return sent
     if sent.cents < 0:

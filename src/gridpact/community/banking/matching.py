@@ -23,7 +23,7 @@ _COMMON_WORD_ITEMS = 50
 
 @dataclass(frozen=True, slots=True)
 class Unmatched:
-    """A row that was not booked, and the items that are most likely meant."""
+    """A bank row that was not booked, and the open items that it most likely pays."""
 
     row: BankRow
     candidates: tuple[OpenItem, ...]
@@ -110,7 +110,7 @@ def match(
 
 
 def _split_files(rows: Iterable[BankRow]) -> Iterator[list[BankRow]]:
-    """Separate the rows of several files, which may have the same name, by their places."""
+    """Split bank rows by statement file, using their FILE:LINE; file names may repeat."""
     for _, group in groupby(rows, key=lambda row: row.place.rstrip("0123456789.")):
         file: list[BankRow] = []
         for row in group:
@@ -137,7 +137,7 @@ class Matcher:
         ibans: Iterable[tuple[str, str]] = (),
         sales_accounts: Sequence[OpenItem] = (),
     ) -> None:
-        """Index the items; `ibans` adds pairs of an IBAN and a member's id to the documents'."""
+        """Index the items; `ibans` are (IBAN, member id) pairs besides those on documents."""
         self.items = open_items(documents) | {item.reference: item for item in sales_accounts}
         self.booked_batches: set[str] = set()
         accounts = {*ibans, *((item.member.iban, item.member.id) for item in self.items.values())}
@@ -162,7 +162,7 @@ class Matcher:
             self.book(payment)
 
     def book(self, payment: Payment) -> None:
-        """Apply a payment to its items."""
+        """Add a payment to the paid amounts of the open items that it pays."""
         self.booked_batches.add(payment.batch)
         for reference, cents in payment.parts:
             self._booked[reference].append(cents)
@@ -170,7 +170,7 @@ class Matcher:
             self._apply(reference, cents)
 
     def reverse(self, payment: Payment) -> None:
-        """Take a booked payment off its items."""
+        """Undo `book`: subtract a payment from the paid amounts of its open items."""
         self.booked_batches.discard(payment.batch)
         for reference, cents in payment.parts:
             self._booked[reference].remove(cents)
@@ -178,7 +178,7 @@ class Matcher:
             self._apply(reference, -cents)
 
     def match(self, row: BankRow, rule: Rule) -> Payment | None:
-        """Divide a row among the items that it pays, if the rule accepts the evidence."""
+        """Divide a bank row among the open items that it pays, if `rule` accepts the match."""
         for batch in self.scanner.find_batches(row):
             if batch.id not in self.booked_batches:
                 return _pay_batch(row, batch)
@@ -274,7 +274,7 @@ class Matcher:
         return [batch for batch in batches if batch.id not in self.booked_batches]
 
     def suggest(self, row: BankRow) -> tuple[OpenItem, ...]:
-        """Return the items that have most in common with a row, the best first."""
+        """Return the open items that a bank row most likely pays, the best match first."""
         references, members, _ = self.scanner.scan(row)
         by_hint = self._index_open_items()
         pool = {*by_hint.get(row.net_cents, [])[:CANDIDATES_MAX]}
@@ -291,12 +291,12 @@ class Matcher:
         return tuple(nsmallest(CANDIDATES_MAX, items, key=rank))
 
     def score(self, row: BankRow, item: OpenItem) -> float:
-        """Rate how well a row fits an item."""
+        """Score a bank row against an open item by reference, IBAN, amount and name."""
         reference, iban, amount, name = self.compare(row, item)
         return 4 * reference + 4 * iban + 2 * amount + name
 
     def compare(self, row: BankRow, item: OpenItem) -> Similarity:
-        """Return what a row has in common with an item."""
+        """Compare a bank row with an open item by reference, IBAN, amount and member's name."""
         references, members, _ = self.scanner.scan(row)
         name = split_words(item.member.name)
         return Similarity(
@@ -323,7 +323,7 @@ class Matcher:
         return self._open_by_hint
 
     def _match_amount(self, row: BankRow, member: str) -> Payment | None:
-        """Match a row without a reference to one of a member's items, or to all of them."""
+        """Match a bank row by amount alone to one of a member's open items, or to their total."""
         references = self._by_member[member]
         if row.reason:
             paid = [name for name in references if -row.net_cents in self._booked[name]]

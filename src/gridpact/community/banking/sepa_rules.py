@@ -47,7 +47,7 @@ class Order:
     """An open amount to collect or to pay out."""
 
     item: OpenItem
-    """The item, with the account and mandate to use. Amounts that are under way count as paid."""
+    """The open item, with the IBAN and mandate to use. Amounts sent to the bank count as paid."""
     history: Sequence[Attempt]
     """Earlier debits under the same mandate or, for a payout, all transactions of the account."""
     end_to_end_id: str
@@ -78,7 +78,7 @@ def locate(item: OpenItem) -> str:
 def schedule(
     orders: Iterable[Order], today: date, retries: Mapping[str, float]
 ) -> tuple[list[Transaction], list[Problem]]:
-    """Turn orders into transactions, and explain each order that is left out.
+    """Turn open amounts into dated SEPA debits and transfers, and explain each one skipped.
 
     Args:
         retries: how often an amount is sent again after a return, by reason code.

@@ -39,7 +39,7 @@ _STATES: dict[Account, EntryState] = {
 
 @dataclass(frozen=True, slots=True)
 class Category:
-    """How an entry counts in the books."""
+    """The bookkeeping category and VAT rate of income or a cost that has no invoice."""
 
     name: str
     vat_permille: int = 0
@@ -60,7 +60,7 @@ class EntryRow:
 
 
 def list_entries(records: Records) -> list[EntryRow]:
-    """Return the entries without an invoice, in order of day."""
+    """Return the bank and cash entries that belong to no invoice, in order of day."""
     balances: dict[tuple[str, Account], int] = defaultdict(int)
     for row in records.journal:
         balances[row.voucher, row.debit] += row.cents

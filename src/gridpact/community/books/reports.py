@@ -68,7 +68,7 @@ def name_kind(row: InvoiceRow) -> Message:
 
 
 def tabulate_entries(entries: Sequence[EntryRow]) -> Table:
-    """Return the entries without an invoice."""
+    """Return a table of the bank and cash entries that belong to no invoice."""
     header = (
         *(labels.VOUCHER, labels.DATE, labels.AMOUNT, labels.STATE, labels.CATEGORY),
         *(labels.RATE, labels.TEXT),

@@ -60,7 +60,7 @@ class AccountBalance:
 
 @dataclass(frozen=True, slots=True)
 class YearResult:
-    """The figures of a year."""
+    """A year's income and costs, profit or loss, VAT totals and trial balance."""
 
     year: int
     rows: list[ResultRow]
@@ -81,7 +81,7 @@ class YearResult:
 
 
 def compute_result(records: Records, year: int) -> YearResult:
-    """Compute the figures of a year."""
+    """Compute a year's profit or loss, VAT totals and trial balance."""
     amounts: dict[tuple[Account, str], int] = defaultdict(int)
     suspense: dict[str, int] = defaultdict(int)
     penalties = Message("Penalties").translate(records.settings.language)

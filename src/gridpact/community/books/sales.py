@@ -79,7 +79,7 @@ class SalesStatement:
     """The reference of the seller's payouts."""
 
     def total(self, field: str) -> int:
-        """Return the sum of one of the sales' amounts."""
+        """Return the sum of a field of `Sale`, such as `open_cents`, over all sales."""
         return sum(getattr(sale, field) for sale in self.sales)
 
 

@@ -163,7 +163,7 @@ def _classify_transfer(row: JournalRow) -> LineKind | None:
 def _list_lines(
     records: Records, rows: Iterable[JournalRow]
 ) -> Iterator[tuple[str, StatementLine]]:
-    """Yield the lines of all years, each with its member."""
+    """Yield the account statement lines of all years from the journal, each with its member id."""
     # A voucher has several rows, and a booking that was undone adds up to nothing.
     vouchers: dict[tuple[date, str, str, LineKind | None], list[JournalRow]] = defaultdict(list)
     for row in rows:

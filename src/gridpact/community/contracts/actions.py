@@ -369,7 +369,7 @@ def _require_accepted(contract: SupplyContract) -> None:
 def _protect_other_sellers(
     office: Office, offer: SupplyContract, point: str, first_day: date, today: date
 ) -> None:
-    """Reject a start in the past that would displace energy that a third member has supplied."""
+    """Reject a backdated contract that overlaps the buyer's contract with another seller."""
     first, last = first_day.isoformat(), min(today.isoformat(), offer.last_day)
     for other in list_contracts(office):
         is_rival = other.point == point and other.seller != offer.seller

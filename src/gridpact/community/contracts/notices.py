@@ -41,7 +41,7 @@ class Step(NamedTuple):
 
 
 def list_steps(contract: SupplyContract) -> list[Step]:
-    """Return the steps that the ledger keeps of an offer or contract, by day of signature."""
+    """Return the signed offer, acceptance, price changes and terminations, by day of signature."""
     steps = [Step("offer", contract.offered, contract.terms.first_day)]
     if contract.accepted:
         steps.append(Step("acceptance", contract.accepted, contract.first_day))

@@ -113,7 +113,7 @@ def render_contract(
 
 
 def _prove(office: Office, entries: Sequence[_Entry]) -> tuple[str, Message]:
-    """Return the proof as JSON, and the note that explains how to check it."""
+    """Return the ledger proof of a contract's signatures as JSON, and a note on verifying it."""
     with office.ledger() as store:
         proof = prove_contract(store, [entry.signature.transaction for entry in entries])
     if proof is None:

@@ -147,7 +147,7 @@ def _verify_step(step: StepProof, hashes: Mapping[int, bytes]) -> Step:
 
 
 def _match_steps(steps: Sequence[Step]) -> ShareAcceptance:
-    """Return the acceptance, after checking that all steps belong to its contract."""
+    """Check that the proved transactions all concern one contract, and return its acceptance."""
     offer, acceptance, *changes = (step.payload for step in steps)
     if not (
         isinstance(offer, ShareOffer)

@@ -58,7 +58,7 @@ def find_holding(person: Person, point: str) -> Holding | None:
 def list_day_deliveries(
     office: Office, contracts: Sequence[SupplyContract], day: date
 ) -> list[Delivery]:
-    """Return those of the contracts that the ledger settles on a day."""
+    """Return a `Delivery` for each of the given contracts that the ledger settles on a day."""
     members = {member for contract in contracts for member in (contract.seller, contract.buyer)}
     stored = {name: office.value(membership_key(name, MARKET), Membership) for name in members}
     memberships = {name: terms for name, terms in stored.items() if terms is not None}

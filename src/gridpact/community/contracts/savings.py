@@ -133,7 +133,7 @@ def _read_days(office: Office, owners: Mapping[str, str], today: date) -> dict[d
 
 
 def _allocate(deliveries: Sequence[Delivery], days: Mapping[date, _Readings]) -> dict[str, int]:
-    """Return each contract's energy over all days."""
+    """Return the Wh that each contract supplies in total, given the readings of past days."""
     totals = {delivery.contract.id: 0 for delivery in deliveries}
     for readings in days.values():
         energies = allocate_deliveries(deliveries, readings, stated=False)

@@ -117,7 +117,7 @@ class Entry:
 
 
 def select_entries(db: Connection) -> dict[int, Entry]:
-    """Return all entries by id, in the order in which they were read."""
+    """Return all bank entries, cash payments and write-offs by id, in the order of storage."""
     parts = defaultdict(list)
     for entry_id, reference, cents in db.execute("SELECT * FROM bookings ORDER BY rowid"):
         parts[entry_id].append((reference, cents))

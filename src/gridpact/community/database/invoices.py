@@ -73,7 +73,7 @@ class ClosedBill(msgspec.Struct, frozen=True):
     bill: str = ""
     """The bill's name on the ledger, such as `2026-11.cancelled-2026-0001`; empty if the period."""
     moved: list[BillLine] = []
-    """Lines that were moved from other bills onto these documents."""
+    """Lines of other bills on the ledger that are invoiced on this bill's documents."""
     deferred: list[BillLine] = []
     """Lines of this bill that belong to another period since the period length was changed."""
     source_proofs: list[bytes] = []

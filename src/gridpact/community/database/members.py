@@ -72,7 +72,7 @@ CREATE TABLE IF NOT EXISTS sellers (
     is_household INTEGER NOT NULL
 ) STRICT
 """
-"""Only an organiser's market has this table, from its first row on."""
+"""Schema of the sellers' table, which is created on first use in an organiser's market."""
 _PARTY_FIELDS = [field.name for field in fields(Party) if field.name != "id"]
 _MEMBER_COLUMNS = [
     *("position", "public_key", "sealed_key", "vat_status", "account_holder", "mandate_last_used"),

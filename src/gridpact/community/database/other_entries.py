@@ -105,7 +105,7 @@ def reverse_cash_entry(db: Connection, entry: Entry) -> None:
 
 
 def select_balances(db: Connection, entry: Entry) -> dict[Account, int]:
-    """Return the cents that an entry has left on each account; a debit is positive."""
+    """Sum a bank or cash entry's journal postings by account, in cents; a debit is positive."""
     balances = dict.fromkeys(Account, 0)
     query = "SELECT debit, credit, cents FROM journal WHERE entry_id = ? OR cash_entry_id = ?"
     for debit, credit, cents in db.execute(query, entry.keys):

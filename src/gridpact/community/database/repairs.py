@@ -106,7 +106,7 @@ def with_member_number(document: Document, number: str) -> Document:
 
 
 def set_country(person: Person, country: str) -> Person:
-    """Replace the country, which was stored as "AT" wherever the community was."""
+    """Correct a member's country, which format 1 stored as "AT" regardless of the real one."""
     member = replace(person.member, party=replace(person.member.party, country=country))
     return msgspec.structs.replace(person, member=member)
 

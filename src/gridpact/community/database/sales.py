@@ -98,7 +98,7 @@ def select_paid_out(db: Connection, seller: str) -> int:
 def credit_sellers(
     db: Connection, references: Iterable[str], day: date, source: str | int
 ) -> Iterator[None]:
-    """Credit sellers with the change that a voucher's postings make to the collected amounts."""
+    """Credit each seller with the money that the `with` block posts as collected for it."""
     sellers = {name: seller for name in references if (seller := select_seller(db, name))}
     before = {name: _select_collected(db, name).cents for name in sellers}
     yield

@@ -71,7 +71,7 @@ class ProposalDraft:
     max_price_cents: float = _PRICE_MAX_CENTS
 
     def build(self, view: StoreView) -> Propose:
-        """Return the transaction's body.
+        """Return the body of the transaction that opens this proposal.
 
         Raises:
             InputError: a choice is wrong, or the ledger would reject the proposal.

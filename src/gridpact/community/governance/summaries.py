@@ -146,7 +146,7 @@ def _describe(changes: Changes) -> Iterator[Message]:
 def _describe_terms(
     changes: Changes, replaced: list[MarketTerms], zone: tzinfo
 ) -> Iterator[Message]:
-    """Compare each of the proposed terms with those that would otherwise be in force."""
+    """Describe how proposed market terms differ from the terms that they would replace."""
     for terms in changes.terms:
         before = TermsHistory(replaced).at(terms.start_s) if replaced else None
         old, day = _list_values(before, zone) if before else {}, date.fromisoformat(terms.first_day)

@@ -137,7 +137,7 @@ def _send(folder: Path, author: Author, kind: Kind, body: Wire) -> None:
 
 
 def _conclude(folder: Path, author: Author, number: int) -> ProposalSummary:
-    """Enact a due proposal without waiting for the duties, and return the state of this one."""
+    """Enact a due proposal without waiting for the node; return proposal `number`'s summary."""
     with read_ledger(folder / LEDGER) as view:
         context = Context(view, view.genesis.markets[0], author.party, read_market_time_s(view))
         due = [step for step in enact_proposals(context) if isinstance(step, Request)]

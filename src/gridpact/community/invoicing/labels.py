@@ -120,7 +120,7 @@ def name_set_off(document: Document) -> Message | None:
 
 
 def list_prepayments(document: Document, translator: Translator) -> list[tuple[str, int]]:
-    """List the cents that are set off, or were paid or sent for a document that this replaces."""
+    """List the labelled deductions from the total: a set-off, and payments made or under way."""
     amounts = (
         (document.paid_cents, Message("Already paid"), Message("Already transferred to you")),
         (

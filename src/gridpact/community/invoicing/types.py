@@ -17,7 +17,7 @@ from msgspec import UNSET, UnsetType
 from gridpact.core.units import NANO_PER_CENT, floor_divide
 
 Item = Literal["energy", "certificates", "grid-energy", "network-fee", "handling-fee", "penalty"]
-"""The things that a market bills, in the order of their rows."""
+"""The kinds of charge that a market bills, in the order in which an invoice lists them."""
 Purpose = Literal["invoice", "self_billed", "penalties"]
 """The purpose of a document. A member has at most one valid document per purpose and period.
 
@@ -199,7 +199,7 @@ class Document:
 
     @property
     def purpose(self) -> Purpose:
-        """The document's kind, unless it bills penalties."""
+        """`penalties` if the document bills a contractual penalty, and otherwise its `kind`."""
         return "penalties" if any(line.item == "penalty" for line in self.lines) else self.kind
 
     @property

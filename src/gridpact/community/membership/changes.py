@@ -86,7 +86,7 @@ def _describe_terms(holding: Holding) -> dict[str, object]:
 def warn_about_past_days(
     office: Office, before: Mapping[str, Member], people: Sequence[Person]
 ) -> Iterator[Message]:
-    """Warn about changes that settling again cannot apply to the days before."""
+    """Warn about changes to members' metering points that cannot be applied to past days."""
     final_days = sorted(
         date.fromisoformat(key.rpartition("/")[2])
         for key, entry in office.entries.items()

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def add_seller_details(entry: TableEntry) -> TableEntry:
-    """Copy the plant's power and the household status from an entry's site to its member."""
+    """Copy plant power and household status from a member table entry's `site` to `member`."""
     site = entry.site
     member = replace(entry.member, plant_w=site.plant_w, is_household=site.is_household)
     return entry._replace(member=member)
@@ -34,7 +34,7 @@ def add_seller_details(entry: TableEntry) -> TableEntry:
 def check_contract_members(
     office: Office, known: Sequence[Person], people: Sequence[Person]
 ) -> None:
-    """Raise InputError for terms that have no effect, and for changes that cut a contract short."""
+    """Reject members' own shares, tariffs and prices, and changes that cut a contract short."""
     problems = [
         Problem(
             person.member.name,

@@ -89,7 +89,7 @@ def _list_inbox(folder: Path) -> list[Path]:
 def _read_inbox(
     office: Office, members: Sequence[Member], points: set[str]
 ) -> dict[Path, list[set[str]]]:
-    """Return the files that may have one of the points, with the points of each of their series."""
+    """Return the meter files that may contain `points`, with each series' metering points."""
     # `status` lists the remaining files, and should not load the readers.
     from gridpact.community.readings.formats import load_formats
     from gridpact.community.readings.meter_files import PointFinder

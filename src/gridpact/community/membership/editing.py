@@ -73,7 +73,7 @@ def plan_edit(office: Office, fields: Fields, member_id: str = "") -> Edit:
 
 
 def plan_refresh(office: Office) -> Update:
-    """Plan the update that applies the stored members again, as changed settings require."""
+    """Plan a re-import of the stored members, so that changed settings reach the ledger."""
     known = read_people(office.folder)
     entries = _list_entries(office, [person for person in known if not person.is_forgotten])
     return plan_update(office, known, identify_entries(office, known, entries), entries)

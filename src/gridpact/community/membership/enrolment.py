@@ -27,7 +27,7 @@ _NO_TERMS = Membership([], [], [])
 
 
 def plan_enrolment(office: Office, people: Sequence[Person]) -> list[Task]:
-    """Return the transactions that register new members and set changed terms.
+    """Return the transactions that register members and update their days, shares and prices.
 
     Raises:
         InputError: shares sum to more than 100 %, or two metering points have the same ledger id.
@@ -82,7 +82,7 @@ def require_enrolled(office: Office, people: Sequence[Person]) -> None:
 
 
 def _ignore_order(terms: Membership) -> set[object]:
-    """Return terms for comparison. Their order is that of the table's rows and has no effect."""
+    """Return a member's participations, shares and prices as a set; their order has no effect."""
     return {*terms.participations, *terms.shares, *terms.prices}
 
 

@@ -66,7 +66,7 @@ class _FieldRow(Row):
         return default if value is None else value
 
     def reject(self, message: str | Message) -> None:
-        """Report a missing or early last day, the only error of a row that is not in one cell."""
+        """Report a missing or early last day at its form field; no other error spans cells."""
         text = Message("Enter a last day that is not before the first day.")
         self.problems.append(Problem(f"to-{self.line}", text))
 

@@ -74,7 +74,7 @@ def format_member(member: Member, site: Site) -> dict[str, str]:
 
 
 def format_details(member: Member, site: Site) -> dict[str, str]:
-    """Return the fields that a member has once."""
+    """Return a member's form fields, except for those of its metering points."""
     party, mandate = member.party, member.mandate
     return {
         "id": party.id,
@@ -125,7 +125,7 @@ def count_points(fields: Fields) -> int:
 
 
 def read_sites(office: Office, people: list[Person]) -> dict[str, Site]:
-    """Return members' plants and buses by id, as a table must give them to change nothing."""
+    """Return each member's current plant and grid bus by id, as the member table states them."""
     if not office.is_trading:
         return {
             person.id: Site(person.member.plant_w, is_household=person.member.is_household)

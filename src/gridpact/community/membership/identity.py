@@ -82,7 +82,7 @@ def _fill_omitted(old: Member, new: Member) -> Member:
 
 
 def _match_entries(known: Sequence[Person], entries: Sequence[TableEntry]) -> dict[int, Person]:
-    """Return the known member of each entry that has one, by index, using the best evidence."""
+    """Match member table entries, by index, to known members by number, name and meters."""
     matches: dict[int, Person] = {}
     unmatched = {person.id: person for person in known}
 

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 def recover_members(
     office: Office, known: Collection[str], people: Sequence[Person]
 ) -> list[Person]:
-    """Return the people, with the ledger's ids for those whom the database has lost.
+    """Return all members, giving those that the restored database lacks their ledger ids back.
 
     Args:
         known: the ids in the database.

@@ -207,7 +207,7 @@ def plan_update(
 def identify_entries(
     office: Office, known: list[Person], entries: Sequence[TableEntry]
 ) -> list[Person]:
-    """Return the member of each entry, followed by the known members without one.
+    """Return the member for each entry of a member table, then the known members that it omits.
 
     Raises:
         InputError: as `identify_members`.

@@ -157,7 +157,7 @@ def _check_overlaps(terms: Sequence[tuple[Holding, str, Row]]) -> None:
 
 
 class MemberReader:
-    """Reads a member's own details, which may be in any of its rows."""
+    """Reads a member's address, bank and tax details from any of its rows in the member table."""
 
     def __init__(
         self, country: str, profile: TaxProfile, has_vat_id: bool, warnings: list[Message]

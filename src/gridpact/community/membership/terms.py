@@ -1,4 +1,4 @@
-"""Convert a member's rows of the table into the terms that the ledger keeps."""
+"""Convert a member's table rows into the participation days, shares and prices on the ledger."""
 
 from __future__ import annotations
 

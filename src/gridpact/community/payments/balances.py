@@ -48,7 +48,7 @@ def entries_of(office: Office) -> dict[int, Entry]:
 
 
 def payments_of(office: Office) -> list[Payment]:
-    """Return the entries that are booked, ignored or written off."""
+    """Return the payments of all bank entries that are booked, ignored or written off."""
     return [entry.payment for entry in entries_of(office).values() if entry.state in SETTLED]
 
 
@@ -102,7 +102,7 @@ def read_sales_accounts(office: Office) -> list[OpenItem]:
 
 @cache_by_version
 def account_items(office: Office) -> list[OpenItem]:
-    """Return the item of every payment reference, including settled ones."""
+    """Return the owed and paid amounts of every payment reference, even if it is fully paid."""
     items = open_items(issued.document for issued in payable_documents(office))
     items |= {item.reference: item for item in read_sales_accounts(office)}
     return list(apply_payments(items, payments_of(office)).values())
@@ -186,7 +186,7 @@ def to_replace(office: Office) -> dict[str, str]:
 
 
 class Due(NamedTuple):
-    """Part of an item's open amount: either the part in one SEPA file, or the part in none."""
+    """Part of an unpaid amount: the part sent to the bank in one SEPA file, or the unsent rest."""
 
     item: OpenItem
     cents: int

@@ -168,7 +168,7 @@ def _list_batches(office: Office, without: Sequence[Batch]) -> list[Batch]:
 
 
 def _find_interrupted(office: Office) -> tuple[list[Batch], list[Batch]]:
-    """Return the batches of a killed `prepare` whose file was written, and the others."""
+    """Return the batches that a killed `prepare` left pending: with a file, and without a file."""
     with read_database(office.folder) as db:
         pending = select_batch_ids(db, "pending")
     written: list[Batch] = []

@@ -47,7 +47,7 @@ class Outcome(StrEnum):
 
 
 class Question(NamedTuple):
-    """An entry that waits for a person's decision, with suggestions."""
+    """A bank entry that a person must assign, with the open items and batches that it may pay."""
 
     entry: Entry
     candidates: tuple[OpenItem, ...]
@@ -61,7 +61,7 @@ class Question(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """The result of `book`."""
+    """The result of booking bank statements: row counts, changed entries and unmatched entries."""
 
     statements: tuple[Statement, ...]
     counts: Counter[Outcome]
@@ -87,7 +87,7 @@ class Draft:
     kept: tuple[str, ...]
 
     def preview(self) -> Report:
-        """Return the report without writing."""
+        """Return the report that committing these bookings would give, without writing anything."""
         return self._report(self.books)
 
     def commit(self, key: SigningKey) -> Report:
@@ -196,7 +196,7 @@ def draft_booking(
 
 
 def list_unmatched(office: Office) -> tuple[Question, ...]:
-    """Return all entries that wait for a person's decision."""
+    """Return all bank entries that a person must assign or check for duplication."""
     books = Reconciliation(office)
     return list_questions(books, books.entries)
 
@@ -324,7 +324,7 @@ def _count_outcomes(
 
 
 def list_questions(books: Reconciliation, ids: Iterable[int]) -> tuple[Question, ...]:
-    """Return those of the entries that wait for a decision, with their suggestions."""
+    """Return the bank entries among `ids` that a person must assign, with suggested matches."""
     return tuple(
         Question(
             entry,

@@ -34,7 +34,7 @@ class DirectItem(NamedTuple):
     marked: date | None
     """Day on which the seller last marked it as paid."""
     is_awaited: bool
-    """Whether it is cancelled, and its period has not been closed again."""
+    """Whether the invoice is cancelled and awaits its replacement by a new close of its period."""
 
     @property
     def open_cents(self) -> int:
@@ -100,7 +100,7 @@ def unmark_paid(office: Office, seller: str, number: str, cents: int) -> None:
 def mark_for_sellers(
     office: Office, paid: Sequence[str], unpaid: Sequence[str], today: date
 ) -> None:
-    """Record what sellers have told the office. Invoices that are already so are skipped.
+    """Mark direct invoices as paid or unpaid for their sellers; skip those already marked so.
 
     Raises:
         InputError: a number is not that of a current direct invoice. Nothing was changed.

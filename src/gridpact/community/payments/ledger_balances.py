@@ -31,7 +31,7 @@ DIRECTLY = "between buyer and seller"
 
 
 def update_ledger_balances(office: Office, key: SigningKey) -> None:
-    """Book the differences. They follow from totals, so a call completes an interrupted one."""
+    """Write deposits and payouts so that ledger balances match the books; safe to repeat."""
     office.write(list(_list_tasks(office)), key)
 
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from gridpact.community.payments.reconciliation import Reconciliation
 
 Places = dict[str, list[int | None]]
-"""The entries of the rows just read, by file and line. The parts of a batch may share a line."""
+"""Entry ids of the imported bank rows, by FILE:LINE. A batch's transactions may share a line."""
 
 
 def select(books: Reconciliation, places: Places, name: str) -> list[int]:
@@ -135,7 +135,7 @@ def assign_references(
 def _choose_entries(
     books: Reconciliation, references: Sequence[str], entries: Sequence[Entry]
 ) -> Mapping[int, Sequence[str]]:
-    """Pair unmatched entries with those of the references that are suggested for them."""
+    """Return by entry id which of the given payment references each unmatched bank entry pays."""
     matcher = books.matcher
     unmatched = [entry for entry in entries if entry.state in {State.UNMATCHED, State.UNDONE}]
     if len(references) > 1:

@@ -107,7 +107,7 @@ class Reconciliation:
         return self.entries.get(int(number)) if number.isdecimal() and len(number) < 19 else None
 
     def add(self, state: State, payment: Payment, similar_id: int | None = None) -> Entry:
-        """Append an entry."""
+        """Add a bank entry with the next id, and apply its payment to the open items."""
         entry = Entry(len(self.entries) + 1, state, payment, similar_id)
         self.entries[entry.id] = entry
         self.matcher.book(payment)
@@ -168,7 +168,7 @@ class Reconciliation:
                 self.change(entry.id, State.BOOKED, payment)
 
     def match_waiting(self) -> None:
-        """Book earlier entries that waited for their batch, and returns that waited for a debit."""
+        """Retry unmatched bank entries that name a SEPA batch or may be a returned debit."""
         scan = self.matcher.scanner.scan
         self.match(entry.id for entry in self._list_unmatched() if scan(entry.row).batches)
         paid = {reference for reference, cents in self._sum_changes().items() if cents > 0}

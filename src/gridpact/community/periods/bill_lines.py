@@ -110,7 +110,7 @@ class BillLines:
         return due, deferred
 
     def find_misplaced(self, member: str, period: str) -> dict[str, list[BillLine]]:
-        """Return an open period's lines that were deferred or are on earlier bills, by bill."""
+        """Return the lines for a period's days that are on other periods' bills, by bill name."""
         first_day, last_day = self._calendar.days_of(period)
         bills = dict(self._deferred[member])
         # After a change from two months to one, the first month's bill holds the second's days.

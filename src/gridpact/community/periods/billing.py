@@ -341,7 +341,7 @@ class Billing:
         self._rows = {point: row for row, point in enumerate(energies.points)}
 
     def outcome(self, member: Member) -> Outcome:
-        """Bill one member."""
+        """Return a member's invoice, credit note and gain for a preview."""
         return Outcome(member, self._side(member, "invoice"), self._side(member, "self_billed"))
 
     def _side(self, member: Member, kind: Kind) -> Side:

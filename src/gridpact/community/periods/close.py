@@ -94,7 +94,7 @@ def close(
 def preview(
     office: Office, period: str, today: date, issue_date: date | None = None
 ) -> list[ClosedBill]:
-    """Return `drafts` as they will be once `close` has billed a market's final days."""
+    """Return the bills that `close` would issue, including final trading days not yet billed."""
     office, lines = project_billing(office)
     return drafts(office, period, today, issue_date, projected=lines)
 

@@ -61,7 +61,7 @@ class Correction(NamedTuple):
 def corrections(
     office: Office, people: Sequence[Person], tasks: Sequence[Task]
 ) -> Iterator[Correction]:
-    """Yield the corrections that pending tasks would add to each member's future invoices."""
+    """Yield the corrections to invoiced days that the planned transactions would cause."""
     issued = office.issued_periods()
     days = {
         task.body.day

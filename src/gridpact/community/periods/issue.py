@@ -43,7 +43,7 @@ def issue_bills(
     key: SigningKey,
     progress: Callable[[int, int], None] | None = None,
 ) -> list[Path]:
-    """Add bills to a period, complete its earlier ones and write its missing files.
+    """Issue a period's new bills, finish any that an interrupted run left, and write the PDFs.
 
     Returns:
         the PDFs of all documents of the period.

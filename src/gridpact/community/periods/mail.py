@@ -69,7 +69,7 @@ class Sent(msgspec.Struct, frozen=True):
     number: str
     time: str
     accepted: bool
-    """Whether the server accepted it or the member has it on paper; False without an answer."""
+    """True if the mail server accepted it or it was handed over on paper; False if unconfirmed."""
 
 
 class Letter(NamedTuple):
@@ -80,7 +80,7 @@ class Letter(NamedTuple):
     """E-mail address; empty if the member table has no valid one."""
     documents: list[Document]
     unanswered: list[str]
-    """Numbers of documents that were sent without an answer from the server."""
+    """Numbers of documents that were sent, but whose acceptance the mail server never confirmed."""
 
     @property
     def numbers(self) -> str:

@@ -69,7 +69,7 @@ def plan_day_billing(office: Office, pending: Sequence[Task] = ()) -> list[Task]
 
 
 def project_billing(office: Office) -> tuple[Office, dict[str, list[BillLine]]]:
-    """Return the office as it would be after billing, and the new lines by bill key."""
+    """Simulate billing the final trading days; return the resulting `Office` and bill lines."""
     lines: dict[str, list[BillLine]] = defaultdict(list)
     if not (tasks := plan_day_billing(office)):
         return office, lines
@@ -125,7 +125,7 @@ def explain_open_days(office: Office, days: Sequence[date]) -> Iterator[Message]
 
 
 def _find_imported_days(office: Office, days: Sequence[date]) -> set[date]:
-    """Return the days that are billed by files and have the readings of all members."""
+    """Return the days that are billed from imported meter files and have all members' readings."""
     waiting = settling(office, read_people(office.folder), days, {}).waiting
     return {
         day

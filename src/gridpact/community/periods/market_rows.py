@@ -97,7 +97,7 @@ def _split_shared(
 
 
 def _split_corrections(lines: Sequence[BillLine]) -> tuple[list[BillLine], list[BillLine]]:
-    """Return reversals and replacements, without the versions that were never invoiced."""
+    """Split bill lines into reversals and new amounts, dropping pairs that cancel each other."""
     reversals: list[BillLine] = []
     replacements = [line for line in lines if line.correction >= 0]
     for line in (line for line in lines if line.correction < 0):
@@ -119,7 +119,7 @@ def _price(
     vat: Vat,
     translator: Translator,
 ) -> Iterator[Row]:
-    """Yield rows whose quantities times prices give the lines' amount to within half a cent."""
+    """Yield an invoice row at the bill lines' mean price, and one for any remaining cents."""
     if not lines:
         return
     sign = 1 if purpose == "self_billed" else -1

@@ -55,7 +55,7 @@ MIXED_PAYMENT = Message(
 def draft_seller_bills(
     store: LedgerStore, index: BillLines, office: Office, period: str, issue_date: date, code: str
 ) -> Iterator[ClosedBill]:
-    """Yield the closed bill of each pair, with an invoice unless its lines cancel out.
+    """Yield a closed bill for each seller and buyer, with an invoice unless its energy is zero.
 
     Args:
         code: the period's check code.
@@ -115,7 +115,7 @@ class SellerInvoices:
         return lines
 
     def write(self, seller: Person, buyer: Person, lines: Sequence[BillLine]) -> list[Document]:
-        """Return the invoice for the lines of a pair's bill, or nothing if they cancel out.
+        """Return a seller's invoice to a buyer, or nothing if the bill lines cancel out.
 
         Raises:
             InputError: a detail that the law or the bank requires is missing.

@@ -1,4 +1,4 @@
-"""Each member's energy in an import beside the usual amount, and the outliers among them."""
+"""Plausibility check of imported readings against each member's usual consumption and feed-in."""
 
 from __future__ import annotations
 
@@ -178,7 +178,7 @@ def compare_amounts(members: Sequence[Member], new: DayTotals, stored: DayTotals
 def compare_meters(
     members: Sequence[Member], new: DayTotals, stored: DayTotals
 ) -> list[tuple[str, MemberAmount]]:
-    """Return each metering point with its own amounts, the outliers first."""
+    """Return each metering point with its new and its usual energy, the outliers first."""
     meters = []
     for member in members:
         for point in dict.fromkeys(holding.point for holding in member.holdings):

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class Coverage(StrEnum):
-    """The state of one meter's readings on a day, or of the worst of several."""
+    """Completeness of a day's readings, for one meter or for the least complete of several."""
 
     COMPLETE = "complete"
     ESTIMATED = "estimated"
@@ -52,7 +52,7 @@ class DayCoverage(NamedTuple):
 
     @property
     def state(self) -> Coverage:
-        """The state of the worst meter."""
+        """The completeness of the day's least complete meter."""
         if self.missing:
             return Coverage.MISSING
         return Coverage.ESTIMATED if self.estimated else Coverage.COMPLETE
@@ -78,7 +78,7 @@ def find_first_day(office: Office) -> date | None:
 def assess_days(
     office: Office, people: Sequence[Person], first: date, last: date, today: date
 ) -> list[DayCoverage]:
-    """Assess the days of a range on which readings are expected. Today counts once it has some."""
+    """Return the completeness of each day that should have readings; today only if it has any."""
     start = find_first_day(office)
     if start is None or max(first, start) > min(last, today):
         return []
@@ -130,7 +130,7 @@ def _assess_slots(office: Office, member: str, day: str, end_s: int) -> Coverage
 
 
 def group_incomplete_days(days: Sequence[DayCoverage]) -> Iterator[tuple[DayCoverage, date]]:
-    """Yield the first day's coverage and the last day of each run with the same problems."""
+    """Group consecutive days with equal gaps; yield the first day's coverage and the last date."""
     runs = groupby(enumerate(days), lambda pair: (pair[1].day - timedelta(pair[0]), pair[1][1:]))
     for _, pairs in runs:
         run = [coverage for _, coverage in pairs]

@@ -1,4 +1,4 @@
-"""A community's own format profiles: those that an import confirmed and those that users added."""
+"""A community's profiles of meter file formats: confirmed by an import, or added by users."""
 
 from __future__ import annotations
 
@@ -111,7 +111,7 @@ def erase_points(folder: Path, points: Collection[str]) -> None:
 
 
 def describe_columns(profile: FormatProfile) -> list[str]:
-    """Return one line for each role and unit, with the first columns that have them."""
+    """Describe a meter file's columns, one line per role and unit with up to three names."""
     groups: dict[str, list[str]] = {}
     for rule in profile.columns:
         role = "direction from the member table" if rule.assumed else rule.role.value

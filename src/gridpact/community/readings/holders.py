@@ -43,7 +43,7 @@ def assign_readings(stored: Mapping[str, MarkedEnergy], holders: Holders) -> Day
 
 
 def plan_moves(day: date, stored: Mapping[str, MarkedEnergy], assigned: DayReadings) -> list[Task]:
-    """Return the reports that turn the stored readings of a day into the assigned ones."""
+    """Return the transactions that move a day's readings to the members who held the meters."""
     additions, removals = [], []
     for member_id, wanted in assigned.items():
         energy = stored.get(member_id)

@@ -261,7 +261,7 @@ def differences_file(office: Office, plan: Import) -> Path:
 
 
 def keep_findings(office: Office, plan: Import) -> list[Path]:
-    """Store the results of an import that are not on the ledger; return the new format files."""
+    """Save an import's allocation differences, points, digests and formats; return new formats."""
     if plan.differences:
         path = differences_file(office, plan)
         make_folder(path.parent)

@@ -29,14 +29,14 @@ class AlignedReadings(NamedTuple):
     """Readings with one interval per day, by member id and day."""
 
     imported: dict[tuple[str, date], MarkedEnergy]
-    """Those of the import that still differ from the stored ones."""
+    """The imported readings that still differ from the stored readings after alignment."""
     stored: dict[tuple[str, date], MarkedEnergy]
-    """New versions of other members' stored readings, which had to be added up."""
+    """New versions of other members' stored readings, summed to a longer interval."""
     days: list[date]
-    """Days on which any of these were added up."""
+    """Days on which imported or stored readings were summed to a longer interval."""
 
     def describe(self) -> Message:
-        """Describe the days on which readings were added up."""
+        """Describe the days on which readings were summed to a longer interval."""
         return Message(
             "On {first} the meters have different intervals, so all members' energy is added up "
             "and shared in the longest one.",

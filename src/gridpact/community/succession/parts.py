@@ -46,7 +46,7 @@ class Parts(Wire, frozen=True):
 
 
 def divide_entries(store: LedgerStore, entries: Mapping[str, Entry], keys: Sequence[str]) -> Parts:
-    """Divide live entries and all archived ones among transactions, one member at most in each.
+    """Pack live and archived ledger entries into import transactions that never mix members.
 
     Raises:
         InputError: a single entry with its lines exceeds a transaction.
@@ -88,10 +88,10 @@ def _is_party(item: CarriedEntry) -> bool:
 def _fill(
     items: Iterable[_Item], classify: Callable[[_Item], tuple[str, bool]]
 ) -> Iterator[tuple[str, list[_Item]]]:
-    """Yield the items of each transaction, with their owner.
+    """Split carried entries into chunks that fit a transaction; yield each with its owner.
 
     Args:
-        classify: returns an item's owner, and whether it goes into the body.
+        classify: returns an item's owner, and whether it goes into the body, not the payload.
     """
     for (owner, is_body), group in groupby(items, classify):
         max_bytes = (LIMITS.envelope_bytes if is_body else LIMITS.payload_bytes) - _HEADROOM_BYTES

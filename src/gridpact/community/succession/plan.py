@@ -201,7 +201,7 @@ def _check_market(office: Office, founding: Founding) -> Iterator[Problem]:
 
 
 def _list_setting_changes(office: Office, founding: Founding) -> dict[str, object]:
-    """Return the new market's settings, with which every day before it is still billed."""
+    """Return the setting changes for a new market that keep all earlier days billable."""
     settings, first_day = office.settings, founding.first_day or date.max
     changes: dict[str, object] = {"market": founding.mechanism}
     if office.is_trading:

@@ -137,7 +137,7 @@ def _require_capacity(office: Office, people: Sequence[Person]) -> None:
 
 
 def _plan_service(office: Office, person: Person) -> Iterator[Task | str | Message]:
-    """Yield the change that keeps a meter in service on the member's days, with its warnings."""
+    """Yield the transaction that sets a meter's service days to the membership's, and warnings."""
     name, meter = person.member.name, name_meter(person.id)
     days = {(holding.first_day, holding.last_day) for holding in person.member.holdings}
     wanted = ServiceDays([DaySpan(str(first), str(last)) for first, last in sorted(days)])

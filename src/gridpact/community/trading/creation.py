@@ -142,7 +142,7 @@ def create_trading_community(
 
 
 def preview_terms(founding: Founding, settings: Settings) -> MarketTerms:
-    """Return the first terms without creating anything; raise InputError if they are invalid."""
+    """Return a new market's initial terms without creating it; raise InputError if invalid."""
     return _choose_terms(founding, _define_market(founding), settings)
 
 

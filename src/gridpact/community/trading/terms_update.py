@@ -33,7 +33,7 @@ def find_changeable_day(view: LedgerView, market: Market) -> date:
 
 
 def find_first_unopened_day(office: Office) -> date:
-    """Return `find_changeable_day` for a community's market."""
+    """Return the first day that has not opened for trading, so that its terms can still change."""
     return find_changeable_day(EntriesView(office.genesis, office.entries), office.market)
 
 
@@ -69,7 +69,7 @@ def revise_terms(
 
 
 def plan_terms(office: Office, changes: Mapping[str, str], first_day: date | None) -> list[Task]:
-    """Return the office's transactions for `revise_terms`, on a ledger with a single validator."""
+    """Return the transactions that change the market terms on a ledger with a single validator."""
     view, limit = EntriesView(office.genesis, office.entries), office.settings.general_profile
     return [
         Task(Kind.MARKET_TERMS, SetTerms(terms, 0), None, f"terms from {terms.first_day}")

@@ -42,7 +42,7 @@ class Forecast(NamedTuple):
 
 
 def _overlay(profiles: Iterable[Profile]) -> Profile:
-    """Return the first known value of each slot; the result is empty without profiles."""
+    """Merge daily energy profiles, taking each slot from the first profile that has a value."""
     merged: Profile = []
     for profile in filter(None, profiles):
         pairs = zip(merged or profile, profile, strict=True)

@@ -45,7 +45,7 @@ class History:
         self.update(slots)
 
     def update(self, slots: Iterable[SlotEnergy]) -> None:
-        """Add slots, replacing those with the same local start."""
+        """Add slots' metered energy, replacing any stored for the same local date and time."""
         for slot in slots:
             day, time = self.localize(slot.start_s)
             self.days.setdefault(day, {})[time] = slot

@@ -15,7 +15,7 @@ from gridpact.operations.duty import Context
 
 
 class LedgerHistory:
-    """Reads the days that have arrived or were corrected since the last call."""
+    """Incremental reader of a member's meter readings on the ledger, for new or corrected days."""
 
     def __init__(self) -> None:
         self._versions: dict[date, tuple[int, int]] = {}

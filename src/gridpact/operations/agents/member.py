@@ -56,7 +56,7 @@ class _Task:
     def run(
         self, context: Context, inputs: Hashable, plan: Callable[[], Iterable[Step]], polls: bool
     ) -> Iterator[Step]:
-        """Yield the steps of `plan` if they can differ from the last ones."""
+        """Call `plan` if its inputs changed or a poll or retry is due, and yield its steps."""
         is_woken = any(isinstance(s, Wake) and s.at_s <= context.now_s for s in self._notices)
         is_due = polls or self._unconfirmed or is_woken
         if inputs != self._inputs or (is_due and context.now_s >= self._retry_s):

@@ -1,4 +1,4 @@
-"""Checks of the market's work: who can do it, and what is overdue."""
+"""Checks that a standby node can run the market, and that none of its duties is overdue."""
 
 from __future__ import annotations
 

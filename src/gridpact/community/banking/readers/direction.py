@@ -74,7 +74,7 @@ def sign_amounts(
 
 
 def _read_marks(layout: Layout, rows: Sequence[Row], column: int) -> list[int]:
-    """Return the signs of a column that has a known mark in every row; otherwise nothing."""
+    """Return each row's sign from a credit/debit column; empty if the column is not one."""
     cells = [row.cell(column) for row in rows]
     signs = [sign_of_mark(cell) for cell in cells]
     if not all(signs):

@@ -1,4 +1,4 @@
-"""The expected account of a statement, and a person's answers about an ambiguous file."""
+"""Options for parsing a bank statement: the expected account, and ambiguous format details."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ CHOICES = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReadOptions:
-    """Options of the readers. An answer applies only where the file itself leaves doubt."""
+    """Options for parsing bank statements. Format options apply only if a file is ambiguous."""
 
     currency: str = "EUR"
     """ISO 4217 code of the community's currency."""
