@@ -61,7 +61,7 @@ class BindingOffers(Wire, frozen=True):
 
 
 class Acceptance(Wire, frozen=True):
-    """Private part of an acceptance, whose body names the offer's first slot."""
+    """Private payload with which a buyer accepts a binding offer; the body names its first slot."""
 
     seller: Name
     offer_nonce: Natural
@@ -114,7 +114,7 @@ def publish_binding_offer(call: Call, body: ContractOffer, offered: OfferedEnerg
 def _fit_sales_wh(
     call: Call | Claimed, body: ContractOffer | ContractBody, seller: str, energy_wh: list[int]
 ) -> list[int]:
-    """Return the part of each slot's energy that the seller's limits leave room for."""
+    """Return the energy per slot that the seller can still sell within its unit's power limits."""
     market, fitted_wh = call.rules.markets[body.market], []
     for index, wanted_wh in enumerate(energy_wh):
         start_s = body.first_start_s + index * market.slot_length_s

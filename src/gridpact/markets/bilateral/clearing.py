@@ -1,4 +1,4 @@
-"""The step to `cleared`, which numbers a slot's deals and publishes their totals.
+"""Clearing of a bilateral slot: its deals get trade numbers, and their totals are published.
 
 From then on the deals are contracts as in any other market, and the grid may curtail them.
 """

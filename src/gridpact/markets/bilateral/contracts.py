@@ -53,7 +53,7 @@ class _Delivery(NamedTuple):
 
 
 def deals_of(draft: Draft, owner: str, market: str, start_s: int) -> SlotDeals:
-    """Return a member's deals in a slot."""
+    """Return a member's deals in a slot, each of which is that slot's part of one contract."""
     return draft.get(position_key("deals", owner, market, start_s), SlotDeals) or NO_DEALS
 
 
@@ -114,7 +114,7 @@ def _is_party(sender: str, terms: ContractTerms) -> bool:
 
 
 def _is_countersigned(call: Call, signed: SignedTerms, statement: bytes) -> bool:
-    """Return whether the sender's counterparty has signed a statement."""
+    """Return whether the sender's counterparty signed `statement`, a contract id or termination."""
     terms = signed.terms
     other = call.draft.get(
         party_key(terms.buyer if call.sender == terms.seller else terms.seller), Party
@@ -289,7 +289,7 @@ def apply_end(claimed: Claimed, body: ContractBody, signed: SignedTerms) -> Verd
 
 
 def _drops_below_minimum(claimed: Claimed, market: Market, seller: str, ended: _Delivery) -> bool:
-    """Return whether ending a delivery would leave sales that are too small for the seller."""
+    """Return whether ending a delivery would put the seller's sales below its minimum power."""
     sold_wh = sum_deals_wh(
         deals_of(claimed.draft, seller, market.market, ended.start_s), Side.OFFER
     )

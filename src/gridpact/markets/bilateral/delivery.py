@@ -30,7 +30,7 @@ class Delivery(NamedTuple):
     """Metered delivery of a contract in one slot."""
 
     contract: Contract
-    """The seller's copy."""
+    """The seller's copy of the contract."""
     seller: str
     given_wh: int
     """Share of the seller's export; at most the contracted energy net of curtailment."""

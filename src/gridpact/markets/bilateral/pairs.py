@@ -49,7 +49,7 @@ def _read_totals(draft: Draft, key: str) -> dict[str, int]:
 def add_to_pair(
     draft: Draft, market: str, sides: tuple[str, str], energy_wh: Mapping[str, int]
 ) -> None:
-    """Add a contract's energy by billing day to both parties' totals; negative on termination."""
+    """Add a contract's Wh per billing day to both parties' pair totals; terminations subtract."""
     for owner, other in (sides, sides[::-1]):
         for day, wh in energy_wh.items():
             key = pairs_key(owner, market, day)

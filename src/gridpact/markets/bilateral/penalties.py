@@ -149,7 +149,7 @@ class _PenaltyLines:
         }
 
     def share(self, amount_nano: int, sides: Collection[str]) -> None:
-        """Share a fine among the members who fulfilled their contracts, except `sides`.
+        """Share a fine by credit among members without a default, except the parties in `sides`.
 
         Source: [XIONG23], (34).
         """
@@ -161,7 +161,7 @@ class _PenaltyLines:
             self._shares[name] += part
 
     def close(self) -> dict[str, list[BillLine]]:
-        """Add the fine shares, and return all lines."""
+        """Add a bill line for each member's share of the fines, and return all lines by member."""
         for name, amount_nano in self._shares.items():
             self.add_round_line(name, LineKind.FINE_SHARE, amount_nano)
         return {owner: self._lines[owner] for owner in sorted(self._lines)}
@@ -176,7 +176,7 @@ class _PenaltyLines:
         )
 
     def add_round_line(self, owner: str, kind: LineKind, amount_nano: int) -> None:
-        """Add a line for the whole round, unless it is 0."""
+        """Add a bill line that covers the whole settlement round, unless its amount is 0."""
         if amount_nano:
             reference = f"{self._market}.{self._ended.tariff.billing_day}"
             self._lines[owner].append(

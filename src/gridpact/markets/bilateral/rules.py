@@ -27,9 +27,9 @@ class FineMode(IntEnum):
     """Basis of a fine. In both modes the fine grows with the credit lost through defaults."""
 
     SCALED = 1
-    """The counterparty's loss, scaled so that 100 lost points cost the full loss."""
+    """The fine is the counterparty's loss times the lost credit points, divided by 100."""
     POINTS = 2
-    """One currency unit per lost point, as in the paper's formula."""
+    """The fine is one currency unit per lost credit point, as in [XIONG23]."""
 
 
 class JointDefault(IntEnum):

@@ -36,7 +36,7 @@ class ContractTerms(Wire, frozen=True):
     """The terms that both parties sign."""
 
     number: Natural
-    """Any number that the pair has not used; it distinguishes otherwise identical contracts."""
+    """Contract number, new for these two parties; it tells otherwise identical contracts apart."""
     seller: Name
     buyer: Name
     price_micro_per_kwh: Quantity
@@ -91,4 +91,4 @@ class SlotDeals(Wire, frozen=True):
     ended: list[Hash]
     """Ids of terminated contracts, kept so that their signatures cannot be replayed."""
     failed: list[Natural]
-    """Numbers of the member's sales that were affected by a line fault."""
+    """Trade numbers of the member's sales that were affected by a line fault."""

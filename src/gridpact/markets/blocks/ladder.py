@@ -21,7 +21,7 @@ class Point(NamedTuple):
     lowest_micro_per_kwh: int
     """Lowest price at which no quote would prefer to trade more or less."""
     highest_micro_per_kwh: int
-    """Highest such price."""
+    """Highest price at which no quote would prefer to trade more or less."""
     gain_nano: int
     """Welfare of the traded quotes: the bids' value minus the offers' cost."""
 

@@ -115,7 +115,7 @@ def _place(
 
 
 def _open_row(draft: Draft, market: Market, start_s: int, slots: int) -> list[SlotState]:
-    """Return the consecutive slots from this one that are open, uncleared and in one batch."""
+    """Return up to `slots` consecutive open slots from `start_s` that will clear jointly."""
     states: list[SlotState] = []
     while len(states) < slots:
         at_s = start_s + len(states) * market.slot_length_s
@@ -131,7 +131,7 @@ def _open_row(draft: Draft, market: Market, start_s: int, slots: int) -> list[Sl
 
 
 def _has_parent(call: Call, market: Market, start_s: int, nonce: int) -> bool:
-    """Return whether a block needs no parent, or the sender has it in the same batch."""
+    """Return whether a block names no parent, or one that the sender placed in the same auction."""
     if nonce == NO_PARENT:
         return True
     for at_s in opened_together(call.draft, market, start_s):

@@ -17,15 +17,15 @@ class BlockResult:
     """Limit price."""
     energy_wh: int
     earliest_s: int
-    """Start of the first slot in which it could begin."""
+    """Start of the first slot in which the block could begin."""
     latest_s: int
-    """Start of the last slot in which it could begin."""
+    """Start of the last slot in which the block could begin."""
     accepted_s: int | None
-    """Start of the slot in which it begins; None when it is not accepted."""
+    """Start of the slot in which the block begins; None if it was rejected."""
     paid_nano: int
-    """Value of its energy at the clearing prices, without fees; 0 if rejected."""
+    """Value of the block's energy at the clearing prices, without fees; 0 if rejected."""
     regretted: bool
-    """Whether it was paradoxically rejected, that is, despite being in the money."""
+    """Whether the block was paradoxically rejected, that is, despite being in the money."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -120,7 +120,7 @@ class Position(Wire, frozen=True):
     net_wh: Int64
     """Net energy sold; negative for a purchase."""
     wanted_wh: Natural
-    """Net purchase if all its bids had been served.
+    """Net energy that the member would have bought if all its bids had been served.
 
     Metered consumption is settled relative to it, so bidding for more than is needed gains nothing.
     """

@@ -75,14 +75,14 @@ def _part(orders: Orders, rows: IntArray) -> Orders:
 
 
 def _price(bids: Orders, offers: Orders, tie: TieRule) -> int | None:
-    """Return the clearing price of a half, or None if the half is empty."""
+    """Return the clearing price of one random half of the book, or None if it has no orders."""
     return clearing_price(bids, offers, match_quotes(bids, offers, tie))
 
 
 def _queue_by_lot(
     orders: Orders, rows: IntArray, drawn: IntArray, price: int, sign: int
 ) -> IntArray:
-    """Return the rows that accept a price, in lottery order.
+    """Return the indices of the orders that are willing to trade at a price, in lottery order.
 
     A member's own orders are sorted by falling surplus. `sign` is -1 for bids and 1 for offers.
     """
@@ -94,7 +94,7 @@ def _queue_by_lot(
 def _trades(
     bids: Orders, buyers: IntArray, offers: Orders, sellers: IntArray, price: int
 ) -> Trades:
-    """Match two queues of rows until the energy of one side is exhausted."""
+    """Match queued bids with queued offers at one price, until one side runs out of energy."""
     bought, sold = np.cumsum(bids.energy_wh[buyers]), np.cumsum(offers.energy_wh[sellers])
     volume = min(bought[-1:].sum(), sold[-1:].sum())
     # A trade ends where a bid or an offer is used up.

@@ -189,7 +189,7 @@ class OrderReader(RowReader):
         return SIDES.get(side, Side.BID)
 
     def one_form(self, line: int, text: str, *, in_time: bool) -> None:
-        """Report a row if the file mixes slot times and slot numbers."""
+        """Report a row whose slot is a time while the previous row's is a number, or vice versa."""
         if self.in_time not in (None, in_time):
             self.note(
                 line, f"slot {shown(text)}: the file mixes times and numbers; use only one form"
@@ -255,7 +255,7 @@ def slot_name(slot: int, *, in_time: bool | None) -> str:
 
 
 def _book(name: str, orders: list[tuple[str, PlacedOrder]]) -> SlotBook:
-    """Build the book of one slot; ranks are positions among the sorted ids of both sides."""
+    """Build one slot's order book; an order's tie-break rank is its position in id order."""
     orders.sort(key=itemgetter(0))
     ids, participants, columns = {}, {}, {}
     for side in Side:

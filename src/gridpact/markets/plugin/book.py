@@ -24,7 +24,7 @@ class OrderBook:
     highest_micro_per_kwh: int
     """Retail price minus the buyer's share of the network fee."""
     bids: Orders
-    """Parallel integer arrays, such as `price_micro_per_kwh` and `energy_wh`."""
+    """The bids, as parallel integer arrays such as `price_micro_per_kwh` and `energy_wh`."""
     offers: Orders
     """The offers, as parallel integer arrays like `bids`."""
     buyers: tuple[str, ...]
@@ -36,6 +36,6 @@ class OrderBook:
     supply_wh: int
     """Energy of all offers; never 0."""
     trades: Trades
-    """The pairs in merit order that the rule prices: rows `bid` and `offer`, and `energy_wh`."""
+    """Merit-order trades for the rule to price: indices `bid` and `offer`, and `energy_wh`."""
     tie: TieRule
     """The market's priority among equal prices."""

@@ -20,11 +20,11 @@ VALUE_MAX = 2 * QUANTITY_MAX
 
 
 class InvalidResultError(Exception):
-    """A rule's result is invalid; the text continues a sentence that starts with its name."""
+    """A user's market rule returned an invalid result; callers prefix the text with its name."""
 
 
 def apply_prices(prices: object, pairs: Matching) -> Matching:
-    """Return the pairs at one price for all trades, or at one price for each."""
+    """Price the matched trades with a rule's result: one price for all, or one per trade."""
     if not hasattr(prices, "__len__") or getattr(prices, "ndim", 1) == 0:
         prices = [prices] * len(pairs.trades)
     sums = 2 * _read_integers(prices, "prices", len(pairs.trades), "trade")

@@ -105,7 +105,7 @@ def _read_orders(draft: Draft, market: Market, start_s: int, side: Side) -> list
 
 
 def _book(orders: list[MemberOrder], members: Mapping[str, SellerChoice]) -> Orders:
-    """Return one side as arrays, ranked by member id."""
+    """Return the requests or the offers as arrays, ranked for tie-breaks by member id."""
     from gridpact.ledger.orderbook.orders import Orders, Senders
 
     return Orders.of(

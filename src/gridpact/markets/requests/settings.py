@@ -18,7 +18,7 @@ class RequestConfig:
     """`Scenario.settings` of a request market: the rules and the agents' parameters."""
 
     rules: RequestRules = DEFAULT_RULES
-    """`tie` and `fee_payer` are those of the scenario."""
+    """Genesis rules of the market; `tie` and `fee_payer` are copied from the scenario."""
     offer_spread_permille: int = SPREAD_PERMILLE
     """Standard deviation of offers around the suggested price."""
     spill: bool = False

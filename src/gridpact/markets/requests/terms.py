@@ -57,7 +57,7 @@ class RecentTrades(Wire, frozen=True):
     requested_wh: Natural
     """Energy requested at the last gate that had a request."""
     offered_wh: Natural
-    """Energy offered at that gate."""
+    """Energy offered at the last gate that had a request."""
 
 
 NOTHING_RECENT = RecentTrades([], 0, 0)

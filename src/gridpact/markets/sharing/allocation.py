@@ -36,7 +36,7 @@ class Allocation:
 
 @dataclass(frozen=True, slots=True)
 class _Terms:
-    """Each meter's terms between two changes of the rules."""
+    """The meters' participation factors, priorities and shares between two changes of the rules."""
 
     percents: list[int]
     """Participation factors; 0 for meters that do not participate."""
@@ -102,7 +102,7 @@ class Community:
         return Allocation(allocated, split_by_largest_remainder(sum(allocated), fed_in))
 
     def _terms(self, start_s: int) -> _Terms:
-        """Return the terms at an instant, cached until the next change of the rules."""
+        """Return the participation factors, priorities and shares at an instant; cached."""
         index = bisect_right(self._changes_s, start_s)
         if self._cached is None or self._cached[0] != index:
             self._cached = (index, self._terms_at(start_s))

@@ -125,7 +125,7 @@ def offer_pair_shares(
 
 
 def group_rows(meters: Sequence[MeterId]) -> dict[MeterId, list[int]]:
-    """Return the positions at which each meter occurs."""
+    """Return, for each distinct meter id, its indices in `meters`."""
     rows = defaultdict(list)
     for row, meter in enumerate(meters):
         rows[meter].append(row)
@@ -133,6 +133,6 @@ def group_rows(meters: Sequence[MeterId]) -> dict[MeterId, list[int]]:
 
 
 def _by_shares(available_wh: int, shares_ppm: Sequence[int]) -> list[int]:
-    """Split by shares, omitting the part that is not assigned to any meter."""
+    """Split energy by shares in ppm; the part that no share covers is not allocated."""
     unshared_ppm = WHOLE_PPM - sum(shares_ppm)
     return split_by_largest_remainder(available_wh, [*shares_ppm, unshared_ppm])[:-1]

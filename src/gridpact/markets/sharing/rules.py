@@ -58,7 +58,7 @@ KEYS = {
 }
 """Allocation keys by their names in files and on the command line."""
 WITH_SHARES = (SharingKey.STATIC, SharingKey.STATIC_THEN_DYNAMIC, SharingKey.PAIRS)
-"""Keys that split by shares."""
+"""Allocation keys that split the feed-in by the meters' fixed shares."""
 
 
 def sharing_rules(market: Market) -> SharingRules:
@@ -114,7 +114,7 @@ def rule_problems(rules: SharingRules) -> list[str]:
 
 
 def _highest_sum(shares: list[Share]) -> int:
-    """Return the peak of the sum of the shares over time."""
+    """Return the highest total, in ppm, of the shares that are in force at the same time."""
     steps = [(share.since_s, share.share_ppm) for share in shares]
     steps += [(share.until_s, -share.share_ppm) for share in shares]
     total = peak = 0

@@ -181,15 +181,15 @@ class LearnedForecast:
         return ForecastBand(rounded_wh[0], rounded_wh[1], rounded_wh[2], learned=True)
 
     def _known(self, first: int) -> int:
-        """Return the number of profile columns before a traded slot."""
+        """Return the number of slots, history included, that precede the traded slot `first`."""
         return self._profiles.history + first
 
     def _column(self, column: int, days: int) -> int:
-        """Return the column at the same time of day, shifted by a signed number of days."""
+        """Return the profile index of the slot `days` days later, or earlier if it is negative."""
         return int(self._clock.at(self._clock.start_s[column] + days * SECONDS_PER_DAY))
 
     def _days(self, column: int, end: int) -> float:
-        """Return the number of days between two columns."""
+        """Return the number of days between two slots, given by their indices in the profiles."""
         return float(self._clock.start_s[end] - self._clock.start_s[column]) / SECONDS_PER_DAY
 
     def _net_wh(self, first: int, oldest: int = 0) -> FloatArray:

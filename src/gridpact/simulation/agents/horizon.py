@@ -107,7 +107,7 @@ class Horizon:
     loads: list[WaitingLoad]
     vehicles: list[ParkedVehicle]
     fixed_pico: int
-    """Disutility of the flexible loads that are already fixed."""
+    """Discomfort cost of the flexible loads that are already scheduled, in pico-currency."""
 
     def outcome(
         self, choice: Choice, decide: Callable[[Sequence[int]], Sequence[int]] | None

@@ -78,7 +78,7 @@ def build_horizon(
 def _schedule_flexible_loads(
     state: HomeState, slots: Sequence[Slot], base: list[int], markets: list[SlotMarket]
 ) -> tuple[list[int], int]:
-    """Return the flexible loads' energy per slot and disutility, and subtract it from `base`."""
+    """Subtract flexible loads from the net energy `base`; return their Wh and disutility."""
     used = [0] * len(base)
     pico = 0
     for load in state.home.flexible:
@@ -97,7 +97,7 @@ def _place_runs(
     markets: list[SlotMarket],
     leftover: int,
 ) -> dict[Key, list[int]]:
-    """Schedule non-interruptible loads in deadline order and subtract them from `base`."""
+    """Schedule non-interruptible loads by deadline; subtract them from the net energy `base`."""
     end_s = slots[-1].end_s
     placed = {}
     for run in sorted(state.runs, key=lambda entry: (entry.window.end_s, entry.key)):

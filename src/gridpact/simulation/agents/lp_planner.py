@@ -313,7 +313,7 @@ class _LinearProgram:
             self.row_high[row + number] = load.most_wh / WH_PER_KWH
 
     def tidy(self, values: FloatArray) -> bool:
-        """Forbid the smaller flow in each slot where the battery charges while the home imports.
+        """Where the battery charges while the home imports, fix the smaller of the two flows to 0.
 
         Returns:
             Whether there was such a slot.

@@ -33,7 +33,7 @@ class QuoteColumns(NamedTuple):
     """The quotes of a slot as parallel arrays, sorted by participant id."""
 
     row: IntArray
-    """Row of the quoting member."""
+    """Index of each quoting member in the list of members."""
     energy_wh: IntArray
     """Positive for an offer and negative for a bid; never 0."""
     price_micro_per_kwh: IntArray
@@ -41,7 +41,7 @@ class QuoteColumns(NamedTuple):
     submitted_ms: IntArray
 
     def list_orders(self, members: Sequence[Member]) -> list[PlacedOrder]:
-        """Return the quotes as orders of the members in their rows."""
+        """Convert the quotes to `PlacedOrder` objects, taking participant ids from `members`."""
         return [
             PlacedOrder(
                 participant_id=members[row].participant_id,
@@ -58,7 +58,7 @@ class QuoteColumns(NamedTuple):
 
 
 class QuoteStrategies:
-    """The strategies and learned shades of some members; `quotes` describes the arguments."""
+    """Members' quoting strategies and learned bid shading; `quotes` describes the arguments."""
 
     def __init__(
         self,
@@ -212,7 +212,7 @@ def _count_choices(member: Member) -> int:
 
 
 def _request_shade(member: Member, energy_wh: int, slot: Slot, chance: int) -> int:
-    """Call a member's plug-in with a random number, and return the shade that it chooses."""
+    """Call a member's quoting plug-in; return its bid shading in millionths of the price band."""
     path = str(member.agent.quoting)
     shade = call_user_function(
         load(path),

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from gridpact.simulation.agents.lp_planner import LinearSolver
 
 WORTHS_MAX = 16
-"""Maximum number of storage values that arbitrage tries, spread evenly over the candidates."""
+"""Maximum number of price thresholds (values of stored energy) that battery arbitrage tries."""
 
 
 def self_consumption(horizon: Horizon) -> Outcome:
@@ -125,7 +125,7 @@ def arbitrage(horizon: Horizon, rule: Outcome) -> Outcome:
 
 
 def _list_storage_values(horizon: Horizon) -> list[int]:
-    """Return at most `WORTHS_MAX` storage values that lead to different decisions."""
+    """Return up to `WORTHS_MAX` price thresholds that lead to different battery schedules."""
     gain_uwh = horizon.battery.storages[0].gain_uwh if horizon.battery is not None else PPM
     values = set()
     for market in horizon.markets:

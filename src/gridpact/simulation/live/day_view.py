@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 
 DAYS_KEPT = 7
-"""Number of past days whose amounts are kept for display."""
+"""Number of past days whose bill totals are kept for display."""
 
 
 class DayBook:
@@ -108,7 +108,7 @@ class DayBook:
                 self._settled_slots += 1
 
     def end_day(self) -> None:
-        """Add the current day's amounts to `earlier`, if a day has begun."""
+        """Append the members' bill totals of the current day to `earlier`, if a day has begun."""
         if self.day:
             self.earlier.append((self.day, {name: self._money(name) for name in self._names}))
 

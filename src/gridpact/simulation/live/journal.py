@@ -1,4 +1,4 @@
-"""Journal of the members' limits and devices in a live run, stored beside its ledger."""
+"""Journal of members' price limits and external meters in a live run, stored beside its ledger."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Metered(msgspec.Struct, frozen=True, tag="metered"):
 
 
 class Silent(msgspec.Struct, frozen=True, tag="silent"):
-    """An entry of earlier releases, which is read and ignored."""
+    """A journal entry that only earlier releases wrote; it is read and ignored."""
 
 
 Note = Began | Limited | Metered | Silent

@@ -218,7 +218,7 @@ class LiveMarket:
         return self._run.register(self._row(participant_id), self._now_s)
 
     def _row(self, participant_id: str) -> int:
-        """Return the row of a member."""
+        """Return a member's index in the scenario; raise InputError if the id is unknown."""
         if participant_id not in self._run.names:
             raise InputError([Problem(participant_id, "is not a member of this market")])
         return self._run.names.index(participant_id)
@@ -239,7 +239,7 @@ class LiveMarket:
         run.closed_s = max(run.closed_s, time_s)
 
     async def _trade(self) -> None:
-        """Trade successive runs, and record the error that stops them."""
+        """Trade the scenario on one new ledger after another; record any error that stops it."""
         try:
             while True:
                 run = self._run

@@ -90,7 +90,7 @@ class MemberSlot:
     sold_wh: int
     """Energy sold to other members."""
     price_micro_per_kwh: int | None
-    """Mean price of these trades; None if the member traded nothing."""
+    """Mean price of the member's trades in the slot; None if it traded nothing."""
     total_nano: int
     """Amount that the slot adds to the bill; positive in the member's favour."""
     outside_nano: int
@@ -101,12 +101,12 @@ class MemberSlot:
 
 @dataclass(frozen=True, slots=True)
 class MemberMoney:
-    """A member's amounts for a day so far; positive in the member's favour."""
+    """A member's bill for a day so far, with and without the market; positive in its favour."""
 
     total_nano: int
-    """Amount with the market."""
+    """Total of the bill with the market."""
     outside_nano: int
-    """Amount under the feed-in and retail tariffs alone."""
+    """Total of the bill under the feed-in and retail tariffs alone."""
 
     @property
     def gained_nano(self) -> int:
@@ -116,7 +116,7 @@ class MemberMoney:
 
 @dataclass(frozen=True, slots=True)
 class MemberDay:
-    """A member's day so far."""
+    """A member's orders, settled slots and bill totals of the current billing day."""
 
     participant_id: str
     day: str

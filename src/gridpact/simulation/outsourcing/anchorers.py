@@ -86,7 +86,7 @@ class Anchorers:
 
 
 async def until_proved(ledger: Path) -> None:
-    """Wait for the block that proves the latest one, if the engine proves its commits."""
+    """Wait until the ledger's latest block has a commit proof, if its engine provides them."""
     with closing(LedgerStore.open(ledger, writable=False)) as store:
         while True:
             if not store.is_unproved():

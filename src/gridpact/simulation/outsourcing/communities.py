@@ -44,7 +44,7 @@ class Community:
         await self._driver.open({self.name: Role.SUBSTATION, **nodes})
 
     async def package(self, master: bytes, job: int, public_key: bytes) -> bytes:
-        """Execute an index instruction and return the package, encrypted to the grid operator.
+        """Collect the nodes' network data, and return it as a package encrypted to the operator.
 
         Args:
             master: genesis hash of the requesting chain.
@@ -68,7 +68,7 @@ class Community:
         return box
 
     async def receive(self, box: bytes) -> None:
-        """Record the hash of the community's share of the result."""
+        """Record on the child chain the hash of the carbon rates that the substation received."""
         share = NoteShare(self._instruction, sha256(box))
         await self._driver.send([(self.name, Kind.CHAIN_SHARE, share)])
 

@@ -36,7 +36,7 @@ TARIFF = SlotTariff(1, 0, 0, "none", "2024-01-01")
 
 
 def genesis_of_trace(keys: SimulatedKeys, chain: str = "tracing", validators: int = 1) -> Genesis:
-    """Return the genesis file of a chain for traces and anchors."""
+    """Return the genesis file of a chain for carbon tracing jobs and child chain anchors."""
     market = book_market(MARKET, SLOT_S)
     return simulated_genesis(chain, "EUR", market, keys, validators)
 

@@ -88,7 +88,7 @@ CHAINS = "chains"
 STAGE_SLOTS = 4
 """Time allowed for each stage, in slots of market time."""
 UNITS = ()
-"""Units whose coal curves providers evaluate: none, because all intensities are given."""
+"""Generating units whose coal curves providers evaluate: none, as all intensities are given."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,7 +120,7 @@ ONE_CHAIN = Hosts()
 
 
 class RatesFile(msgspec.Struct, frozen=True):
-    """Carbon rates in t/h; a share holds only those of one substation."""
+    """Carbon rates of loads and branches in t/h, for the whole network or one substation's part."""
 
     salt: str
     """64 random hexadecimal digits, so that the hash reveals nothing about the rates."""
@@ -259,9 +259,9 @@ class _JobSimulation:
     held_nano: int = 0
     """The grid operator's deposit."""
     number: int = 0
-    """Nonce of the request."""
+    """Nonce of the transaction that requested the job."""
     answers: dict[int, Answer] = field(default_factory=dict)
-    """Answers that the grid operator has decrypted, by run."""
+    """Unmasked tracing results, by their index in the job's `runs`."""
     steps: list[JobStep] = field(default_factory=list)
     result: Rates | None = None
 
@@ -352,7 +352,7 @@ class _JobSimulation:
         return problem, judge_of(problem, UNITS), flow, factors
 
     async def _work(self, job: TraceJob, problem: Equations) -> bool:
-        """Request the outstanding results, and return whether all of them arrived."""
+        """Have each assigned provider compute its pending result; return whether all delivered."""
         terms = Terms(timeout_s=self.terms.timeout_s)
         pending = [
             (place, run.provider)
@@ -401,7 +401,7 @@ class _JobSimulation:
     async def _publish(
         self, job: TraceJob, problem: Equations, flow: SolvedFlow, factors: Sequence[float]
     ) -> None:
-        """Publish the hash of all rates, and send each substation only its own share."""
+        """Publish the hash of all carbon rates, and send each substation only its own rates."""
         network = flow.network
         x_mw = self.answers[job.stands].x_mw
         rates = self.result = carbon_rates(problem, x_mw, np.array(factors))

@@ -130,7 +130,7 @@ Part = FlowPart | GridPart
 
 
 def part_of_flow(flow: SolvedFlow, t_per_mwh: Sequence[float]) -> FlowPart:
-    """Return the first snapshot of a flow as a single part.
+    """Convert the first snapshot of a solved flow to a `FlowPart` that covers the whole network.
 
     Args:
         flow: a solved flow.
@@ -186,7 +186,7 @@ def split(whole: Part, count: int) -> list[Part]:
 
 
 def joined(parts: Sequence[Part]) -> Part:
-    """Merge parts of the same type."""
+    """Merge the network data of several parts, which are all `FlowPart` or all `GridPart`."""
 
     def fields(names: Iterable[str], holders: Sequence[object]) -> dict[str, Any]:
         return {

@@ -13,7 +13,7 @@ MARK_EXPLAINED = f"{MARK}: based in part on estimated readings."
 
 
 def estimates_by_member(result: RunResult) -> dict[str, Estimated]:
-    """Sum the estimated parts over all days, for the members that have any."""
+    """Sum each member's billed energy that rests on estimated readings; omit members with none."""
     members: dict[str, Estimated] = {}
     for (participant, _), daily in result.estimated.items():
         total = members.setdefault(participant, Estimated())

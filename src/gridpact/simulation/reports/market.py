@@ -118,7 +118,7 @@ class MarketReport:
 
     @classmethod
     def describe_rules(cls, scenario: Scenario) -> str:
-        """Return `rules` for a scenario that need not have run."""
+        """Describe the market's clearing rule in one line, from the scenario alone."""
         return MARKETS[scenario.mechanism].summary
 
     def gains_nano(self) -> dict[str, int]:
@@ -212,7 +212,7 @@ class MarketReport:
         return headline(self.result, self.totals, self.consumption)
 
     def lead(self) -> str:
-        """Describe the headline's baseline and the size of the run."""
+        """Name the baseline of the gains, and count the run's members, slots, orders and trades."""
         result, totals = self.result, self.totals
         return (
             "Compared with the feed-in and retail tariffs alone, for the same meter readings. "

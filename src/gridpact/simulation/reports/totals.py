@@ -96,7 +96,7 @@ class Account:
     grid_export_nano: int
     lost_deposits_nano: int
     total_nano: int
-    """Sum of the six preceding amounts."""
+    """Net amount of trades, grid energy, fees and lost deposits."""
     penalties_nano: int
     """Part of `lost_deposits_nano` that is damages and fines for unfulfilled contracts."""
     baseline_nano: int

@@ -110,7 +110,7 @@ def winners_lists(
 
 
 def _keep_same_class(members: Sequence[tuple[str, int]]) -> list[tuple[str, int]]:
-    """Keep the members in the same class as the first, so that unchanged ones are not "winners"."""
+    """Keep the members that gained, lost or were unchanged, as the first in the list did."""
     return [member for member in members if change_of(member[1]) == change_of(members[0][1])]
 
 
@@ -177,7 +177,7 @@ def headline(result: RunResult, totals: Totals, consumption: str) -> Html:
 
 
 def _describe_side(nano: int, baseline_nano: int, currency: str, verb: str, nothing: str) -> Html:
-    """Say how the amount of one side of the market changed, or that there was none."""
+    """Describe how the sellers' income or the buyers' cost differs from that without a market."""
     if baseline_nano:
         return joined(verb, " ", _format_change(nano, baseline_nano))
     if nano:

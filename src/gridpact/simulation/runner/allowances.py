@@ -99,7 +99,7 @@ class AllowanceRun:
         return [self._by_authority(Kind.ALLOWANCE_RULES, body)]
 
     async def begin_day(self, number: int) -> None:
-        """Open a cycle if one begins with this day of the run; the next barrier allocates."""
+        """Open an allowance cycle if one begins on this day; the next barrier allocates."""
         if number % self.policy.cycle_days:
             return
         cycle, days = self._find_cycle(number)
@@ -113,7 +113,7 @@ class AllowanceRun:
         await self.outbox.send_sound([self._by_authority(Kind.OPEN_CYCLE, body)])
 
     async def end_day(self, number: int, slots: Sequence[Slot]) -> None:
-        """Verify, trade, surrender and close, if a cycle ends with this day of the run.
+        """On a cycle's last day, verify emissions, trade and surrender allowances, and close it.
 
         The day's slots are already final, so moving them to `FINAL` again only triggers a barrier.
         """
@@ -209,7 +209,7 @@ def read_allowance_results(
 
 
 def _build_result(kind: type[Filled], *sources: object, **known: Any) -> Filled:
-    """Build a result, copying each field not in `known` from the first source that has it."""
+    """Build a dataclass, copying each field not in `known` from the first source that has it."""
     for name in kind.__dataclass_fields__.keys() - known.keys():
         known[name] = next(getattr(source, name) for source in sources if hasattr(source, name))
     return kind(**known)

@@ -115,7 +115,7 @@ class CarbonRun:
         return sum(abs(slot.residual_ug) for slot in traced) + abs(stored_ug - sum(self.held_ug))
 
     async def confirm(self, engine: EnginePort) -> None:
-        """Check that the ledger holds every allotment submitted since the previous call."""
+        """Check that the ledger recorded the carbon of every slot submitted since the last call."""
         keys = [slot_carbon_key(self.scenario.market_id, start_s) for start_s in self._sent]
         self._sent.clear()
         for key, value in zip(keys, await engine.values(keys), strict=True):

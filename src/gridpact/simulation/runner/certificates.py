@@ -184,7 +184,7 @@ class CertificateRun:
         return _MemberDevice(f"{what}.{row}", member.participant_id, row, number, terms)
 
     def opening(self) -> list[Written]:
-        """Sign the zone opening and device registrations, effective from the first slots."""
+        """Sign the transactions that open the certificate zone and register the devices."""
         market = self._scenario.market_id
         zone = OpenZone(market, market, ISSUER, self._policy.scheme, 0)
         return [

@@ -200,7 +200,7 @@ def registrations(
 def list_registrations(
     scenario: Scenario, meters: Sequence[MemberMeter], keys: SimulatedKeys
 ) -> list[tuple[Kind, Wire, Wire | None]]:
-    """Return the kind, body and payload of each of the operator's `registrations`."""
+    """Return the (kind, body, payload) of the transactions that register members and meters."""
     meter_ids: list[list[str]] = [[] for _ in scenario.members]
     for row, meter_id in meters:
         meter_ids[row].append(meter_id)

@@ -59,7 +59,7 @@ class Device(IntEnum):
     SILENT = 2
     """The meter has not reported, so the metering operator submits a substitute."""
     LEFT = 3
-    """The meter has left or never connected, so the metering operator reads the simulated meter."""
+    """No external meter is connected, so the metering operator reads the simulated meter."""
 
 
 class Devices(Protocol):
@@ -302,7 +302,7 @@ def registers_wh(
 def _move_registers(
     import_wh: IntArray, export_wh: IntArray, net_wh: IntArray | int
 ) -> tuple[IntArray, IntArray]:
-    """Adjust recorded imports and exports to the net energy that simulated devices leave."""
+    """Adjust a meter's recorded import and export so that export minus import equals `net_wh`."""
     moved_wh = net_wh - (export_wh - import_wh)
     # Charging reduces export before it adds import; discharging reduces import first.
     both_ways_wh = np.minimum(

@@ -75,7 +75,7 @@ class Outbox(Submitter):
         return self.by_operator(Kind.PHASE, body)
 
     async def move(self, slots: Sequence[Slot], *phases: Phase) -> None:
-        """Send phases outside the timetable, for example to reopen a gate."""
+        """Move slots through the given phases outside the timetable, as when reopening a gate."""
         started = time.perf_counter()
         await self.send_sound([self.phase(phase, slots[0].start_s, len(slots)) for phase in phases])
         if Phase.CLEARED in phases:

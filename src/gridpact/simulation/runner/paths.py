@@ -87,7 +87,7 @@ class Router:
         queue: PathQueue,
         slot_length_s: int,
     ) -> SlotPaths:
-        """Return the paths of a slot with the members at their ends."""
+        """Return the network path, seller and buyer of a slot's routed trades, and their losses."""
         routed_paths = []
         for routed in queue.trades:
             for part in routed.paths:

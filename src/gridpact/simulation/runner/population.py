@@ -247,7 +247,7 @@ class _PlannedHome:
         self.shortfalls.extend(slot.shortfalls)
 
     def result(self) -> HomeResult:
-        """Return the sums so far."""
+        """Return the home's energy totals and shortfalls over the slots delivered so far."""
         return HomeResult(
             participant_id=self.home.participant_id,
             planning=self.home.planning,

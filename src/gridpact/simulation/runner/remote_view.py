@@ -23,7 +23,7 @@ class UnfetchedError(Exception):
 
 
 class RemoteView(LedgerView):
-    """The entries fetched since the last `clear`, of a ledger that only the simulation writes.
+    """Cache of the state entries of a remote ledger, to which only the simulation writes.
 
     Args:
         members: IDs of all members.
@@ -45,7 +45,7 @@ class RemoteView(LedgerView):
     async def fetch(
         self, engine: EnginePort, keys: Sequence[str], step: Phase | None, start_s: int
     ) -> None:
-        """Read the unknown entries, and those that the same step needed for earlier slots."""
+        """Fetch uncached state keys, and prefetch those that `step` read for earlier slots."""
         needs, suffix = self._needs[step], f"/{start_s}"
         missing = sorted({*keys, *(need.format(start_s) for need in needs)} - self._values.keys())
         # Keys that end with another number, such as another slot's start, will not recur.

@@ -279,7 +279,7 @@ class ResultBuilder:
         return self.store.lines(series, len(lines), BillLine)
 
     def _sells(self, row: int, index: int, kind: LineKind) -> bool:
-        """Return whether a line counts as seller income; registers can show both directions."""
+        """Return whether a bill line counts towards the sellers' income, not the buyers' cost."""
         if self.scenario.members[row].registers:
             return kind in {LineKind.SALE, LineKind.GRID_EXPORT}
         return bool(self._net[row, index] > 0)

@@ -41,10 +41,10 @@ class RunLedger(Protocol):
         """Return all state entries."""
 
     def read(self, series: str, line_type: type[WireType]) -> Sequence[WireType]:
-        """Read all lines, in order."""
+        """Read all lines of the bill, credit note or carbon statement `series`, in order."""
 
     def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
-        """Return the lines as a sequence that stays usable after this object is closed."""
+        """Return the lines of a bill, note or statement, usable after this view is closed."""
 
     def summary(self) -> LedgerResult:
         """Return the ledger's path, size and roots."""
@@ -61,11 +61,11 @@ class StoredRun:
         self.entries, self.sizes = store.entries, store.sizes
 
     def read(self, series: str, line_type: type[WireType]) -> list[WireType]:
-        """Read all lines, in order."""
+        """Read all lines of the bill, credit note or carbon statement `series` from disk."""
         return [decode(line_type, document.data) for document in self._store.documents(series)]
 
     def lines(self, series: str, length: int, line_type: type[WireType]) -> Sequence[WireType]:
-        """Return a sequence that loads the lines on demand."""
+        """Return a sequence that loads the lines of a bill, note or statement on demand."""
         return StoredLines(self._store.folder, series, length, line_type)
 
     def summary(self) -> LedgerResult:
@@ -100,7 +100,7 @@ class StoredLines(Sequence[WireType], Generic[WireType]):
     line_type: type[WireType]
 
     def read(self) -> list[WireType]:
-        """Read all lines, in order."""
+        """Load all lines of the bill, credit note or carbon statement from the ledger."""
         stores = _open_stores.get()
         if stores is None:
             with keep_ledgers_open():

@@ -39,7 +39,7 @@ class _SimulatedPlan(DayPlan):
 
 
 def build_plan(market: Market, day: str, slots: Sequence[Slot], *, day_ahead: bool) -> DayPlan:
-    """Return the plan of a day that has not opened yet."""
+    """Return the timetable of a simulated trading day, with no slot opened yet."""
     zeros = [0] * len(OPEN_PHASES)
     timetable = Timetable(
         open_s=TARIFF_LEAD_S - 1,
@@ -54,7 +54,7 @@ def build_plan(market: Market, day: str, slots: Sequence[Slot], *, day_ahead: bo
 
 
 def read_progress(view: LedgerView, plan: DayPlan, steps: Steps) -> DayPlan:
-    """Return a plan with the progress of its slots; only a real market's ledger tracks that."""
+    """Add to a day's plan how many slots have reached each phase, as a real ledger tracks it."""
 
     @cache
     def read_phase(start_s: int) -> int:

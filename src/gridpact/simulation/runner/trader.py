@@ -260,7 +260,7 @@ class DayTrader:
                 await self.allowances.end_day(number, slots)
 
     def _is_past(self, index: int) -> bool:
-        """Return whether the households' turn in a slot came before a restart."""
+        """Return whether a slot precedes the one at which trading resumes after a restart."""
         return index < (self.resume_index or 0)
 
     async def _is_over(self, number: int) -> bool:

@@ -37,7 +37,7 @@ HISTORY_MAX = 2_000
 
 
 def read_allowances(top: TableReader, members: Sequence[Member]) -> AllowancePolicy | None:
-    """Read the policy from the file's root table `top`; None if it has no [allowances]."""
+    """Read the [allowances] policy from the file's root table `top`; None if it is absent."""
     if not top.has("allowances"):
         return None
     table = top.table("allowances")

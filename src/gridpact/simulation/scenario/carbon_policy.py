@@ -25,7 +25,7 @@ REMEDY = "give mg/kWh: 400 g/kWh is 400000"
 def read_carbon(
     table: TableReader, folder: Path, *, has_network: bool, run: RunDays
 ) -> CarbonPolicy | None:
-    """Read the policy, resolving files relative to `folder`; None if the table is empty."""
+    """Read the [carbon] table, resolving files relative to `folder`; None if it is empty."""
     given = {key for key in (*KEYS, "validator_checks") if table.has(key)}
     if not given:
         table.finish()

@@ -20,7 +20,7 @@ _OTHERS = ("submetered", "official_every", "premium_micro_per_kwh", "premium_eve
 
 
 def read_certificates(table: TableReader, members: Collection[Member]) -> CertificatePolicy | None:
-    """Read the policy; None if the table names no scheme."""
+    """Read the [certificates] table; None if it names no certificate scheme."""
     if not table.has("scheme"):
         table.refuse(_OTHERS, "[certificates] has no scheme")
         if any(member.preference.green for member in members):

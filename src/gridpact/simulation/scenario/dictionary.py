@@ -44,7 +44,7 @@ def convert_dictionary(scenario: Mapping[str, Any], folder: Path) -> dict[str, A
 
 
 def _convert_value(key: str, value: Any) -> Any:
-    """Return a copy with the types that a TOML parser gives."""
+    """Convert a scenario dictionary's value to the plain types that a TOML parser would return."""
     if isinstance(value, Mapping):
         return {str(name): _convert_value(str(name), item) for name, item in value.items()}
     if isinstance(value, list | tuple):

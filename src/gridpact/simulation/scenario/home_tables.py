@@ -47,7 +47,7 @@ BATTERY_KEYS = {
 """Integer keys of a battery, with their ranges; the first two are required."""
 REQUIRED = ("capacity_wh", "charge_w")
 _INSTANTS = re.compile(r"(?:windows|stays)(?:\[\d+\])?\.?")
-"""Matches the per-day part of a problem's location, which the file gives once for all days."""
+"""Matches `windows[i]` or `stays[i]` in an error path; the file has one pattern for all days."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +59,7 @@ class CommonHome:
     battery: Mapping[str, int] | None
     """Keys of the [battery] table; None if the table is absent."""
     battery_sound: bool
-    """Whether these keys are valid."""
+    """Whether the keys of the [battery] table are valid."""
 
 
 def read_common_home(top: TableReader, agents: TableReader, run: RunDays) -> CommonHome:

@@ -300,7 +300,7 @@ def _profiles(
     sources: tuple[str, ...],
     remarks: tuple[str, ...] = (),
 ) -> Profiles:
-    """Build the result from the energies of all slots of some days, history first."""
+    """Build `Profiles` from load and PV per slot; `days` has the history, then the traded days."""
     zone, length_s = parse_zone(scenario.time_zone), scenario.slot_length_s
     history, traded = days[: -scenario.days], days[-scenario.days :]
     ends = list(accumulate(map(len, traded), initial=0))

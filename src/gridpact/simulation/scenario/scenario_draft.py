@@ -31,7 +31,7 @@ class Participant:
     id: str
     name: str
     series: Mapping[str, MeterSeries]
-    """The series of the keys `load`, `pv`, `import` and `export`."""
+    """Meter series by the participant key that selects it: `load`, `pv`, `import` or `export`."""
     is_solar: bool
     """Whether the export occurs only by day."""
     first_day: date | None
@@ -40,7 +40,7 @@ class Participant:
     """Last day of the member's readings, if they end before the scenario's last day."""
 
     def to_toml(self) -> list[str]:
-        """Return the lines of the table."""
+        """Return the TOML lines of this [[participant]] table."""
         lines = [f"\n[[participant]]\nid = {_quote(self.id)}"]
         if self.name.replace(" ", "-") != self.id == id_of(self.name):
             lines.append(f"label = {_quote(self.name)}")

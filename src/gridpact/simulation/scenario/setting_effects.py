@@ -68,7 +68,7 @@ class _Row(NamedTuple):
     is_set: _IsSet
     obstacles: tuple[_Obstacle, ...]
     consequence: str = NO_EFFECT
-    """Wording for a setting that loses its purpose, but still has a side effect."""
+    """The warning's phrase for the result; `NO_EFFECT` unless the setting has a side effect."""
 
 
 def _needs(feature: Feature) -> _Obstacle:

@@ -44,9 +44,9 @@ class Survey:
     contents: Mapping[str, str]
     """Text of each file to write: the format profiles, and last the scenario."""
     findings: tuple[str, ...]
-    """The report, line by line."""
+    """Lines of the report on how the meter files were read."""
     profiles: Profiles
-    """The energy that the scenario loads."""
+    """The members' energy profiles, as loaded from the generated scenario."""
 
 
 def survey(
@@ -107,7 +107,7 @@ def survey(
 
 
 def _load(contents: Mapping[str, str]) -> Profiles:
-    """Load the energy of a scenario from a temporary folder."""
+    """Write the generated scenario files to a temporary folder, and load their profiles."""
     with tempfile.TemporaryDirectory() as folder:
         for name, text in contents.items():
             Path(folder, name).write_text(text, encoding="utf-8")
@@ -206,7 +206,7 @@ def _list_participants(data: MeterData, days: range, time_zone: str) -> list[Par
 
 
 def _assign_keys(by_role: Mapping[Role, MeterSeries]) -> dict[str, MeterSeries]:
-    """Choose between the registers of the connection and gross energy behind the meter."""
+    """Map a member's meter series to the scenario keys `import`, `export`, `load` and `pv`."""
     imported, load = by_role.get(Role.IMPORT), by_role.get(Role.LOAD)
     export, generation = by_role.get(Role.EXPORT), by_role.get(Role.GENERATION)
     if export:

@@ -38,7 +38,7 @@ def _is_gross(member: Participant) -> bool:
 
 
 def describe_partial_members(participants: Sequence[Participant]) -> list[str]:
-    """Report members with readings for only some days, and those that may be one household."""
+    """Report members with readings for only some days, and pairs that may be the same household."""
     lines = []
     partial = [member for member in participants if member.first_day or member.last_day]
     for member in partial:
@@ -55,7 +55,7 @@ def describe_partial_members(participants: Sequence[Participant]) -> list[str]:
 
 
 def describe_assumptions(participants: Sequence[Participant]) -> list[str]:
-    """Report how names that have two common meanings were read, and how to change it."""
+    """Report how ambiguous series, such as generation, were interpreted, and how to change it."""
     lines = []
     if gross := [member.id for member in participants if _is_gross(member)]:
         lines.append(

@@ -127,7 +127,7 @@ def _hash(content: Mapping[str, Any], sources: Sequence[str]) -> str:
 
 
 def _with_values(problem: Problem, runs: Sequence[Changes], several: set[str]) -> Problem:
-    """Add the overrides common to all failing runs to a problem, except for its own field."""
+    """Append to a problem's message the other swept values that all failing variants share."""
     shared = [
         f"{field} = {shown(value)}"
         for field, value in runs[0].items()

@@ -1,4 +1,4 @@
-"""The scenarios whose results the array path reproduces exactly."""
+"""Checks whether a scenario gives exactly the same results on arrays as on a ledger."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The households, grid and meters of a run around a market that needs no transactions."""
+"""Slot-by-slot simulation of households, grid and meters with a market that has no ledger."""
 
 from __future__ import annotations
 

@@ -50,7 +50,7 @@ class ArrayMarket:
     bills: Bills
     """Bills of the last settled slot, including their corrections."""
     shared: SharedEnergy | None
-    """Totals of the energy shared in that slot; None under firm settlement."""
+    """Totals of the energy shared in the last settled slot; None under firm settlement."""
 
     def __init__(self, scenario: Scenario) -> None:
         self._scenario, members = scenario, scenario.members
@@ -138,7 +138,7 @@ class ArrayMarket:
         return np.where(is_offer, selling, limit + fee_micro_per_kwh(payer, Side.BID, tariff))
 
     def _build_side(self, quotes: QuoteColumns, rows: IntArray, terms: BookTerms) -> Orders:
-        """Return some quotes as one side of the book, as `clear_slot` builds it."""
+        """Return the quotes at `rows` as the bids or offers of the book, as `clear_slot` does."""
         name = book_name(self._scenario.market_id, terms.slot.start_s)
         orders = Orders(
             quotes.price_micro_per_kwh[rows],

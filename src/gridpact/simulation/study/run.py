@@ -159,7 +159,7 @@ class _ArrayStudy:
         )
 
     def _sum_purchases(self) -> tuple[int, int]:
-        """Return the last slot's consumption from members and from the supplier."""
+        """Return members' consumption in the last slot, split into local and supplier purchases."""
         bills = self._market.bills
         bought_wh = bills.bought_wh
         if self._market.shared is None:  # Under firm settlement, unused purchases go to the grid.

@@ -50,7 +50,7 @@ class _Run(NamedTuple):
     target_wh: IntArray
     """Energy that each member is willing to contract, shape (members, slots); + is to sell."""
     min_wh: IntArray
-    """Minimum of each member's total sales, in the same shape."""
+    """Least energy that each member's unit must sell in a slot, if any; shape (members, slots)."""
 
 
 class BilateralPlayers(HomePlayers):

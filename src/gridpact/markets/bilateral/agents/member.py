@@ -166,7 +166,7 @@ def _list_candidates(context: _Context, plan: DayPlan) -> Iterator[_Candidate]:
 
 
 def _draw_lot(plan: DayPlan, *members: str) -> int:
-    """Return a tie-break that differs from day to day."""
+    """Return a hash of the day and member ids, which breaks ties between offers anew each day."""
     return int.from_bytes(sha256("/".join((plan.day.day, *members)).encode()), "big")
 
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def list_unit_limits(scenario: Scenario, profiles: Profiles) -> list[UnitLimits]:
-    """Return each member's limits: those of its scenario keys, or else of its equipment."""
+    """Return each member's unit power limits, from the scenario or else from its equipment."""
     limits = []
     for row, member in enumerate(scenario.members):
         # Meter files give no rated power, so the highest output stands in for it.

@@ -39,7 +39,7 @@ class FileContract:
     price_micro_per_kwh: int
     curtailed_wh: int
     number: str = ""
-    """Distinguishes contracts that are otherwise identical."""
+    """Optional contract number, which distinguishes contracts that are otherwise identical."""
 
 
 def read_contracts(path: Path, tariff: SlotTariff, zone: tzinfo) -> list[FileContract]:

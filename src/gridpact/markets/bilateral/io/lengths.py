@@ -84,7 +84,7 @@ def _length_s(contracts: Sequence[FileContract], reading_s: int) -> int:
 
 
 def _step_s(starts_s: IntArray) -> int:
-    """Return the greatest length, up to an hour, that divides all times between starts."""
+    """Return the greatest common divisor, in seconds, of an hour and the gaps between starts."""
     return gcd(LONGEST_S, *np.diff(starts_s).tolist())
 
 

@@ -190,7 +190,7 @@ def _parts(own: MemberContracts) -> dict[str, int]:
 
 
 def _sums(parts: Mapping[str, int], digits: int) -> Iterator[Html]:
-    """Yield the parts and their total, rounded so that the displayed amounts add up."""
+    """Yield table rows for damages, fines, fine shares and their total, rounded to add up."""
     rounded = rounded_parts(list(parts.values()), digits)
     for (label, exact_nano), nano in zip(parts.items(), rounded, strict=True):
         if exact_nano:
@@ -204,7 +204,7 @@ def _sum(label: str, nano: int, digits: int) -> Html:
 
 
 def _credit(result: RunResult, participant: str) -> Html:
-    """Describe a member's credit and score, and their effects."""
+    """Describe a member's credit points and reputation score, and what they affect."""
     if not result.scores or participant not in result.scores[-1].credit_micro:
         return Html()
     last = result.scores[-1]

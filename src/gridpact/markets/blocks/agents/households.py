@@ -43,7 +43,7 @@ class _BlockLoad(NamedTuple):
     row: int
     run: Run
     first: int
-    """Index of its earliest start slot in the day."""
+    """Index, within the day, of the earliest slot in which the load can start."""
     order: BlockPayload
 
 
@@ -112,7 +112,7 @@ class BlockPlayers(HomePlayers):
         return loads
 
     async def _place(self, loads: Sequence[_BlockLoad]) -> dict[tuple[str, int], _BlockLoad]:
-        """Submit a block for each of these loads, and quotes for the rest of each schedule.
+        """Submit a block order per deferrable load, and quotes for the homes' other net energy.
 
         Returns:
             The loads, by sender and nonce of their blocks.

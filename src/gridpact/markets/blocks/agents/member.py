@@ -37,7 +37,7 @@ _Day = Mapping[int, SlotTariff]
 
 
 def plan_orders(context: _Context) -> Iterator[Step]:
-    """Quote each open day once, and keep its blocks equal to the instructions."""
+    """Quote the forecast once per open day, and keep the block orders as the member instructed."""
     open_slots = [(s, slot.tariff) for s, slot in context.slots.items() if slot.phase == Phase.OPEN]
     market = context.market.market
     for _, slots in groupby(open_slots, lambda item: item[1].billing_day):
@@ -91,7 +91,7 @@ def _plan_blocks(
 def _build_order(
     context: _Context, day: _Day, block: DailyBlock
 ) -> tuple[int, BlockPayload] | None:
-    """Return the first slot and the payload of a block's order, or None if it has none."""
+    """Return a daily block's earliest start and order payload; None if it cannot run that day."""
     length_s, allowed = context.market.slot_length_s, block.window_minutes
 
     def is_allowed(start_s: int) -> bool:

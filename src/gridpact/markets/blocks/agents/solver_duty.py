@@ -53,7 +53,7 @@ def _read_orders(context: Context, starts: range) -> dict[tuple[str, int], Place
 
 
 def _report_unsolved(context: Context, plan: DayPlan) -> Iterator[Overdue]:
-    """Report a cleared day whose blocks got no result."""
+    """Alert the operator if a day with block orders was cleared without a solver's proposal."""
     keys = [
         position_key("block-results", member, plan.market.market, plan.starts[index])
         for (member, index), orders in _read_orders(context, plan.starts).items()

@@ -29,7 +29,7 @@ EXACT_NANO = 1_000
 """Optimality tolerance, a millionth of a currency unit, because the LP is solved in floats."""
 HALF = 0.5
 INTEGRALITY_TOLERANCE = 1e-6
-"""Integrality tolerance: a share further than this from 0 and 1 is fractional."""
+"""A block's accepted fraction counts as integral if it is within this distance of 0 or 1."""
 
 
 def choose_blocks(day: Day, shares_max: int = SHARES_MAX) -> Choice:
@@ -73,7 +73,7 @@ def choose_blocks(day: Day, shares_max: int = SHARES_MAX) -> Choice:
 
 
 def _select_branch_column(relaxed: Relaxation, fixed: dict[int, int]) -> int | None:
-    """Return the branching variable: the largest free share, preferring fractional ones.
+    """Return the branching column: the most accepted unfixed placement, fractional if possible.
 
     If the solution is integral but no prices support it, this is an accepted placement. Return None
     if all placements are fixed.
@@ -86,7 +86,7 @@ def _select_branch_column(relaxed: Relaxation, fixed: dict[int, int]) -> int | N
 
 
 def _round_relaxation(programme: Programme, relaxed: Relaxation) -> dict[int, int]:
-    """Accept each block whose shares sum to more than a half, at its largest placement.
+    """Round the LP solution: accept each block that is over half accepted, at its main start.
 
     Returns:
         The start delay of each accepted block in slots, by block index.

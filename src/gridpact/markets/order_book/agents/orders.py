@@ -110,7 +110,7 @@ class OrderSender(Quoter):
         return {name for name, orders in zip(names, stored, strict=True) if orders is not None}
 
     async def _seal(self, start_s: int, orders: Sequence[PlacedOrder]) -> list[_SealedOrder]:
-        """Submit the hash commitment of each order, and return the accepted ones."""
+        """Submit each order's hash commitment; return the orders that the ledger accepted."""
         keys, market = self._outbox.wallet.keys, self._scenario.market_id
         quoted, sent = [], []
         for quote in orders:

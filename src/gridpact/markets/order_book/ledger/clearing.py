@@ -214,7 +214,7 @@ def _open_orders(
 def _book(
     placed: list[PlacedOrder], name: str, members: Mapping[str, SellerChoice], terms: BookTerms
 ) -> Book:
-    """Return one side as arrays; rank is the position by (sender, nonce), the order's id."""
+    """Return the bids or the offers as arrays, ranked for tie-breaks by (sender, nonce)."""
     from gridpact.ledger.orderbook.orders import Orders as Book
     from gridpact.ledger.orderbook.orders import Senders
 

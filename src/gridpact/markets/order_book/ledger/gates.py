@@ -19,13 +19,13 @@ class EarlierGates(Wire, frozen=True):
     """Summary of a member's activity at the gates of a slot before the current one."""
 
     last_nonce: Natural
-    """Nonce of its latest order; orders with a higher nonce have not been counted yet."""
+    """Nonce of the member's latest order; orders with a higher nonce have not been counted yet."""
     contracts: Natural
-    """Number of its contracts."""
+    """Number of the member's contracts from earlier gates."""
     bid_wh: Natural
-    """Maximum of its bought energy plus its open bids at any one gate."""
+    """Maximum of the member's bought energy plus its open bids at any one gate."""
     offer_wh: Natural
-    """Maximum of its sold energy plus its open offers at any one gate."""
+    """Maximum of the member's sold energy plus its open offers at any one gate."""
 
 
 NO_EARLIER_GATES = EarlierGates(0, 0, 0, 0)

@@ -43,7 +43,7 @@ NOTHING_SHARED = Division({}, 0, None)
 def confirm_contracts(
     draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
 ) -> Division:
-    """Return the lines of the contracts, for the energy that the meters of both sides confirm."""
+    """Return the bill lines of a slot's contracts, for the energy that both meters confirm."""
     return _confirm(draft, market, start_s, slot, readings).division
 
 
@@ -118,7 +118,7 @@ def contracts_of(draft: Draft, market: Market, start_s: int) -> dict[str, list[C
 
 
 def deliveries(draft: Draft, market: Market, start_s: int, _: SlotState) -> list[Delivery]:
-    """Return the metered deliveries on members' net positions.
+    """Return a slot's metered deliveries after netting each member's purchases and sales.
 
     Energy that a member bought and resold does not pass its meter: the first seller delivers it to
     the last buyer. Without netting, members could trade in circles to look reliable.

@@ -162,7 +162,7 @@ def _drawn_wh(book: OrderBook) -> int:
 
 
 def _traded_note(book: OrderBook, currency: str) -> Spec:
-    """Label the traded energy at the foot of its line, where few orders lie."""
+    """Return the plot annotation with the traded energy and price, just above the energy axis."""
     state = book.slot.state
     price = mean_price_text(state.turnover_nano, state.traded_wh, currency)
     word = "at" if len(book.prices) == 1 and not state.second_stage_wh else "mean"

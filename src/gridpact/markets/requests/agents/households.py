@@ -163,7 +163,7 @@ class RequestPlayers(HomePlayers):
     async def _send(
         self, kind: Kind, index: int, gate: int, orders: Mapping[int, tuple[int, int]]
     ) -> dict[int, int]:
-        """Submit each row's (energy, price); return the energies of the accepted transactions."""
+        """Submit a request or offer of (Wh, price) per member row; return accepted Wh by row."""
         start_s = self._slots[index].start_s
         body = RequestBody(self._scenario.market_id, start_s)
         verdicts = await self._outbox.send(

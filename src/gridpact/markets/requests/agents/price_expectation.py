@@ -36,7 +36,7 @@ class ExpectedPrices:
         self._per_day = SECONDS_PER_DAY // scenario.slot_length_s
 
     def look_ahead(self, first: int, suggested_micro_per_kwh: int | None) -> None:
-        """Expect the last suggested price, or the middle of the band, from slot `first` on."""
+        """Update the planning prices from slot `first` on, by the previous day's net energy."""
         day_before = self._history + first - self._per_day
         if day_before < 0:
             return

@@ -6,7 +6,7 @@ from random import Random
 
 
 class RequestSchedule:
-    """One member's settlement intervals, counted in gates and drawn anew each time.
+    """The gates at which one member requests energy, separated by random intervals.
 
     An interval that goes beyond its slot delays the member's first request in the next one, which
     then covers that slot from its start.

@@ -15,7 +15,7 @@ from gridpact.markets.sharing.keys import PairShare, by_pair_shares, group_rows,
 
 
 class Delivery(NamedTuple):
-    """A contract that is in force on a day, with the participation factors of its two points."""
+    """A supply contract in force on a day, with the plant's and buyer's participation factors."""
 
     contract: SupplyContract
     plant_percent: int = WHOLE_PERCENT

@@ -1,4 +1,4 @@
-"""The sharing terms of a community's members."""
+"""A community's sharing key and its members' participation factors and shares, from the ledger."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def shares_by_key(call: Call, name: str, day: str) -> bool:
 
 
 def terms_of(draft: Draft, key: SharingKey, market: Market) -> SharingRules:
-    """Return a sharing key with the terms of all members."""
+    """Return sharing rules with the given key and all members' participation factors and shares."""
     memberships = [
         draft.require(name, Membership) for name in draft.group(f"membership/{market.market}")
     ]
@@ -58,5 +58,5 @@ def terms_of(draft: Draft, key: SharingKey, market: Market) -> SharingRules:
 
 
 def membership_problems(draft: Draft, market: Market) -> list[str]:
-    """Return the inconsistencies between the members' terms and the sharing key."""
+    """Return the inconsistencies between members' participations and shares and the sharing key."""
     return rule_problems(terms_of(draft, sharing_rules(market).key, market))

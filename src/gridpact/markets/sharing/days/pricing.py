@@ -56,7 +56,7 @@ def price_lines(
 
 
 def get_window_name(line: BillLine) -> str:
-    """Return the name of a line's price window, or "" if it has the day's base price."""
+    """Return the name of a bill line's time-of-use window, or "" if it has the day's base price."""
     return line.reference.partition(".shared.")[2]
 
 

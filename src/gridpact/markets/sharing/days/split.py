@@ -89,7 +89,7 @@ def split_contracts(
     *,
     stated: bool,
 ) -> tuple[dict[str, Registers] | Verdict, list[list[int]]]:
-    """Return energies as `split_intervals` does, and each delivery's energy in every interval.
+    """Allocate a day by supply contracts; return interval energies by point and by contract.
 
     Only metering points with a contract need readings.
     """

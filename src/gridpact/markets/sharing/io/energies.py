@@ -113,7 +113,7 @@ class _Rows:
 
 
 class _Reader:
-    """Reads rows, then puts them into tables."""
+    """Parses the rows of an energy file, and arranges them in arrays by interval and meter."""
 
     def __init__(
         self, problem_log: ProblemLog, zone: tzinfo, columns: Mapping[str, tuple[str, int]]
@@ -195,7 +195,7 @@ class _Reader:
         return values
 
     def result(self, rows: _Rows) -> Energies:
-        """Return all rows as tables."""
+        """Arrange the parsed rows in one (intervals, meters) array per quantity."""
         lines = rows.lines
         starts_s, interval = np.unique(rows.times, return_inverse=True)
         names = sorted(rows.names)

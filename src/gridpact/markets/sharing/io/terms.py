@@ -27,7 +27,7 @@ PPM_PER_PERCENT = WHOLE_PPM // WHOLE_PERCENT
 
 
 class Terms(NamedTuple):
-    """Contents of a terms file."""
+    """The meters' participation periods, factors and shares, as read from a CSV file."""
 
     participations: list[Participation]
     shares: list[Share]
@@ -138,7 +138,7 @@ class _Rows:
 
 
 def unnamed(terms: Terms, meters: Sequence[str]) -> list[str]:
-    """Return the meters that no row of the terms names."""
+    """Return the meters that appear in no participation and no share of the terms file."""
     named = {participation.meter for participation in terms.participations}
     named |= {name for share in terms.shares for name in (share.meter, share.plant)}
     return [meter for meter in meters if meter not in named]

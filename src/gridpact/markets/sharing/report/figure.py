@@ -62,6 +62,6 @@ def pairs_figure(names: Sequence[str], given_wh: FloatArray) -> Figure:
 
 
 def _largest(sums: FloatArray) -> list[int]:
-    """Return the indexes of the largest positive sums, in ascending order."""
+    """Return the sorted indices of up to `DRAWN_MAX` members with the most shared energy."""
     order = np.argsort(-sums, kind="stable")[:DRAWN_MAX]
     return sorted(int(index) for index in order if sums[index] > 0)

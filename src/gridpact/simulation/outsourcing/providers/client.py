@@ -94,7 +94,7 @@ class AnswerJudge:
     unit."""
 
     def same(self, one: Answer, other: Answer) -> bool:
-        """Return whether two answers agree."""
+        """Return whether two providers' unmasked tracing results agree."""
         return same_answer(one, other)
 
     def right(self, answer: Answer) -> bool:
@@ -108,7 +108,7 @@ class AnswerJudge:
 
 
 def judge_of(problem: Problem, units: Sequence[tuple[CoalCurve, float]]) -> AnswerJudge:
-    """Return the checks for the answers of one snapshot."""
+    """Return the verifier of providers' tracing results for one snapshot."""
     return AnswerJudge(problem, price_clear(*_split_units(units)))
 
 
@@ -207,7 +207,7 @@ async def hire(
 
 
 def compute_in_house(problem: Problem, units: Sequence[tuple[CoalCurve, float]]) -> Answer:
-    """Compute the answer without masks, in the grid operator's own data centre."""
+    """Solve the tracing problem and coal curves unmasked, in the grid operator's data centre."""
     return Answer(solve_clear(problem), *price_clear(*_split_units(units)))
 
 

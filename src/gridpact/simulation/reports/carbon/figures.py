@@ -168,7 +168,7 @@ def _find_largest(p_mw: FloatArray, count: int) -> list[int]:
 
 
 def _group_other_rows(rows: FloatArray, chosen: Sequence[int]) -> FloatArray:
-    """Return the chosen rows, and after them the sum of all others."""
+    """Return the matrix rows at the indices `chosen`, followed by one row that sums the others."""
     others = np.delete(np.arange(len(rows)), list(chosen))
     grouped: FloatArray = np.vstack([rows[list(chosen)], rows[others].sum(axis=0, keepdims=True)])
     return grouped

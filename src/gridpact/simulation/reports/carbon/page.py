@@ -43,7 +43,7 @@ KIND_NAMES = {
 
 
 class CarbonRecord:
-    """Accumulator of the data that the page needs from a stream of traced parts."""
+    """Collects the source mix and intensities for the carbon page from batches of snapshots."""
 
     def __init__(self, network: FlowNetwork, hours: float) -> None:
         """Start without snapshots."""
@@ -58,7 +58,7 @@ class CarbonRecord:
         self.store_ids: tuple[str, ...] = ()
 
     def add(self, part: TracedPart) -> None:
-        """Add the snapshots of a part; for interval intensities the upper bound is plotted."""
+        """Add a batch of traced snapshots; of an intensity range, the upper bound is plotted."""
         self.snapshots += len(part.high.flow.p_source_mw)
         lowest, highest = _find_row_extremes(part.high.bus_t_per_mwh)
         spread = np.where(np.isfinite(lowest), highest - lowest, 0.0)
@@ -152,7 +152,7 @@ def _find_row_extremes(values: FloatArray) -> tuple[FloatArray, FloatArray]:
 
 
 def _copy_snapshot(part: TracedPart, place: int) -> TracedPart:
-    """Copy one snapshot out of a part."""
+    """Copy the snapshot at index `place` out of a batch of traced snapshots."""
     rows = slice(place, place + 1)
     trace = over_time(lambda arrays: arrays[0][rows].copy(), [part.high])
     start = None if part.start_s is None else part.start_s[rows].copy()

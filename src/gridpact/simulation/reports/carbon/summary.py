@@ -23,7 +23,7 @@ SHOWN_MAX = 40
 
 
 class CarbonSummary:
-    """Accumulator of per-snapshot totals from a stream of traced parts."""
+    """Collects each snapshot's power and carbon totals from batches of traced snapshots."""
 
     def __init__(self, network: FlowNetwork, hours: float) -> None:
         """Start without snapshots."""
@@ -36,7 +36,7 @@ class CarbonSummary:
         self._most_mw = np.zeros(len(network.branch_ids))
 
     def add(self, part: TracedPart) -> None:
-        """Add the snapshots of a part."""
+        """Add the totals of a batch of traced snapshots."""
         self._sums.append(snapshot_sums(part))
         if part.start_s is not None:
             self._starts.append(part.start_s)
@@ -102,7 +102,7 @@ class CarbonSummary:
 
 
 def rows_of(table: pl.DataFrame) -> list[Json]:
-    """Return the elements of one snapshot; upper bounds where they differ from the lower ones."""
+    """Convert one snapshot's table to JSON rows, omitting upper bounds equal to the lower bound."""
     return [
         {
             name: value

@@ -1,4 +1,4 @@
-"""Tables of traced snapshots, built part by part as data frames or appended to CSV files."""
+"""Tables of traced snapshots, built batch by batch as data frames or appended to CSV files."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ GOES = {"consumed": LoadKind.CONSUMPTION, "exported": LoadKind.EXPORT}
 
 
 def frames_of(part: TracedPart) -> dict[str, pl.DataFrame]:
-    """Return all tables of a traced part, by name.
+    """Return the result tables of a batch of traced snapshots, by name.
 
     Lower and upper bounds have a column each, and are equal unless the intensities are intervals.
     An intensity is null where nothing flows.
@@ -180,7 +180,7 @@ def over_time(join: Callable[[list[FloatArray]], FloatArray], parts: Sequence[Ar
 
 
 class CarbonFiles:
-    """CSV files of a series, one per table, to which parts are appended."""
+    """Open CSV files, one per result table, to which batches of traced snapshots are appended."""
 
     def __init__(self, files: dict[str, BinaryIO]) -> None:
         """Store the open files, keyed by table name."""

@@ -66,7 +66,7 @@ class Use(NamedTuple):
 
 
 def use_of(result: RunResult, timeline: Timeline) -> Use:
-    """Add up energy and carbon of the statements, with their origin as traced."""
+    """Sum each member's consumption, its traced origin and its carbon by step of the timeline."""
     rows = {member.participant_id: row for row, member in enumerate(result.scenario.members)}
     columns = {start: column for column, start in enumerate(timeline.slots[START])}
     load_wh = np.zeros((len(rows), len(columns)))

@@ -1,4 +1,4 @@
-"""Sentences that the page and the terminal share."""
+"""Sentences of the market comparison that appear both on its HTML page and in the terminal."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def heading_of(comparison: Comparison) -> str:
 
 
 def lead_of(comparison: Comparison) -> str:
-    """Describe the losses, the inputs that all markets share, and gains not caused by the rules."""
+    """Introduce the comparison: members' losses, common inputs, and gains from later sharing."""
     words = f"{losses_of(comparison)}{SAME}"
     if not any(day.shared_later_wh for day in comparison.days):
         return words
@@ -74,7 +74,7 @@ def rules_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
 
 
 def remarks_of(comparison: Comparison) -> Iterator[tuple[str, str]]:
-    """Yield notes on other differences, on the common import peak and on skipped markets."""
+    """Yield (label, note) on unequal run conditions, the common import peak and skipped markets."""
     yield from differences(comparison)
     peak = import_peak_of(comparison)
     if peak is not None:

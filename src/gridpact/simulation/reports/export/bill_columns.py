@@ -81,7 +81,7 @@ class BilledLine(NamedTuple):
 
     @property
     def rests_on(self) -> str:
-        """`own` or `others` if that meter's reading was estimated; empty if all were measured."""
+        """Whose estimated reading the line depends on: `own`, `others`, or empty if none."""
         if self.line.slot_start_s in self.estimated.own_slots:
             return "own"
         return "others" if self.line.slot_start_s in self.estimated.others_slots else ""

@@ -55,7 +55,7 @@ class Part(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """Parts of a bill with a subtotal."""
+    """Lines of a bill's breakdown that share a heading and a subtotal."""
 
     words: str
     parts: tuple[Part, ...]

@@ -41,7 +41,7 @@ class Distances:
         self.neighbours.setdefault(branches, set()).add(neighbour)
 
     def groups(self) -> list[tuple[int, int, int]]:
-        """Return (min branches, max branches, Wh) for groups with enough neighbours.
+        """Return (min branches, max branches, Wh) for distance ranges wide enough to be anonymous.
 
         No neighbour is in two groups, because two groups could otherwise reveal its location.
         """
@@ -100,7 +100,7 @@ def paths_section(paths: Mapping[str, MemberPaths], participant: str) -> Html:
 
 
 def _render_distances(title: str, distances: Distances) -> Html:
-    """Render one direction; empty without energy."""
+    """Render a member's bought or sold energy by path length; empty if there is none."""
     if not distances.energy_wh:
         return Html()
     total = kwh_text(sum(distances.energy_wh.values()), 2)

@@ -37,7 +37,7 @@ SUMS = ("Difference", "Bill", "Without market")
 def bills_table(
     result: RunResult, words: str, pages: Mapping[str, str], own: str, fees: str
 ) -> Html:
-    """Render the introduction `words`, the table and its CSV link.
+    """Render the table of members' bills, with `words` as its introduction and a CSV link.
 
     `own` is the heading of the column for market-specific charges, such as lost deposits, and
     `fees` that of the column for fees.

@@ -42,7 +42,7 @@ def score_sections(result: RunResult) -> list[Section]:
 
 
 def _weights(days: Sequence[RoundScores], labels: Mapping[str, str]) -> Section:
-    """Render the voting weights that came into force after these billing days."""
+    """Render the members' voting weights that came into force after each billing day."""
     names = sorted({name for day in days for name in day.weights})
     headings = [Heading("After", holds="time")]
     headings += [Heading(member_name(name, labels)) for name in names]
@@ -57,7 +57,7 @@ def _weights(days: Sequence[RoundScores], labels: Mapping[str, str]) -> Section:
 
 
 def _delegates(result: RunResult) -> Section:
-    """Render each billing day's delegates, and the composite scores that elected the next."""
+    """Render each billing day's delegates, and the composite scores of the next election."""
     labels = labels_of(result)
     candidates = sorted({name for day in result.scores for name in (*day.delegates, *day.weights)})
     headings = [
