@@ -20,5 +20,5 @@ def add_sender(settings: str) -> str:
 
 
 def fill_in_sender(path: Path) -> None:
-    """Add those details to a new community's settings file."""
+    """Add the invoice sender's details to a new community's settings file."""
     path.write_text(add_sender(path.read_text("utf-8")), "utf-8")

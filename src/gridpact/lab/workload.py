@@ -109,7 +109,7 @@ def start_of(slot: int) -> int:
 
 
 def voting_on(engine: str, validators: int, otherwise: str = FIXED) -> str:
-    """Return the policy `elected` if the engine and validator count allow it, else `otherwise`."""
+    """Return the voting policy `elected` if the engine can elect validators, else `otherwise`."""
     known = ENGINES.get(engine)
     elects = known is not None and known.elects and validators > ELECTED_MIN
     return ELECTED if elects else otherwise
@@ -233,7 +233,7 @@ class Workload:
         return self.sign(OPERATOR, Kind.PHASE, body)
 
     def opening(self, slots: int) -> list[list[Signed]]:
-        """Return the batches that open the first slots: deferred transactions, then a barrier."""
+        """Return two transaction batches: registrations and tariffs, then the slots' opening."""
         return [self.registrations() + self.tariffs(0, slots), [self.move(Phase.OPEN, 0, slots)]]
 
     async def open_market(self, engine: EnginePort, slots: int = 8) -> None:

@@ -156,7 +156,7 @@ def _time_day(
 
 
 def _time_forecast(scenario: Scenario, history_days: int, days: int) -> dict[str, float | int]:
-    """Train on the village's history and measure the forecasts of `days` days."""
+    """Train the net load forecast on past days, and return its times and errors over `days`."""
     longer = replace(
         scenario,
         first_day=TRAINING_FIRST_DAY,

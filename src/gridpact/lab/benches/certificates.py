@@ -104,7 +104,7 @@ class _Fleet:
         return sent
 
     async def trade(self, day: int) -> None:
-        """Advance a day to `final`, with readings but no orders."""
+        """Move a day's slots through all phases to `final`, with meter readings but no orders."""
         slots = _slots(day)
         tariff = msgspec.structs.replace(TARIFF, billing_day=_name(day))
         priced = SetDayTariff(MARKET, slots[0].start_s, len(slots), SLOT_LENGTH_S, tariff, 0)
@@ -124,7 +124,7 @@ class _Fleet:
         await self.outbox.move(slots, Phase.METERED, Phase.SETTLED, Phase.FINAL)
 
     async def issue(self, days: int) -> None:
-        """Issue certificates with one transaction per day, and apply them at a barrier."""
+        """Issue certificates, one transaction per day; they apply at the next phase change."""
         sent = []
         for day in range(days):
             energy_wh = sum(

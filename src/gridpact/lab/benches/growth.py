@@ -61,7 +61,7 @@ def bench_growth(
 
 
 def measure_community(folder: Path) -> Figures:
-    """Return the size of a stepped community's ledger, and the CPU time of a restart.
+    """Return the ledger size and restart CPU time of a community whose clock moves only on command.
 
     `restart_s` opens and checks the ledger and runs the first round of all duties and agents.
     `restart_command_s` is the same as a command, including the start of Python and the office.
@@ -87,7 +87,7 @@ def measure_community(folder: Path) -> Figures:
 
 
 def _run_community(parent: Path, months: tuple[int, int]) -> list[Path]:
-    """Trade, import and close month after month; return a copy of the folder at both ages."""
+    """Run a community month by month; return a copy of its folder at each age in `months`."""
     folder, readings = parent / "community", parent / "readings.csv"
     _create_community(folder)
     copies: list[Path] = []

@@ -33,7 +33,7 @@ _GRIDPACT = (sys.executable, "-m", "gridpact")
 
 
 class _Usage(NamedTuple):
-    """Totals of a node and its child processes."""
+    """CPU time, wake-ups and disk usage of a node, including its child processes."""
 
     processor_s: float
     wake_ups: int
@@ -52,7 +52,7 @@ def bench_idle(minutes: int = 1) -> dict[str, Figures]:
 
 
 def measure_idle(engine: str, minutes: int) -> Figures:
-    """Return the figures of `bench_idle` for one engine."""
+    """Return the CPU time, wake-ups and ledger growth of idle validators of a consensus engine."""
     with tempfile.TemporaryDirectory(prefix="gridpact-") as temporary, ExitStack() as stack:
         office, members = Path(temporary) / "office", Path(temporary) / "members.csv"
         # The first day is open for orders, and its first gate is more than a day away.
@@ -95,7 +95,7 @@ def _run(*arguments: object) -> None:
 
 
 def _start_node(home: Path, stack: ExitStack) -> subprocess.Popen[bytes]:
-    """Start a node in a session of its own, by which its child processes are found."""
+    """Start a node in a new process session, whose id identifies the node's child processes."""
     with (home / LOG).open("ab") as log:
         command = [*_GRIDPACT, "node", str(home)]
         node = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True)  # noqa: S603

@@ -72,7 +72,7 @@ def bench_nash(sizes: Sequence[int] = SIZES) -> dict[str, dict[str, float | int 
 
 
 def _by_cvxpy(programme: Programme, cost: float, ours_s: float) -> dict[str, float | int | str]:
-    """Time cvxpy with Clarabel on the same matrices."""
+    """Time cvxpy with Clarabel on the quadratic programme that our solver was given."""
     if programme.microgrids > PEER_MAX:
         return {"cvxpy_s": f"not timed above {PEER_MAX}"}
     try:

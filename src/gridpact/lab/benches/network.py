@@ -66,7 +66,7 @@ def bench_latency() -> Figures:
 
 
 def _engines() -> list[str]:
-    """Return the engines that are installed."""
+    """Return the names of the usable consensus engines; CometBFT only if it is installed."""
     try:
         find_program()
     except InputError:

@@ -115,7 +115,7 @@ def _time_masked(
 
 
 async def _job_s(problem: Problem) -> float:
-    """Time the second of two jobs, because the first includes starting the processes."""
+    """Return the seconds of an outsourced tracing job, after a first job has started providers."""
     providers = {name: Provider(name) for name in ("I", "II")}
     try:
         await outsource(problem, (), providers, Standings(), 0)

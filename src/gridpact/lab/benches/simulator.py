@@ -54,7 +54,7 @@ def _time_with_checkers(plans: list[Plan]) -> tuple[float, int, float]:
 
 
 def _time_without_checkers(plans: list[Plan]) -> tuple[float, int, float]:
-    """Time the fault periods of the runs without checkers."""
+    """Time each plan's fault period with the invariant checkers switched off."""
     started, messages = process_time(), 0
     for plan in plans:
         world = Trial(plan).world

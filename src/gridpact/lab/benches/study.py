@@ -30,13 +30,13 @@ REPEAT_S = 3.0
 
 
 class Case(NamedTuple):
-    """The size of a study."""
+    """A benchmark case: the numbers of members and days to simulate, with or without a grid."""
 
     members: int
     days: int
     has_grid: bool = False
     has_baseline: bool = False
-    """Whether the engine `memory` runs the same scenario."""
+    """Whether the scenario is also timed on the in-memory ledger engine, as a baseline."""
 
 
 CASES = (

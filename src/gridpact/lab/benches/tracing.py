@@ -57,7 +57,7 @@ class Feeder:
     seed: int
 
     def part(self, first_h: int, hours: int) -> tuple[SolvedFlow, FloatArray]:
-        """Return the flows of some hours, and the intensities of the external grid and plants."""
+        """Return the power flows of some hours, and the carbon intensity of each source."""
         rng = np.random.default_rng((self.seed, first_h))
         hour = np.arange(first_h, first_h + hours)
         sun = np.clip(np.sin(np.pi * (hour % 24 - 6) / 12), 0.0, None)[:, None]
@@ -170,7 +170,7 @@ def _figures(tree: Feeder) -> dict[str, float | int]:
 def _by_solvers(
     flow: SolvedFlow, t_per_mwh: FloatArray, ours: FloatArray, ours_ms: float
 ) -> dict[str, float | int]:
-    """Time a sparse LU and, for small networks, a dense solve of the same equations."""
+    """Time carbon tracing by sparse LU and, for small networks, by a dense solver."""
     from scipy.sparse.linalg import splu
 
     from gridpact.energy.carbon.masking.problem import problem_of

@@ -180,7 +180,7 @@ class FaultClient:
         return pending
 
     def _new_write(self, nonce: int) -> _Pending:
-        """Sign and record the next transaction: an order, or the cancellation of the last one."""
+        """Sign and record the next transaction: an order, or a cancellation of the last order."""
         wallet = self._workload.wallet
         last = wallet.next_nonce(self._member) - 1
         wallet.resume(self._member, nonce - 1)

@@ -37,7 +37,7 @@ class DayClient(FaultClient):
         """Batches to submit; each is sent once the previous one is in blocks."""
 
     async def _run_operation(self) -> None:
-        """Submit the next batch of the day and retry until it is in blocks."""
+        """Submit the billing day's next transactions, and retry until all are committed."""
         batch = next(self.steps)
         self.doing = f"move market time, phase {self._workload.phase}"
         while not await self._is_done(batch):
@@ -67,7 +67,7 @@ class DayClient(FaultClient):
         return [self._workload.ballot(self._workload.members[-1], sorted(self._elected))]
 
     async def _is_done(self, batch: Sequence[Signed]) -> bool:
-        """Submit a batch and return whether all of it is in blocks."""
+        """Submit transactions and return whether all of them were committed."""
         with contextlib.suppress(TimeoutError, GridpactError):
             async with asyncio.timeout(self._draw_timeout_s()):
                 engine = await self._connect()

@@ -97,7 +97,7 @@ def read_chain(ledger: Path) -> Chain:
 
 
 def whole_chain(chains: Mapping[str, Chain]) -> Chain:
-    """Return the first chain of those with the most blocks."""
+    """Return the chain whose stored blocks reach back furthest, ideally to block 1."""
     return min(chains.values(), key=lambda chain: chain.first)
 
 

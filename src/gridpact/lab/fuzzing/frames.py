@@ -107,7 +107,7 @@ def _deliver(replica: RaftReplica, peer: str, message: RaftMessage) -> None:
 
 
 def _apply_effects(replica: RaftReplica, effects: list[Effect]) -> None:
-    """Complete all writes immediately and drop all other effects."""
+    """Confirm each of a replica's disk writes at once, and ignore its other effects."""
     for effect in effects:
         if isinstance(effect, Persist):
             _apply_effects(replica, replica.step(Persisted(effect.token), 0))
@@ -121,7 +121,7 @@ def _replica(role: str) -> RaftReplica:
 
 
 def _in_role(role: str) -> RaftReplica:
-    """Bring `a` to term 3, with two committed entries and one uncommitted entry."""
+    """Create Raft replica `a` and drive it into the given role, with a short committed log."""
     profile = Profile.HARDENED if role == "trial" else Profile.PAPER
     stored = first_start(configuration_of(0, dict.fromkeys(MEMBERS, 1)))
     framing = _framing("a")
@@ -305,7 +305,7 @@ def fuzz_frames(count: int, seed: int, progress: Progress | None = None) -> Fram
 
 
 def _send_broken(replica: RaftReplica, mutant: FrameMutant, before: bytes) -> tuple[str, str]:
-    """Expect only a suspicion of the peer; return (reason, violation or empty string)."""
+    """Deliver an invalid frame, which must only cause a `Suspect`; return (reason, violation)."""
     try:
         effects = replica.step(Received(mutant.peer, mutant.data), NOW_MS)
     except Exception as error:  # noqa: BLE001 - that nothing escapes is what is being tested
@@ -324,7 +324,7 @@ def _send_broken(replica: RaftReplica, mutant: FrameMutant, before: bytes) -> tu
 
 
 def _send_well_formed(replica: RaftReplica, mutant: FrameMutant) -> tuple[str, str]:
-    """Expect no regression; return (reason or "answered", violation or empty string)."""
+    """Deliver a well-formed frame, which must cause no regression; return (reason, violation)."""
     term, commit, snapshot_index = replica.term, replica.commit, replica.log.snapshot.index
     vote = replica.voted_for
     try:

@@ -230,7 +230,7 @@ class Memory:
         return transactions
 
     def _of(self, kind: int, parties: Mapping[str, Role]) -> st.SearchStrategy[UnsignedTransaction]:
-        """Return a strategy for one kind: new transactions, or accepted ones with one change."""
+        """Return a Hypothesis strategy for a transaction kind: new, or accepted with one change."""
         rule = KINDS[kind]
         anybody = st.sampled_from(list(parties))
         entitled = [name for name, role in parties.items() if role & rule.roles]

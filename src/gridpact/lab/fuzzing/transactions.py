@@ -77,7 +77,7 @@ WELL_FORMED = frozenset(
 HELD_BACK = (Verdict.UNKNOWN_VERSION, Verdict.PATHS_WRONG, Verdict.SEATS_FIXED)
 """Verdicts of well-formed transactions that no honest proposer includes; they get no block here."""
 TIME_S = INT64_MAX - 1
-"""Header time of all blocks: the last one at which a proposal can still be open."""
+"""Timestamp of all blocks: the latest time at which a governance proposal can still be open."""
 
 
 @dataclass(slots=True)
@@ -246,7 +246,7 @@ class _Run:
         return self._load.sign(PRICE_AUTHORITY, Kind.TARIFF, body)
 
     async def _send_valid(self, batch: Sequence[Signed]) -> bool:
-        """Send valid transactions and learn from them; return False if any is rejected."""
+        """Send valid transactions, kept for later mutation; return False if any is rejected."""
         verdicts = await send(self._engine, batch)
         for signed in batch:
             self._memory.learn(*signed)
@@ -277,7 +277,7 @@ class _Run:
     # Mutants
 
     async def _batch(self) -> None:
-        """Send a batch of mutants along both paths and compare the results."""
+        """Run mutated transactions through the engine and as single blocks; compare the results."""
         parties = self._resume()
         self._draws += 1 << 8
         drawn = self._memory.draw(parties, self._load.phase + 1, self._draws)
@@ -309,7 +309,7 @@ class _Run:
             self._report.violations.append(f"seed {self._seed}: {text}")
 
     def _is_comparable(self, unsigned: UnsignedTransaction) -> bool:
-        """Return whether a transaction must have the same result along both paths."""
+        """Return whether a transaction must give the same result in the engine and in a block."""
         if unsigned.kind == Kind.PHASE:  # the engine would wait until it is due
             return decode(MovePhase, unsigned.public).not_before_s <= TIME_S
         if unsigned.kind == Kind.REQUEST_ERASURE:  # if accepted, it stores its block's height

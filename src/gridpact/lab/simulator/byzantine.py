@@ -116,7 +116,7 @@ def with_twins(plan: Plan, count: int = 1) -> Plan:
 
 
 def two_faced(plan: Plan, liars: int, members: int) -> Plan:
-    """Return a plan in which each Byzantine member has a twin, and each talks to half the rest.
+    """Return a plan in which each Byzantine member runs twice, once for each half of the others.
 
     Args:
         plan: supplies link delays and clock rates, which are reused cyclically.

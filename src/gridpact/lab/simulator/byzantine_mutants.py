@@ -38,7 +38,7 @@ class ForgetfulReplica(PbftReplica):
 
 
 def _without_votes(records: Iterable[bytes], blocks: Mapping[int, bytes]) -> Iterator[bytes]:
-    """Yield all records except votes, adding to each decision the block that a vote would hold."""
+    """Yield the log records without votes; commit records get the block that votes would store."""
     for data in records:
         record = open_record(data)
         if isinstance(record, Decided):
@@ -69,7 +69,7 @@ class CarelessChanging(ViewChanger):
 
 
 class WaitingLeader(Voting):
-    """A new leader waits to receive the prepared block, although only it may propose that block."""
+    """Mutant: a new leader never finds the prepared block that it must propose again."""
 
     def _find_carried_block(self, digest: bytes) -> bytes | None:
         return None
@@ -100,7 +100,7 @@ class HastyVoting(SynchronousVoting):
 
 
 class AbruptChanging(SynchronousViewChanger):
-    """Delegates report immediately on leaving a view, before they can learn of prepared blocks."""
+    """Mutant: delegates send view changes at once, before they can learn of prepared blocks."""
 
     def leave(self, view: int) -> None:
         """Leave the view without the pause of `SynchronousViewChanger`."""

@@ -40,11 +40,11 @@ class Request:
     """Whether one voter runs twice with the same key."""
 
     def plan(self, seed: int) -> Plan:
-        """Return the plan of a seed."""
+        """Return the group, network, workload and faults that a seed determines."""
         return plan_of(self.protocol, self.profile, seed, self.kinds)
 
     def run(self, seed: int, replica: MakeReplica | None = None) -> Outcome:
-        """Run a seed."""
+        """Simulate the protocol under the faults that a seed determines, and return the outcome."""
         plan = with_twins(self.plan(seed)) if self.twins else self.plan(seed)
         kind = {CHAINS_NAME: LevelsTrial, SEATS_NAME: SeatsTrial}.get(self.protocol, Trial)
         return run_plan(plan, self.keep, self.stop_ms, replica, kind)
@@ -84,7 +84,7 @@ class Finding:
 
 @dataclass(slots=True)
 class Report:
-    """The result of all seeds."""
+    """Totals and violations of a simulation campaign over a range of seeds."""
 
     request: Request
     first: int

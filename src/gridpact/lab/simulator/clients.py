@@ -16,7 +16,7 @@ from gridpact.lab.simulator.world import World
 STICKY_SHARE = 0.8
 """Share of requests sent to the host that answered the previous one."""
 READ_TOKENS = 1 << 40
-"""First token of reads; tokens of writes start at 1."""
+"""Lowest request id of reads; the ids of writes start at 1."""
 
 
 class ClosedClients:
@@ -114,7 +114,7 @@ class ClosedClients:
             self._complete(host, operation, host.height)
 
     def on_refuse(self, host: Host, effect: Refused) -> None:
-        """Move the client on to the leader named in the rejection."""
+        """Handle a rejected request: its client sends the next one to the leader that was named."""
         if effect.token < READ_TOKENS:
             key: bytes | int = b"%016d" % effect.token + self._padding
         else:

@@ -21,7 +21,7 @@ after the first message of a step, before executing a decision, and immediately 
 """
 JUMP_MAX_MS = 3_600_000
 CHANGE_TOKENS = 1 << 50
-"""First token of configuration changes."""
+"""Lowest request id of membership changes, above the ids of client requests."""
 
 Undo = Callable[[], None]
 
@@ -199,7 +199,7 @@ def _compact(world: World, index: int) -> Undo:
 
 
 def _nothing() -> None:
-    """Undo nothing."""
+    """Do nothing; this is the undo step of faults that need none."""
 
 
 _DO: dict[str, Callable[..., Undo]] = {
@@ -265,7 +265,7 @@ class Draw:
         self._weight_max, self._unit_us = weight_max, unit_us
 
     def action(self, kind: str, end_us: int) -> Action:
-        """Draw an action of a kind that begins before `end_us`."""
+        """Draw a random fault of the given kind, with a start time before `end_us`."""
         random = self._random
         at_us = random.randrange(end_us)
         length_us = int(self._unit_us * 0.4 * 25 ** random.random())

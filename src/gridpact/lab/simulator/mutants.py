@@ -48,7 +48,7 @@ class BrokenTwin:
     """(Byzantine members, all members) if twins are the only fault; None uses the seed's faults."""
 
     def plan(self, seed: int) -> Plan:
-        """Return the plan of a seed."""
+        """Return a seed's simulation plan, with the additional faults that expose this mutant."""
         if self.liars is not None:
             return two_faced(plan_of(self.protocol, Profile.HARDENED, seed, kinds=()), *self.liars)
         plan = plan_of(self.protocol, Profile.HARDENED, seed)

@@ -25,7 +25,7 @@ class Unbound:
         """Ignore persisted records."""
 
     def joined(self, *_: object) -> None:
-        """Keep no combined sign state."""
+        """Do nothing, because without double-sign protection there are no sign states to merge."""
 
     def said(self, *_: object) -> None:
         """Allow any message."""
@@ -64,7 +64,7 @@ class PaperSdbft:
         return recover(first, records), None
 
     def replica(self, origin: Origin, signer: Signer, verifier: Verifier) -> SdbftReplica:
-        """Create a replica from its origin and keys."""
+        """Create an SDBFT replica from its name, chain, stored state and keys."""
         framing = Framing[SdbftMessage](origin.chain, origin.name, SdbftMessage, signer, verifier)
         return self.replica_kind(origin.name, origin.stored, self.patience_ms, framing)
 

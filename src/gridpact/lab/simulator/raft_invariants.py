@@ -187,7 +187,7 @@ class RaftWatch(DecisionWatch):
         self._quorums.record_commit(number, term, counted)
 
     def _check_later_leader(self, leader: str, later: int, index: int, term: int) -> None:
-        """Check that a later leader has an entry that an earlier leader commits late."""
+        """Check that the leader of a later term holds an entry that an old leader commits."""
         for host in self._by_name[leader]:
             shadow = host.watched
             if host.alive and shadow.led == later:
@@ -279,7 +279,7 @@ class RaftWatch(DecisionWatch):
                 terms[:] = before
 
     def _snapshot_terms(self, snapshot: Snapshot) -> list[int]:
-        """Return the terms up to a snapshot's index, all of which are committed."""
+        """Return the Raft term of each log entry that a snapshot covers; all are committed."""
         known = self.terms[: snapshot.index]
         return known + [UNKNOWN] * (snapshot.index - len(known))
 

@@ -118,7 +118,7 @@ class EagerTruncating(FollowerRole):
 
 
 class TrustfulVoting(Elections):
-    """Votes for the first candidate, up to date or not."""
+    """Mutant: votes for the first candidate, even if the candidate's log is out of date."""
 
     def on_vote_request(self, peer: str, request: VoteRequest) -> None:
         """Handle the request as if the candidate's log were up to date."""
@@ -153,7 +153,7 @@ class OneStepChange(JointChange):
 
 @dataclass(frozen=True, slots=True)
 class HalfQuorum(WeightMajority):
-    """Half of the weight is enough."""
+    """Mutant: accepts exactly half of the voting weight as a quorum, instead of a majority."""
 
     def elects(self, weight: int, count: int, total: int, members: int) -> bool:
         """Return whether the voters hold at least half of the weight."""

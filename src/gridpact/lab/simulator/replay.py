@@ -193,7 +193,7 @@ class _Actor:
 
     @property
     def head(self) -> Step | None:
-        """Return the next step of the first trace that has one."""
+        """Return this validator's next recorded step, or None if all its traces are exhausted."""
         while self.traces and self.traces[0].head is None:
             self.traces.popleft()
             self.host.alive = False
@@ -245,7 +245,7 @@ class _Stage:
         return self._replay
 
     def _next(self) -> _Actor | None:
-        """Return the validator with the earliest step that waits for no message."""
+        """Return the validator with the earliest step that does not need an unsent message."""
         waiting = [
             (step.now_ms, name, step.event)
             for name, actor in self._actors.items()

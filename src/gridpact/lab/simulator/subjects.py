@@ -75,7 +75,7 @@ class Subject(ABC):
         """Create a host's replica from its durable records."""
 
     def members(self, _leader: Any) -> Iterable[str]:
-        """Return the members that must have every decision, according to the leader."""
+        """Return the members that must execute every commit; by default, all replicas."""
         return self._names
 
     def _framing(self, host: Host, grammar: object) -> Framing[Any]:

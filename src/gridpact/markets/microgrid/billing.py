@@ -27,7 +27,7 @@ class BargainSettlement(Settling):
     def bills(
         self, draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
     ) -> tuple[dict[str, list[BillLine]], None]:
-        """Return the lines of every microgrid."""
+        """Return the bill lines of every microgrid for one slot."""
         lines = bargain_lines(
             market=market.market,
             slot_start_s=start_s,
@@ -41,7 +41,7 @@ class BargainSettlement(Settling):
 def confirm_flows(
     draft: Draft, market: Market, start_s: int, slot: SlotState, readings: Readings
 ) -> Division:
-    """Return the lines of the agreements in a real market."""
+    """Return a slot's bill lines for the agreed energy that both parties' meters confirm."""
     lines = confirmed_lines(
         market=market.market,
         slot_start_s=start_s,
@@ -59,7 +59,7 @@ def agreements_of(draft: Draft, market: str, start_s: int) -> dict[str, Agreemen
 
 
 def metered_in(readings: Sequence[Reading]) -> Metered:
-    """Add up the chosen readings of one microgrid."""
+    """Return a microgrid's total export and import in a slot, over all its meters."""
     return Metered(
         sum(reading.export_wh for reading in readings),
         sum(reading.import_wh for reading in readings),

@@ -23,7 +23,7 @@ def confirmed_lines(
     agreements: Mapping[str, Agreement],
     metered: Mapping[str, Metered],
 ) -> dict[str, list[BillLine]]:
-    """Return the lines of the agreements, given the export and import of each connection."""
+    """Return each member's bill lines for the agreed energy that its meter readings confirm."""
     reference = f"{market}.{slot_start_s}"
     bills = {owner: SlotBill(slot_start_s, []) for owner in agreements}
     incoming: dict[str, list[tuple[str, int]]] = {owner: [] for owner in agreements}

@@ -15,12 +15,12 @@ from gridpact.core.units import ceil_divide, money_nano
 
 
 def lower_steps(bid: MicrogridBid) -> list[GreenStep]:
-    """Return the steps of a bid that are worth less than the first."""
+    """Return a bid's green demand steps after the first, which have lower shortage costs."""
     return bid.lower_steps if isinstance(bid, SteppedBid) else []
 
 
 def without_steps(bid: MicrogridBid) -> MicrogridBid:
-    """Return the bid with all its green demand valued at the first step."""
+    """Return the bid with all its green demand valued at the first step's shortage cost."""
     return MicrogridBid(*(getattr(bid, name) for name in MicrogridBid.__struct_fields__))
 
 
@@ -32,7 +32,7 @@ def with_steps(bid: MicrogridBid, steps: Sequence[GreenStep]) -> MicrogridBid:
 
 
 def later_steps(steps: Sequence[GreenStep], period: int) -> list[GreenStep]:
-    """Return the steps restricted to the periods from `period` onwards."""
+    """Return the green demand steps without their energies before `period`."""
     return [msgspec.structs.replace(step, energy_wh=step.energy_wh[period:]) for step in steps]
 
 

@@ -108,7 +108,7 @@ def _deliveries(draft: Draft, market: Market, start_s: int, _: SlotState) -> lis
 
 
 def _residual_wh(draft: Draft, market: str, start_s: int, slot: SlotState) -> int:
-    """Return the mismatch between sales and purchases, plus the sum of all transfers."""
+    """Return a slot's total imbalance of agreed energy and of transfers, which must be zero."""
     sold = bought = transferred = 0
     for key in draft.group(position_group("agreements", market, start_s)):
         agreement = draft.require(key, Agreement)

@@ -105,7 +105,7 @@ def storage_of(member: Member, slot_length_s: int) -> Storage:
 
 
 def convert_battery(battery: Battery, slot_length_s: int) -> Storage:
-    """Convert a battery to a storage with its content at the output.
+    """Convert a battery to a `Storage`, whose content is the energy left after discharge losses.
 
     The smaller of the battery's two power limits applies in both directions.
     """
@@ -128,7 +128,7 @@ def _output_uwh(battery: Battery, stored_wh: int) -> int:
 def in_slot(
     turbine: Turbine, storage: Storage, length_s: int, usual_s: int
 ) -> tuple[Turbine, Storage]:
-    """Scale plants to a slot that is shorter or longer than usual."""
+    """Rescale a turbine's and a storage's per-slot values from `usual_s` to `length_s` seconds."""
     if length_s == usual_s:
         return turbine, storage
     return (

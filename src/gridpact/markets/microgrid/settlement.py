@@ -136,17 +136,17 @@ def bargain_lines(
 
 @dataclass(frozen=True, slots=True)
 class SlotBill:
-    """Lines of one microgrid in one slot."""
+    """Bill lines of one microgrid in one slot."""
 
     slot_start_s: int
     lines: list[BillLine]
 
     def add(self, kind: LineKind, reference: str, wh: int, price_sum: int, nano: int) -> None:
-        """Add a line of the initial settlement."""
+        """Add a bill line to the slot's first settlement, as opposed to a later correction."""
         self.lines.append(BillLine(self.slot_start_s, kind, 0, reference, wh, price_sum, nano))
 
     def add_moved(self, kind: LineKind, reference: str, energy_wh: int) -> None:
-        """Add a line for delivered energy, which the transfer has already paid for."""
+        """Add a bill line for delivered energy without money, because the transfer pays for it."""
         if energy_wh:
             self.add(kind, reference, energy_wh, 0, 0)
 

@@ -29,7 +29,7 @@ def check_ledgers(chains: Mapping[str, Chain], receipts: Sequence[Receipt]) -> l
 
 
 def check_readings(market: Recomputation, village: Village, days: Sequence[date]) -> list[str]:
-    """Describe the days whose latest readings on the ledger are not those of the last file."""
+    """Describe each day whose readings on the ledger differ from its final, correct meter file."""
     return [
         f"readings: the ledger's readings of {day} differ from the imported file"
         for day in days

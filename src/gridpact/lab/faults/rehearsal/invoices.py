@@ -146,7 +146,7 @@ class Recomputation:
         return {key: sorted(rows) for key, rows in documents.items()}
 
     def _list_lines(self) -> Iterator[tuple[str, Item, tuple[int, int]]]:
-        """Yield the period, row and amounts of each line of a day's bill or of its correction."""
+        """Yield the billing period, item and (Wh, nano) of every daily bill line and correction."""
         for day, periods in self._bills.items():
             month, invoiced = day[:7], Amounts()
             for period, amounts in periods.items():
@@ -192,7 +192,7 @@ def read_documents(folder: Path) -> Documents:
 
 
 def compare_documents(issued: Documents, recomputed: Documents) -> list[str]:
-    """Describe each document that differs, or that only one side has."""
+    """Describe each invoice or credit note that is missing, extra or differs when recomputed."""
     return [
         f"invoices: {' '.join(key)} has {_format(issued, key)}, "
         f"but the recomputation gives {_format(recomputed, key)}"

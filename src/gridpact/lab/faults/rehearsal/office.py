@@ -21,7 +21,7 @@ from gridpact.node.engine.clock import compute_market_time_s
 from gridpact.operations.view import read_ledger
 
 FELLOWS = ("standby", "stadtwerk", "gemeinde")
-"""The other founders. The first is the standby operator."""
+"""The founding organisations besides the operator. The first is the standby operator."""
 GENESIS = f"{OPERATOR}/genesis.json"
 OPENING_S, GATE_S, WAIT_S = 90, 8, 30
 """Durations in real seconds of the founding, of a gate and of the wait for readings.
@@ -46,7 +46,7 @@ class Task(NamedTuple):
 
 
 def plan_routine(days: Sequence[date], seed: int, speed: int) -> list[Task]:
-    """Return the imports and closings in order.
+    """Return the office's meter file imports and month closings, in order of time.
 
     The first day's file is faulty and the second is late. If their month is not the last, both are
     corrected only after it is closed.
@@ -120,7 +120,7 @@ class RehearsalOffice:
         consortium.log(f"founded the market with {self._village.size} members")
 
     async def follow_routine(self) -> None:
-        """Import the readings of all days, and close their months."""
+        """Import every day's meter file and close each month for billing, at the planned times."""
         for due_s, action, day in plan_routine(self.days, self._village.seed, self._speed):
             await self.sleep_until(due_s)
             if action in {"import-late", "close"}:

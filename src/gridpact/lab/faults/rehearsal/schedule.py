@@ -41,7 +41,7 @@ class FaultRecord:
     """The validators that were killed or cut off."""
     seconds: int
     blocks: int
-    """Blocks that the other validators committed meanwhile."""
+    """Number of blocks that the unaffected validators committed during the fault."""
     blocks_cut_off: int
     """Blocks that the validators behind a partition committed."""
 
@@ -118,7 +118,7 @@ class FaultSchedule:
         consortium.log(f"{leaver} is removed and stopped")
 
     async def _pass_proposal(self, number: int, *change: str, against: str = "") -> None:
-        """Let the office propose a change, and just enough of the others approve it."""
+        """Submit a governance proposal, and let just enough other validators approve it to pass."""
         consortium = self._consortium
         await consortium.wait_until_caught_up()
         await consortium.run(OPERATOR, "proposal", "new", OPERATOR, *change)

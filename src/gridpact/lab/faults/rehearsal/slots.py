@@ -38,7 +38,7 @@ class Trade(NamedTuple):
 
 
 class Item(NamedTuple):
-    """The purchases or sales of a member, either `traded` or `shared`."""
+    """Key of a settled amount: member, side (buy or sell), and `traded` or `shared` energy."""
 
     member: str
     side: int
@@ -47,7 +47,7 @@ class Item(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Settlement:
-    """The energy and the money of each item of a slot."""
+    """A slot's settled energy and money, by member, side and `traded` or `shared` energy."""
 
     energy_wh: Counter[Item]
     money_nano: Counter[Item]
@@ -70,7 +70,7 @@ def split_pro_rata(total: int, weights: Mapping[str, int]) -> dict[str, int]:
 
 
 def clear_auction(orders: Sequence[Order]) -> list[Trade]:
-    """Match the quotes, and then the rest at their mean price, as far as the limits allow."""
+    """Match orders at their quotes, then unfilled orders at the mean trade price, within limits."""
     trades = _match_quotes(orders)
     if not trades:
         return []
@@ -132,7 +132,7 @@ def _fill(orders: Sequence[Order], side: int, volume_wh: int) -> dict[Order, int
 
 
 def settle_slot(trades: Sequence[Trade], readings: Readings, middle_price: int) -> Settlement:
-    """Count the trades as far as both meters confirm them, and share the remainder."""
+    """Settle trades as far as both meters confirm them, and share untraded energy pro rata."""
     energy_wh, money_nano = Counter[Item](), Counter[Item]()
     for trade in trades:
         confirmed_wh = min(
@@ -170,7 +170,7 @@ def correct_slot(first: Settlement, readings: Readings, middle_price: int) -> Se
 
 
 def _share_remainder(energy_wh: Counter[Item], readings: Readings) -> int:
-    """Add the `shared` items to the `traded` ones, and return the shared energy."""
+    """Share the untraded imports and exports pro rata in `energy_wh`; return the shared Wh."""
     left = [
         {m: readings[m][side] - energy_wh[Item(m, side, "traded")] for m in readings}
         for side in SIDES
@@ -179,7 +179,7 @@ def _share_remainder(energy_wh: Counter[Item], readings: Readings) -> int:
 
 
 def _balance_sides(energy_wh: Counter[Item], sides: Sequence[Mapping[str, int]], part: str) -> int:
-    """Reduce the larger side pro rata, add the items of both, and return a side's total."""
+    """Scale purchases and sales pro rata to the smaller total, store them, and return the total."""
     total_wh = min(sum(weights.values()) for weights in sides)
     for side, weights in zip(SIDES, sides, strict=True):
         for member, part_wh in split_pro_rata(total_wh, weights).items():

@@ -69,7 +69,7 @@ class Village:
         ]
 
     def measure(self, day: date, *, is_faulty: bool = False) -> DayReadings:
-        """Return a day's readings. Faulty ones are wrong for the mill and some others."""
+        """Return a day's readings; `is_faulty` distorts those of member 1 and some others."""
         rng = Random(f"{self.seed} {day}")
         sunshine, readings = rng.uniform(0.2, 0.9), {}
         for number, member in enumerate(self.members, start=1):

@@ -148,7 +148,7 @@ class SlaveRun:
         ]
 
     def ledger(self, validator: int, share: float) -> SlaveLedger:
-        """Return a validator's ledger after a share of the run."""
+        """Return a validator's ledger as it was when the fraction `share` of the run had passed."""
         executed = self._validators[validator % len(self._validators)]
         count = bisect_right(executed.times_us, share * self._ended_us)
         records = self.records[executed.first - 1 :][:count]
@@ -199,7 +199,7 @@ slave_run = lru_cache(KEPT)(SlaveRun)
 
 
 def genesis_of(chain: str) -> Genesis:
-    """Return a genesis file of which only the hash matters."""
+    """Return a minimal genesis file, whose only purpose is to give a chain its hash."""
     return Genesis(
         version=GENESIS_VERSION,
         app_version=SIMULATION_RULES,

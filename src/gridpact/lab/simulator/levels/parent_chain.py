@@ -177,7 +177,7 @@ class LevelsTrial(Trial):
     # Substations are stateless: after a restart they read their position from both chains.
 
     def _anchor(self, slave: SlaveRun) -> None:
-        """Send anchors for the blocks that a child validator has and a master validator lacks."""
+        """Send anchors for a child chain's blocks that the master chain has not anchored yet."""
         world, random = self.world, self.world.random
         pause_us = int(self.plan.unit_us * 0.3 * 12 ** random.random())
         world.at(world.now_us + pause_us, self._anchor, slave)

@@ -74,7 +74,7 @@ class Members:
 
 
 class ReplicaHost:
-    """Hosts one replica from a process start, given the records that were durable then."""
+    """Runs one replica from a start or restart, beginning with its durable records."""
 
     def __init__(self, name: str, members: Members, records: Sequence[bytes]) -> None:
         self.name, self._members, self.records = name, members, list(records)

@@ -33,7 +33,7 @@ class Found:
     depth: int = 0
     """Minimum number of events that leads to the violation."""
     order: tuple[str, ...] = ()
-    """Counterexample: those events and the final condition."""
+    """Counterexample: the events that lead to the violation, and the fault scenario after them."""
 
 
 class Search:
@@ -77,7 +77,7 @@ class Search:
                 self._liveness.check(end)
 
     def _ends(self, moment: Moment) -> Iterator[tuple[str, Moment]]:
-        """Yield the final fault scenarios of a state, in which at most one replica fails."""
+        """Yield a state's variants for the liveness check: with lost messages, or one crash."""
         group = self._group
         yield "then all messages arrive", moment
         lost, words = moment, "then"

@@ -52,7 +52,7 @@ class Beginning:
 
 
 def _nothing(_: Scene) -> None:
-    """Leave the group as it starts."""
+    """Apply no setup, so that the search begins with freshly started replicas."""
 
 
 def _decide_at_one(scene: Scene) -> None:
@@ -84,7 +84,7 @@ def _prepared_by_one(scene: Scene) -> None:
 
 
 def _views_apart(scene: Scene) -> None:
-    """Put `a` in the first view, `b` and `d` in the second, and let `c` leave that one too."""
+    """Spread replicas over views: `a` in the first, `b` and `d` in the second, `c` past it."""
     _prepared_by_one(scene)
     scene.lose(lambda kind, _: kind == "Prepare")
     scene.deliver(lambda kind, index: index != A and kind in {"ViewChange", "Carried", "NewView"})
@@ -108,7 +108,7 @@ def _signed_by_leader(scene: Scene) -> None:
 
 
 def _left_by_one(scene: Scene) -> None:
-    """Let `b` leave the view with one twin of `a`, while `c` nearly commits the other's block."""
+    """Let `b` change view with one twin of `a`, while `c` nearly commits the other twin's block."""
     second = D
     scene.propose(A, b"one")
     # Three units for two validations and the block's delivery, five until it commits.

@@ -24,7 +24,7 @@ class Step(NamedTuple):
     """The result of an event at one replica."""
 
     state: int
-    """Number of the replica's state after it."""
+    """Index of the replica's state after the event."""
     caused: tuple[int, ...] = ()
     """Numbers of the resulting events: message deliveries and validation results."""
     timers: tuple[tuple[str, int], ...] = ()
@@ -46,7 +46,7 @@ class State:
     """(height, payload), in order."""
     term: int
     is_ready: bool
-    """Whether it leads and may propose a block."""
+    """Whether the replica is the leader and may propose a block."""
     is_up: bool = True
 
 
@@ -81,7 +81,7 @@ class Steps:
         return len(self._steps)
 
     def number(self, index: int, event: Event) -> int:
-        """Return the number of an event at a replica."""
+        """Return the id of an event at a replica, assigning a new id on first use."""
         key = (index, event)
         if key not in self._numbers:
             self._numbers[key] = len(self.events)
@@ -95,7 +95,7 @@ class Steps:
         return self._record_step(hosted, index, records, ())
 
     def stop(self, number: int) -> int:
-        """Return the number of the state after a crash in state `number`."""
+        """Return the id of the state that a replica in state `number` has after a crash."""
         if number not in self._dead:
             self._dead[number] = len(self.states)
             self.states.append(replace(self.states[number], is_ready=False, is_up=False))

@@ -52,12 +52,12 @@ def draw_script(plan: Plan, random: Random) -> list[Seats]:
 
 
 def command(position: int, attempt: int) -> bytes:
-    """Return the payload that leads from a position in the script to the next one."""
+    """Return the payload that requests the scripted membership change at `position`."""
     return b"seats %d %d" % (position, attempt)
 
 
 def advance(position: int, payloads: Iterable[bytes]) -> int:
-    """Return the position after these committed payloads. A repeated command has no effect."""
+    """Return the script position after committed membership commands; repeats have no effect."""
     for payload in payloads:
         position += payload.startswith(b"seats %d " % position)
     return position

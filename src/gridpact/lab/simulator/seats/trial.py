@@ -27,7 +27,7 @@ MEMBERSHIP = "members are the ledger's"
 
 
 class SeatsSubject(PbftSubject):
-    """PBFT replicas inside validators. Proofs are verified with the founders' keys alone."""
+    """Adapter for PBFT with changing validators; it verifies proofs from the founders' keys."""
 
     def __init__(
         self,
@@ -110,7 +110,7 @@ class SeatsTrial(Trial):
         self.world.at(plan.active_us, self._announce_seats)
 
     def run(self) -> Outcome:
-        """Run to the end, and count the changes after which a block was committed."""
+        """Run the simulation, and count the validator joins and removals that took effect."""
         outcome = super().run()
         sizes = [len(members.names) for members in self._memberships[: self._epoch + 1]]
         joins = sum(after > before for before, after in pairwise(sizes))
@@ -145,7 +145,7 @@ class SeatsTrial(Trial):
                 world.step(target, Received(sender, frame))
 
     def _announce_seats(self, _: object) -> None:
-        """Give every validator the current seats, as its operator must once its peers have left."""
+        """Connect each running validator to the current validator set, as its operator would."""
         for host in self.world.up():
             host.replica.connect(self.subject.script[self.subject.position].live)
 

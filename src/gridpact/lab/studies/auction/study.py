@@ -97,7 +97,7 @@ def study_of(
 
 
 def count_matching_days(honest: AuctionResults) -> int:
-    """Count the days on which both gains are close to the published ones."""
+    """Count the days on which the sellers' and the buyers' gains are close to the paper's."""
     sellers = np.abs(honest.seller_gain - SELLER_GAIN) < NEAR
     return int((sellers & (np.abs(honest.buyer_gain - BUYER_GAIN) < NEAR)).sum())
 
@@ -179,7 +179,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
 
 
 def _quotes(markup: float, others: np.random.Generator | None = None) -> Quoting:
-    """Return a strategy with this markup for one seller and none or a random one for the others."""
+    """Return quotes with `markup` for one seller; other traders use zero or random markups."""
 
     def quoting(_: int) -> FloatArray:
         markups = np.zeros(TRADERS) if others is None else others.random(TRADERS)

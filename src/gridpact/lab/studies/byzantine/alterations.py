@@ -112,13 +112,13 @@ def with_other_proof(market: Market, result: Result, by_pico: int) -> Result:
 
 
 def _unpack(market: Market, result: Result) -> tuple[Window, Solution, Solution]:
-    """Return the window of a correct result, its joint solution and its no-trade solution."""
+    """Return a valid clearing's window of bids, its joint solution and its no-trade solution."""
     window = window_of(market.terms, result.bids)
     return window, *unpack_certificate(window, result.certificate)
 
 
 def _recertify(result: Result, window: Window, together: Solution, alone: Solution) -> Result:
-    """Return the result with other plans, and with costs and transfers recomputed from them."""
+    """Return a clearing with its plans replaced, and its costs and transfers recomputed."""
     certificate = certificate_of(window, together, alone, [1] * len(result.bids))
     return msgspec.structs.replace(result, certificate=certificate)
 

@@ -29,7 +29,7 @@ from gridpact.lab.studies.byzantine.rounds import (
 )
 
 LedgerRun = tuple[list[str], Hour]
-"""Descriptions of the clearings in the order of submission to a ledger, and their outcome."""
+"""A label for each clearing submitted to one ledger, in order, and the hour's outcome there."""
 OUTSIDER = "mg1"
 """The microgrid that is not a delegate."""
 PERCENT = 10
@@ -82,7 +82,7 @@ class Alteration:
 
 
 def propose_altered(market: Market, correct: Result) -> list[Alteration]:
-    """Let the first leader propose tampered results."""
+    """Let the first leader propose tampered clearings; return the effect and verdict of each."""
     altered = {
         f"diverts {PERCENT} % of {RIVAL}'s payments to itself": with_moved_money(
             correct, LEADER, RIVAL, PERCENT
@@ -125,7 +125,7 @@ class Choice:
 
 
 def choose_plans(market: Market, correct: Result) -> Choice:
-    """Let the first leader choose among plans that cost the same."""
+    """Compare the correct clearing with the equal-cost plans that favour the first leader."""
     chosen = with_chosen_plans(market, correct, LEADER)
     return Choice(
         costs=(first_costs(market, correct), first_costs(market, chosen)),

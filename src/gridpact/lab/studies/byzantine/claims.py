@@ -43,7 +43,7 @@ def describe_latency(result: Round) -> str:
 
 
 def case_claims(rounds: Sequence[Round], decided: Mapping[str, int], choice: Choice) -> list[Claim]:
-    """Compare the two cases of section 3.3 and the paper's conclusions from them.
+    """Compare our results with the paper's cases of a crashed and a cheating delegate (3.3).
 
     Args:
         decided: for each profile, the number of different results that are committed when the

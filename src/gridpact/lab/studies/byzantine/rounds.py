@@ -134,7 +134,7 @@ class _RoundSimulation:
         self._sent.append(Message(at_ms, sender, receiver, data))
 
     def _offer(self, host: Host) -> bytes:
-        """Return the leader's proposal: its tampered result, or the bargain, solved only once."""
+        """Return the clearing that a leader proposes, tampered or correct; empty if it has none."""
         if self._clients.decisions or host.name == self._case.refusing:
             return b""
         if host.name not in self._proposed:

@@ -72,7 +72,7 @@ def alteration_table(altered: Sequence[Alteration]) -> Table:
 
 
 def choice_table(choice: Choice) -> Table:
-    """Tabulate the first-hour costs under the correct result and under the leader's choice."""
+    """Tabulate first-hour costs under the correct plans and the leader's equal-cost plans."""
     before, after = choice.costs
     return Table(
         "A manipulation that passes validation",

@@ -25,7 +25,7 @@ REPORTED_AT, BLOCKS = 60, 150
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """The position of `MEMBER` after the last block."""
+    """Election rank of the misreporting member after the last block, and whether it is elected."""
 
     rank: int
     """Rank by supervisor right, the EA-DPoS election score; 1 is the best."""
@@ -53,6 +53,6 @@ def simulate_elections(seed: int, *, is_wrong: bool) -> Standing:
 
 
 def describe_standing(standing: Standing) -> str:
-    """Return the rank and the seat in words."""
+    """Describe a member's election rank and whether it keeps its committee seat."""
     seat = "keeps" if standing.is_elected else "loses"
     return f"it ranks {standing.rank} of {VALIDATORS} and {seat} its seat"

@@ -102,7 +102,7 @@ class Round:
 
 
 def _protocol_claims(costs: Sequence[Cost]) -> list[Claim]:
-    """Compare the paper's reasons for the protocols of both levels with the measurements."""
+    """Check the paper's reasons for PBFT on slave chains and DPoS on the master chain."""
     pbft, improved, dpos, agents = costs
     return [
         Claim(
@@ -124,7 +124,7 @@ def _protocol_claims(costs: Sequence[Cost]) -> list[Claim]:
 
 
 def _accuracy_claims(standings: Sequence[Standing]) -> list[Claim]:
-    """Compare a member's rank with wrong and with correct carbon results."""
+    """Compare a member's election rank when it reports wrong and correct carbon results."""
     if not standings:
         return []
     wrong, correct = map(describe_standing, standings)
@@ -174,7 +174,7 @@ def _claims(rounds: Sequence[Round], collected: Sequence[CollectionResult]) -> l
 
 
 def _work_table(rounds: Sequence[Round]) -> Table:
-    """Tabulate the work with one column per number of communities, so constant costs stand out."""
+    """Tabulate messages, traffic and CPU time per slot, one column per number of communities."""
     parts: dict[str, Callable[[Round], tuple[Work, int]]] = {
         "own chain": lambda slot: (slot.own, 1),
         "share of master": lambda slot: (slot.master, slot.communities),
@@ -241,7 +241,7 @@ def _orders_plot(rounds: Sequence[Round]) -> Plot:
 
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Collect parameters, and simulate a slot for each number of communities."""
+    """Measure data collection, protocol costs, elections and a slot per number of communities."""
     collected, rounds = collect_all(), list[Round]()
     costs = [measure(protocol, GROUP, SEED) for protocol in PROTOCOLS]
     for number, count in enumerate(COMMUNITIES, 1):
@@ -283,7 +283,7 @@ def study_of(
 
 
 def simulate_slot(communities: int) -> Round:
-    """Commit and execute one slot's orders, once for all communities and once for a single one."""
+    """Measure one slot's work on a shared chain, a community's own chain and the master chain."""
     return Round(
         communities,
         one=_work(max(OWN_VALIDATORS, communities), lambda at: _orders(at, communities * ORDERS)),

@@ -34,7 +34,7 @@ ByShare = Mapping[int, Sequence[Day]]
 
 
 def cost_plots(trading: ByShare, alone: ByShare) -> list[Plot]:
-    """Draw the paper's figure 10, separately for consumers and generators."""
+    """Plot consumers' and generators' costs by share of generating homes, as in figure 10."""
 
     def line(name: str, days: ByShare, group: str, colour: str, *, dashed: bool = False) -> Line:
         ours = [100 * cost_share(sample, group) for sample in days.values()]
@@ -70,7 +70,7 @@ def cost_plots(trading: ByShare, alone: ByShare) -> list[Plot]:
 
 
 def hour_plots(trading: ByShare, sizes: ByShare) -> list[Plot]:
-    """Draw the paper's figures 5 to 9; `sizes` holds the days by number of households."""
+    """Plot hourly demand and grid import (figures 5 to 9); `sizes` is keyed by number of homes."""
     shares = {f"{share} % generate": trading[share] for share in SHOWN if share in trading}
     counts = {f"{homes} homes": days for homes, days in sizes.items()}
     half = trading[HALF]

@@ -154,7 +154,7 @@ class CommunityResults:
 
     @property
     def elsewhere(self) -> Table:
-        """Table of the costs of the households of a German village."""
+        """Table that compares costs under the Sydney profiles and those of a German village."""
         rows = [
             (
                 f"{share} %",

@@ -152,7 +152,7 @@ def two_sides(kind: Kind, weights: Mapping[str, int], liar: str, left: str) -> t
 
 
 def decides_without(kind: Kind, weights: Mapping[str, int], missing: str) -> bool:
-    """Return whether the others still commit while one member is silent."""
+    """Return whether a group still commits a payment after the member `missing` has crashed."""
     world = world_of(kind, weights)
     begin(world)
     world.crash(world.by_name[missing][0])
@@ -288,7 +288,7 @@ def favouring_leader(rtts_us: Mapping[str, int], leader: str) -> tuple[float, fl
 
 
 def points_for(credited: Sequence[str], leader: str, members: Sequence[str]) -> float:
-    """Compute the mean participation of some members after `ROUNDS` rounds, in points."""
+    """Return the mean participation score of `members` if `credited` acknowledge every round."""
     board = {name: ScoreParts(0, 0, 0, 0, 0, 0, 0) for name in NAMES}
     for k in range(1, ROUNDS + 1):
         board = after_round(board, round_number=k, leader=leader, acknowledged=credited)

@@ -71,7 +71,7 @@ def credit_curves(
 
 
 def score_claims() -> list[Claim]:
-    """List numbers of the credit curves, which the paper only plots."""
+    """List key values of our credit score curves; the paper plots its curves without numbers."""
     complying, defaulting = credit_curves(900)
     mild = credit_curves(60, 100)[1]
     after_first = complying[29] * DECAY
@@ -95,7 +95,7 @@ def score_claims() -> list[Claim]:
 
 
 def election_claims(won: dict[str, int], plain: dict[str, int]) -> list[Claim]:
-    """Compare the winners of 200 elections."""
+    """Compare the winners of 200 weighted and 200 plain Raft elections with the paper's."""
     others = sum(won.values()) - sum(won[name] for name in PAPER_WON)
     counts = sorted(plain.values())
     return [
@@ -127,7 +127,7 @@ def gap_to(theirs: float, estimate: Mean) -> str:
 
 
 def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
-    """Compare the time saved over 200 rounds, by range of round trips."""
+    """Compare the commit time that weights save with the paper's, by range of round-trip times."""
 
     def format_saving(bounds: str, kind: str) -> str:
         estimate = savings[bounds][kind]
@@ -182,7 +182,7 @@ def saving_claims(savings: dict[str, dict[str, Mean]]) -> list[Claim]:
 
 
 def failure_claims(far: CorrelationPoint, crash: dict[str, Mean]) -> list[Claim]:
-    """Compare the cases in which weights increase latency."""
+    """Report the cases in which voting weights slow commits: distant or crashed heavy members."""
     spans = [f"{percent(estimate.mean)} in the {span}" for span, estimate in crash.items()]
     return [
         Claim(

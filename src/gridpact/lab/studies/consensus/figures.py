@@ -104,7 +104,7 @@ def _participant(name: str) -> str:
 
 
 def winners_plot(won: Mapping[str, int], plain: Mapping[str, int]) -> Plot:
-    """Draw the paper's tables 3 and 4."""
+    """Plot the elections won by each participant, as in the paper's tables 3 and 4."""
     return draw_bars(
         "elections",
         "Winners of 200 elections",
@@ -121,7 +121,7 @@ def winners_plot(won: Mapping[str, int], plain: Mapping[str, int]) -> Plot:
 
 
 def scenario_plots(scenarios: Sequence[Scenario]) -> list[Plot]:
-    """Draw the paper's figures 1 to 6 for its three leaders."""
+    """Plot round times, replies and time saved for three leaders (the paper's figures 1 to 6)."""
     times, replies, saved = [], [], []
     for scenario, colour in zip(scenarios, COLOURS, strict=True):
         rounds = range(1, len(scenario.weighted) + 1)
@@ -207,7 +207,7 @@ def correlation_plot(points: Sequence[CorrelationPoint]) -> Plot:
 
 
 def crash_plot(result: Crash) -> Plot:
-    """Draw round times around the crash."""
+    """Plot the commit time of each round before and after the heaviest followers crash."""
     rounds = range(1, len(result.plain_us) + 1)
     return draw_lines(
         "crash",

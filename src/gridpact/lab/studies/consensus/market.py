@@ -41,7 +41,7 @@ STRONG_KWH = {"p01": 1000, "p02": 880, "p05": 890}
 The values make participant 1 the heaviest on most days, as in the paper's table of winners.
 """
 STRONG_LEFT = {"p01": 100, "p02": 96, "p05": 97}
-"""Unused allowances of these participants in the last carbon cycle, in tonnes."""
+"""Unused carbon allowances of participants 1, 2 and 5 in the last cycle, in tonnes."""
 WEAK_KWH = (250, 700)
 DAILY = (850, 1150)
 """Bounds of a day's volume, in thousandths of its mean."""
@@ -63,11 +63,11 @@ class Season:
 
     seed: int
     boards: list[dict[str, ScoreParts]]
-    """After the trades of each round, before its decay; `participation_micro` is 0."""
+    """Score components by round and participant, before decay; `participation_micro` is 0."""
 
 
 def factors_of(name: str) -> Factors:
-    """Return the factors of a generator or a consumer."""
+    """Return the weighting factors of a participant's score, which depend on its market role."""
     return GENERATOR_FACTORS if name in GENERATORS else CONSUMER_FACTORS
 
 

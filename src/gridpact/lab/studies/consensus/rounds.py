@@ -29,7 +29,7 @@ FLEXIBLE_ACKNOWLEDGEMENTS = 13
 EQUAL = dict.fromkeys(NAMES, 1)
 
 Weigh = Callable[[Mapping[str, ScoreParts], dict[str, int], int], dict[str, int]]
-"""Maps (board, participation, round number) to the voting weights of that round."""
+"""Maps (score components, participation scores, round number) to that round's voting weights."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,7 +161,7 @@ def weighted_rounds(
 
 
 def heaviest(weights: Mapping[str, int], leader: str, count: int) -> frozenset[str]:
-    """Return the heaviest followers."""
+    """Return the `count` followers with the highest voting weights."""
     order = sorted(weights.keys() - {leader}, key=lambda name: (-weights[name], name))
     return frozenset(order[:count])
 

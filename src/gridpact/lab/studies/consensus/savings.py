@@ -106,7 +106,7 @@ def savings(bounds_us: tuple[int, int], seeds: int = SEEDS) -> dict[str, Mean]:
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """One leader over 200 rounds. Source: [XIONG23], sections 5.2.2 and 5.2.3."""
+    """Weighted and plain commits of one leader in 200 rounds. Source: [XIONG23], 5.2.2, 5.2.3."""
 
     leader: str
     weighted: list[Round]
@@ -115,7 +115,7 @@ class Scenario:
     """Number of replies that each weighted commit waited for; plain commits wait for 15."""
 
     def saved_until(self) -> list[float]:
-        """Return the share of the plain time saved so far, by round."""
+        """Return the fraction of plain Raft's cumulative time that weights save, by round."""
         ours = accumulate(entry.time_us for entry in self.weighted)
         theirs = accumulate(entry.time_us for entry in self.plain)
         return [1 - mine / other for mine, other in zip(ours, theirs, strict=True)]
@@ -131,7 +131,7 @@ class Scenario:
 
 
 def scenarios(seed: int, bounds_us: tuple[int, int] = WIDE_US) -> list[Scenario]:
-    """Simulate the paper's three scenarios on one sample of link delays."""
+    """Simulate 200 rounds under each of the paper's three leaders, with the same link delays."""
     rtts_us = draw_rtts_us(seed, bounds_us)
     results = []
     for leader in SCENARIOS:
@@ -202,7 +202,7 @@ class Crash:
 
 
 def crash(seed: int, bounds_us: tuple[int, int] = WIDE_US) -> Crash:
-    """Return the round times before and after the same followers crash under each rule."""
+    """Return round times of weighted, plain and flexible Raft when the heaviest followers crash."""
     season = season_of(seed)
     rtts_us = draw_rtts_us(seed, bounds_us)[LEADER]
     at_crash: dict[str, int] = {}

@@ -129,7 +129,7 @@ def run_study(seeds: int = SEEDS, progress: Progress = lambda *_: None) -> Study
 
 
 def _time_table(results: Sequence[Scenario]) -> Table:
-    """Return the paper's tables 5 to 7."""
+    """Tabulate total commit times of plain and weighted Raft, as in the paper's tables 5 to 7."""
     return Table(
         "Total time for three leaders, one sample of round trips from U(10, 50) ms",
         ("leader", "rounds", "plain", "weighted", "saved"),

@@ -111,14 +111,14 @@ def joint_default(rules: BilateralRules, credit: int) -> float:
 
 
 def _shares(rules: BilateralRules, change: Change = lambda agreed: agreed) -> float:
-    """Return the member's share of the others' fines, summed over all its identities."""
+    """Return the yuan that member `SPLIT` gets from others' fines, over all its identities."""
     lines = simulate_season(rules, change).settled
     names = [name for name in lines.lines if name.startswith(SPLIT)]
     return sum(lines.sum_nano(name, LineKind.FINE_SHARE) for name in names) / NANO_PER_CURRENCY
 
 
 def _split(agreed: list[FileContract]) -> list[FileContract]:
-    """Split the member's sales among its identities (a Sybil attack)."""
+    """Split the sales of member `SPLIT` among several identities (a Sybil attack)."""
     contracts = []
     for contract in agreed:
         if contract.seller != SPLIT:

@@ -44,7 +44,7 @@ class Season:
     credit: list[dict[str, float]]
     """Each participant's credit after each day, in points."""
     last_day: dict[str, list[BillLine]]
-    """Lines of the last day, by participant."""
+    """Bill lines of the last day, by participant."""
     agreed: list[FileContract]
     """Contracts of the last day."""
 

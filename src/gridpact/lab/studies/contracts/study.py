@@ -82,7 +82,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
 
 
 def _claims(season: Season, literal: Season) -> list[Claim]:
-    """Compare the qualitative statements of section 5.1."""
+    """Compare the paper's statements on penalties, prices and credit (5.1) with our results."""
     payers = [
         name
         for name in (*GENERATORS, *CONSUMERS)
@@ -148,7 +148,8 @@ def _prices(season: Season) -> tuple[float, float]:
 
 
 def _missing(season: Season, income: tuple[LineKind, ...] = (*_SALES, LineKind.DAMAGES)) -> float:
-    """Return the last day's largest shortfall of a defaulter's seller, from lines of `income`."""
+    """Return the largest loss in yuan, on the last day, of a seller whose buyer defaults."""
+    # The loss is the contracted revenue minus the bill lines whose kind is in `income`.
     agreed_nano: Counter[str] = Counter()
     for contract in season.agreed:
         agreed_nano[contract.seller] += contract.price_micro_per_kwh * contract.energy_wh
@@ -188,7 +189,7 @@ def is_rising(shares_nano: Sequence[int]) -> bool:
 
 
 def _row(season: Season, name: str) -> tuple[str, ...]:
-    """Return the table row of a participant's last day."""
+    """Return a table row with a participant's energy, price and penalties on the last day."""
     traded = [line for line in season.last_day[name] if line.kind in _TRADED]
     energy_wh = sum(line.energy_wh for line in traded)
     money_nano = sum(abs(line.amount_nano) for line in traded)
@@ -226,7 +227,7 @@ def _limits_table(limited: list[bool], unlimited: list[bool]) -> Table:
 
 
 def _credit_plot(season: Season) -> Plot:
-    """Draw the paper's figure 7."""
+    """Plot participants' credit scores by day, as in the paper's figure 7."""
     days = range(1, len(season.credit) + 1)
     return draw_lines(
         "credit",

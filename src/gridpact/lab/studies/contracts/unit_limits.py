@@ -38,7 +38,7 @@ class Sale(NamedTuple):
     """The seller's unit limits; None if the operator registers no unit."""
     energy_wh: int
     is_within: bool
-    """Whether (4) and (5) hold, with P = 4 E and, at cos(phi) = 0.8, Q = 0.75 P."""
+    """Whether P = 4 E and Q = 0.75 P (cos(phi) = 0.8) meet the unit limits of eqs. (4) and (5)."""
 
 
 SALES = (
@@ -53,7 +53,7 @@ SALES = (
 
 @starts_a_loop
 def sign_sales(*, is_limited: bool) -> list[bool]:
-    """Return whether each of `SALES` takes effect; in the control, no unit is limited."""
+    """Return whether a ledger accepts each of `SALES`, with or without generating unit limits."""
     with TemporaryDirectory() as folder:
         limits = [sale.limits if is_limited else _UNLIMITED for sale in SALES]
         return asyncio.run(_sign_sales(Path(folder) / "ledger", limits))
@@ -88,5 +88,5 @@ async def _sign_sales(folder: Path, limits: list[UnitLimits | None]) -> list[boo
 
 
 def count_errors(in_force: list[bool]) -> int:
-    """Count the sales that the ledger accepted or rejected contrary to (4) and (5)."""
+    """Count the sales accepted beyond their unit's power limits or rejected within them."""
     return sum(sale.is_within != took for sale, took in zip(SALES, in_force, strict=True))

@@ -66,12 +66,12 @@ class DelegateResults:
     """95th percentile of the peak fraction for each of `BANS`, if nodes reform after a ban."""
 
     def median(self, variant: str) -> FloatArray:
-        """Return the median of each round."""
+        """Return each round's fraction of malicious delegates, as the median over all seeds."""
         return np.asarray(np.median(self.shares[variant], axis=0))
 
     @property
     def claims(self) -> list[Claim]:
-        """Comparison of figure 3 and its text with the results."""
+        """The paper's claims on the share of malicious delegates (figure 3), with our results."""
         plain, literal, queue = map(self.median, (PLAIN, LITERAL, QUEUE))
         return [
             Claim(

@@ -55,7 +55,7 @@ class Hour:
 
 
 def nearest_day(days: Days, seller_gain: float, buyer_gain: float) -> int:
-    """Return the day on which truthful quotes give the gains closest to the given ones."""
+    """Return the day whose seller and buyer gains under truthful quotes are nearest the targets."""
     results = clear_days(days)
     distance = np.fmax(abs(results.seller_gain - seller_gain), abs(results.buyer_gain - buyer_gain))
     return int(np.nanargmin(distance))

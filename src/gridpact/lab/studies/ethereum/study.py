@@ -67,7 +67,7 @@ class LedgerDay:
 
 
 def run_study(progress: Progress = lambda *_: None) -> Study:
-    """Clear books, bill days and measure gas with the contract, then a day with a ledger.
+    """Compare the contract's trades and bills with ours, and measure its gas and a ledger's cost.
 
     Raises:
         InputError: the environment with the virtual machine is missing.
@@ -95,7 +95,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
 
 
 def compare_books(play: Executor, rng: Random) -> list[Comparison]:
-    """Clear random books on both machines."""
+    """Clear random order books with gridpact and with the contract, and count the differences."""
     books = [random_book(rng) for _ in range(BOOKS)]
     ours, comparisons = [clear_book(book) for book in books], []
     for node, count in ((True, BOOKS), (False, BOOKS_IN_PROCESS)):
@@ -108,7 +108,7 @@ def compare_books(play: Executor, rng: Random) -> list[Comparison]:
 
 
 def compare_days(play: Executor, days: dict[str, list[Hour]]) -> list[Comparison]:
-    """Bill days on both machines."""
+    """Bill days with gridpact and with the contract, and count the totals that differ."""
     comparisons = []
     for name, hours in days.items():
         ours = bill_day(hours)

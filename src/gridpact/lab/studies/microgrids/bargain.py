@@ -155,7 +155,7 @@ def split_in_two(window: MicrogridWindow, number: int) -> float:
 
 
 def _scale(bid: Bid, top: int, bottom: int) -> Bid:
-    """Scale a microgrid by top / bottom, keeping its unit costs at equal shares of its limits."""
+    """Scale a bid's energies by top / bottom; costs per kWh at equal utilisation stay the same."""
     changed: dict[str, object] = {}
     for name in bid.__struct_fields__:
         value = getattr(bid, name)

@@ -28,7 +28,7 @@ def _names(window: MicrogridWindow, bargain: Bargain, sign: int) -> str:
 def bargain_claims(
     window: MicrogridWindow, green: Bargain, plain: Bargain, calibrated: Bargain
 ) -> list[Claim]:
-    """Compare the bargain of the whole day."""
+    """Compare the costs, gains and traded energy of a whole-day clearing with the paper's."""
     spread = max(green.gains) - min(green.gains)
     more = green.traded_kwh / plain.traded_kwh - 1
     return [
@@ -76,7 +76,7 @@ def bargain_claims(
 def penalty_claims(
     window: MicrogridWindow, compared: Sequence[Comparison], sellers: Sequence[int]
 ) -> list[Claim]:
-    """Compare table 3 of the paper, for each error model."""
+    """Compare sellers' penalty savings with the paper's table 3, for each forecast error model."""
     claims = []
     for comparison in compared:
         for number in sellers:

@@ -112,7 +112,7 @@ def cost_plot(window: MicrogridWindow, bargain: Bargain) -> Plot:
 
 
 def volume_plot(window: MicrogridWindow, green: Bargain, plain: Bargain) -> Plot:
-    """Draw sales with and without the green attribute."""
+    """Plot each microgrid's daily net sales with and without a premium on green energy."""
     return draw_bars(
         "volumes",
         "Daily net sales, with and without the green attribute",
@@ -150,7 +150,7 @@ def penalty_plot(compared: Sequence[Comparison]) -> Plot:
 
 
 def surplus_plot(day: Day) -> Plot:
-    """Plot the surplus that each of the two payment rules distributes in each slot."""
+    """Plot each slot's surplus when paid by first period and when paid by remaining savings."""
     first = [
         clearing.first_surplus_nano / NANO_PER_CURRENCY if clearing is not None else 0.0
         for clearing in day.windows

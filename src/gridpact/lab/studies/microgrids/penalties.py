@@ -54,7 +54,7 @@ class Comparison:
         return _mean([sample.unified[number] for sample in self.played])
 
     def cut(self, number: int) -> float:
-        """Return the share of one microgrid's mean penalty that rolling saves."""
+        """Return the fraction of a microgrid's mean penalty that rolling clearing saves."""
         unified = self.unified(number)
         return 1 - self.rolling(number) / unified if unified else 0.0
 
@@ -90,7 +90,7 @@ def compare(
 
 
 def summarise_days(rolling: Day, unified: Day) -> SeedResult:
-    """Return penalties and costs of two days with the same forecasts."""
+    """Return the penalties and costs of one day under rolling and under unified clearing."""
     return SeedResult(
         rolling=_currency(rolling.penalties_nano),
         unified=_currency(unified.penalties_nano),

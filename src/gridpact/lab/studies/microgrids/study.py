@@ -79,13 +79,13 @@ class Payments:
     rolling: Day
     perfect: SeedResult
     by_first: list[float]
-    """Each microgrid's daily transfers if slots are settled by the first period of both plans."""
+    """Each microgrid's daily transfers if each clearing shares only its first slot's savings."""
     by_left: list[float]
     """Each microgrid's daily transfers if slots are settled by the remaining savings."""
     outside: tuple[int, int]
     """Number of pairwise prices outside the tariffs, and the total number."""
     compensated: list[Compensation]
-    """Compensation for seed 0 with the documented forecast errors."""
+    """Compensation for undelivered energy, on the day of seed 0 with forecast errors."""
     delivery: list[DeliveryCost]
     """Costs of the first buyer in the slot in which it buys the most."""
     choice: Choice

@@ -56,13 +56,13 @@ def _negative_hours(studies: Studies) -> int:
 
 
 def _better_days(studies: Studies, error: str) -> tuple[int, int]:
-    """Count the days on which rolling clearing lowers the penalties, and all days."""
+    """Return (days on which rolling clearing lowers the penalties, all simulated days)."""
     penalties = numbers(studies, "microgrids", "numbers", "penalties", error)
     return penalties["better"], len(penalties["played"])
 
 
 def _commits_correct_result(change: str, *cases: str) -> Answer:
-    """Return an answer that tests whether both profiles commit the correct result in the cases."""
+    """Return a claim check that both SDBFT profiles commit the correct clearing in the cases."""
 
     def select(studies: Studies, key: str) -> list[dict[str, Any]]:
         return [result for result in numbers(studies, "byzantine", key) if result["what"] in cases]
@@ -116,7 +116,7 @@ def _exponents(studies: Studies, protocol: str) -> list[float]:
 
 
 def _penalty(name: str) -> PaperClaim:
-    """Return the claim of one row of table 3."""
+    """Return the paper's claim on the penalty that rolling clearing saves a microgrid (table 3)."""
     saved, saving = PAPER_PENALTIES[name]
 
     def answer(studies: Studies) -> Finding:

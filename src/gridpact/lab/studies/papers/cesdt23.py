@@ -70,7 +70,7 @@ def _by_size(studies: Studies) -> list[float]:
 
 
 def _ends(values: Sequence[float], digits: int) -> str:
-    """Format the first and last value: those with the fewest and the most generating households."""
+    """Format the first and the last value of a series as a range, `first to last`."""
     return f"{values[0]:.{digits}f} to {values[-1]:.{digits}f}".replace("-", MINUS)
 
 
@@ -86,7 +86,7 @@ def _group(studies: Studies, group: str, kind: str = WITH) -> list[float]:
 
 
 def _falling_import(energies: str, hours: range) -> Answer:
-    """Return an answer that tests whether imports fall as more households generate."""
+    """Return a claim check that households import less as more of them generate."""
     return controlled(
         lambda studies: _by_share(studies, energies, hours),
         _falls,

@@ -46,13 +46,13 @@ MEANINGS: dict[str, str] = {
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """Our result for a claim, with the gap and the verdict."""
+    """Our result for a paper's claim, how it differs from the paper's, and the verdict."""
 
     ours: str
     gap: str
     verdict: Verdict
     control: str = ""
-    """What the control changes; empty if the claim has none."""
+    """Description of the control experiment; empty if the claim has none."""
     control_result: str = ""
 
 

@@ -218,7 +218,7 @@ CLAIMS = (
 
 
 def _count_detected(studies: Studies) -> int:
-    """Count the wrong answers that the paper's check rejects."""
+    """Count the wrong provider results that the paper's comparison of two providers rejects."""
     return sum(not passed.double for passed in numbers(studies, "tracing", "told").values())
 
 

@@ -95,7 +95,7 @@ def _find_dips(credit: Sequence[float]) -> list[int]:
 
 
 def _rises_with_dips(credit: Sequence[float]) -> bool:
-    """Return whether credit ends near its limit, and falls at decays and at no other time."""
+    """Return whether a credit score ends above 95 and falls only in rounds with periodic decay."""
     dips = _find_dips(credit)
     at_decays = all(k % PAPER_RULES.decay_every == 0 for k in dips)
     return credit[-1] > 95 and bool(dips) and at_decays

@@ -49,7 +49,7 @@ class FaultTolerance:
     others without causing a fork or a permanent halt.
     """
     late: str
-    """One of `OUTCOMES`, for that many equivocators and late messages between the halves."""
+    """One of `OUTCOMES`, for `liars` equivocators and late messages between honest members."""
     partition: str
     """One of `OUTCOMES`, for a partition of the leader and two members from the other four."""
 

@@ -41,11 +41,11 @@ class CheckResults:
     """The checks that a pair of answers passes."""
 
     double: bool
-    """The paper's check: both answers are equal."""
+    """Whether the two providers' solutions are equal, which is the paper's check."""
     residual: bool
-    """Our check: both answers satisfy the equations."""
+    """Whether both providers' solutions satisfy the tracing equations, which is our check."""
     conserved: bool
-    """Both answers conserve power."""
+    """Whether both providers' solutions conserve power."""
 
 
 def check_both(problem: Problem, first: FloatArray, second: FloatArray) -> CheckResults:
@@ -64,7 +64,7 @@ def bits(seed: int) -> Bits:
 
 
 def honest(masked: FloatArray) -> FloatArray:
-    """Return the correct answer."""
+    """Return the masked problem's correct solution unchanged, as an honest provider does."""
     return masked
 
 

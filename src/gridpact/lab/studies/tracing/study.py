@@ -84,7 +84,7 @@ def four_nodes() -> tuple[SolvedFlow, list[CoalCurve]]:
 
 
 def run_case() -> TracingResults:
-    """Trace the case in the clear and under each mask, then with cheating providers."""
+    """Trace the four-bus case's carbon unmasked, under each mask, and with cheating providers."""
     flow, curves = four_nodes()
     power = flow.p_source_mw[0]
     coal, carbon = (
@@ -197,7 +197,7 @@ def run_study(progress: Progress = lambda *_: None) -> Study:
 
 
 def _unit_table(results: TracingResults) -> Table:
-    """Return the paper's table 1 for the generating units: real and virtual values."""
+    """Tabulate each unit's true and masked coal and carbon intensity (the paper's table 1)."""
     rows = []
     for number, name in enumerate(results.real.flow.network.source_ids):
         for quantity, real, virtual in (

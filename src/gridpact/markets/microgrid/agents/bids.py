@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 def build_bid(
     site: Site, storage: Storage, load_wh: list[int], renewable_wh: list[int], first: int = 0
 ) -> MicrogridBid:
-    """Return the bid for a window; `first` is its offset in the site's listed green demand."""
+    """Return a microgrid's bid for a window that starts at slot `first` of the run."""
 
     def compute_green_wh(part: Site | SiteStep) -> list[int]:
         listed = list(part.green_wh[first : first + len(load_wh)])
@@ -40,7 +40,7 @@ def build_bid(
 
 
 def build_bid_transaction(body: PlaceBid, bid: MicrogridBid) -> tuple[Kind, PlaceBid, Wire]:
-    """Return kind, body and payload of a bid, with or without steps."""
+    """Return the transaction kind, body and payload of a bid, with stepped green demand or not."""
     if isinstance(bid, SteppedBid):
         return Kind.STEPPED_BID, body, SteppedBidPayload(bid)
     return Kind.BID, body, BidPayload(bid)

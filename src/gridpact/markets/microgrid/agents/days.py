@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Data:
-    """Input data of a run."""
+    """The scenario, load and generation profiles, and tariffs of a simulated run."""
 
     scenario: Scenario
     profiles: Profiles

@@ -105,7 +105,7 @@ async def announce_turn(home: Path, start_s: int, timeout_s: float) -> str:
 
 @contextmanager
 def _read_latest(outbox: Outbox) -> Iterator[StoreView]:
-    """Open the longest of the validators' ledgers, which has every block that gave a receipt."""
+    """Open the longest validator ledger, which holds every acknowledged transaction."""
     ledgers = [home / LEDGER for home in outbox.solver_homes.values()]
     with ExitStack() as stack:
         # A validator that is still starting has no ledger yet.
@@ -125,7 +125,7 @@ def _list_clearings(view: StoreView, start_s: int, first_height: int) -> Iterato
 
 
 def _read_result(view: StoreView, sent: list[_Submission], errors: dict[str, str]) -> SolvedSlot:
-    """Return the best accepted clearing, and why the leaders before its sender failed."""
+    """Return the best accepted clearing, and why each earlier leader failed to deliver it."""
     from gridpact.markets.microgrid.solver.proposal import read_proposal
 
     reasons = {name: error or "it proposed nothing" for name, error in errors.items()}

@@ -68,7 +68,7 @@ def _build_member_bid(context: _Context, start_s: int) -> MicrogridBid:
 
 
 def _find_problem(context: _Context, bid: MicrogridBid) -> str:
-    """Return why the ledger would reject a bid, for the limits that depend on the market."""
+    """Return why a bid's prices or cost curve exceed the market's limits; empty if they do not."""
     generator, green = context.instructions.generator, context.instructions.green
     price_max = cast("BargainRules", context.market.rules).price_max_micro_per_kwh
     prices = [step.premium for step in green]

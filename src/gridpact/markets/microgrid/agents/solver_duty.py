@@ -54,7 +54,7 @@ def propose_in_turn(context: Context) -> Iterator[Step]:
 
 
 def plan_leader_job(context: Context, start_s: int, due_s: int | None) -> Job | None:
-    """Return the work of a closed slot's leader, or None if a clearing includes all bids."""
+    """Return a leader's job of solving a closed slot; None if a stored clearing has all bids."""
     stored = context.view.get(clearing_key(context.market.market, start_s), Clearing)
     if stored is None:
         return _plan_job(context, start_s, due_s)
@@ -111,7 +111,7 @@ def _plan_job(context: Context, start_s: int, due_s: int | None, excluded: int =
 
 
 def _report_unsolved(context: Context, responsible: str) -> Iterator[Overdue]:
-    """Report the latest cleared slot with bids if it got no result, until a later slot has one."""
+    """Report the latest cleared slot that had bids as overdue, if it produced no agreements."""
     view, market = context.view, context.market.market
     for plan in reversed(context.list_plans()):
         for start_s in reversed(plan.starts[: plan.day.count(Phase.CLEARED)]):

@@ -73,7 +73,7 @@ def within_limit(window: Window, solution: Solution) -> Solution:
 
 
 def _idle_at_zero(window: Window, solution: Solution) -> Solution:
-    """Set a microgrid's duals to zero if that tightens its bound.
+    """Set a microgrid's duals to zero if that raises the lower bound on its cost.
 
     A microgrid without load or generation has zero turnover, so its gap must be zero too. The
     numerical noise in a solver's duals would exceed that.

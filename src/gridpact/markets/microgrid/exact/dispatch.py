@@ -104,7 +104,7 @@ class DispatchProblem:
         return max(limit, min(end, lower - self._first_power(price - self.shortage)))
 
     def _first_power(self, price: int) -> int:
-        """Return the first Wh of turbine or grid power costing >= `price`, or load + 1."""
+        """Return the number of the first turbine or grid Wh that costs >= `price`, or load + 1."""
         if self.quadratic:
             first = -(-(price - self.linear + self.quadratic) // (2 * self.quadratic))
         else:
@@ -138,7 +138,7 @@ def build_dispatch_problems(window: Window, period: int) -> list[DispatchProblem
 
 
 def _steps(window: Window, period: int) -> list[tuple[tuple[int, int], ...]]:
-    """Return the lower steps of every microgrid in one period."""
+    """Return each microgrid's lower green demand steps in a period, as (Wh, shortage cost)."""
     if not len(window.step_wh):
         return [()] * window.microgrids
     energies = window.step_wh[:, :, period].T.tolist()

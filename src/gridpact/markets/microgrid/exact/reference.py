@@ -228,7 +228,7 @@ def _costs_plain(
     duals: Table,
     balance: Sequence[int] | None,
 ) -> list[tuple[int, int, int, int]] | None:
-    """Return each microgrid's cost, first cost, turnover and bound; None if infeasible.
+    """Return each microgrid's cost, first-period cost, turnover and bound; None if infeasible.
 
     Trade is forbidden if `balance` is None.
     """

@@ -76,7 +76,7 @@ def _follow_content(window: Window, rough: IntArray, plan: IntArray, microgrid: 
 
 
 def _settle_trade(window: Window, rough: IntArray, plan: IntArray, period: int) -> bool:
-    """Balance one period's trades and dispatch the rest; return False if infeasible."""
+    """Balance a period's trades, then dispatch each microgrid; return False if infeasible."""
     problems = build_dispatch_problems(window, period)
     now = (slice(None), period)
     green = window.renewable_wh[now] + plan[Column.DISCHARGE][now] - plan[Column.CHARGE][now]

@@ -37,7 +37,7 @@ class Trade:
         return True
 
     def _move_all(self, step: int, moves: int, lows: Sequence[int], highs: Sequence[int]) -> bool:
-        """Apply `step` `moves` times at the lowest cost; return False if bounds prevent it."""
+        """Add `step` Wh to the cheapest microgrid's sales, `moves` times; False at the bounds."""
         count = range(len(self.at))
         costs = [self._cost(i, step, lows, highs) for i in count]
         for _ in range(moves):
@@ -65,7 +65,7 @@ class Trade:
                 more[i], less[i] = self._cost(i, 1, lows, highs), self._cost(i, -1, lows, highs)
 
     def _cost(self, i: int, step: int, lows: Sequence[int], highs: Sequence[int]) -> int | None:
-        """Return the cost in pico of selling `step` more, or None beyond the limits."""
+        """Return microgrid `i`'s cost in pico of selling `step` Wh more; None beyond its limits."""
         now = self.sold[i]
         then = now + step
         if not lows[i] <= then <= highs[i]:

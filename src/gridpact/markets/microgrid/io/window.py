@@ -292,7 +292,7 @@ def _argmin(numbers: list[int]) -> int:
 
 
 def _is_plain(value: Decimal) -> bool:
-    """Return whether a number is finite and small enough to expand exactly."""
+    """Return whether a decimal is finite and its exponent small enough for exact arithmetic."""
     return value.is_finite() and abs(value.adjusted()) <= DIGITS_MAX
 
 

@@ -50,7 +50,7 @@ class Drawing:
         return self.result.scenario.currency
 
     def largest(self, amounts: Sequence[int], count: int = DRAWN_MAX) -> list[int]:
-        """Return the indexes of the microgrids with the largest amounts, in ascending order."""
+        """Return the sorted indexes of the `count` microgrids with the largest amounts."""
         return sorted(sorted(range(len(amounts)), key=lambda i: (-amounts[i], i))[:count])
 
     def stack(self, read: Callable[[MicrogridSlot], Sequence[int]]) -> list[Part]:

@@ -102,7 +102,7 @@ class MicrogridReport(MarketReport):
         )
 
     def own_energy(self, account: Account) -> str:
-        """Return no text, because microgrids agree on their trades before delivery."""
+        """Return no note on buying back one's own energy, because trades are agreed in advance."""
         return ""
 
     def headline(self) -> Html:
@@ -153,7 +153,7 @@ class MicrogridReport(MarketReport):
         )
 
     def table(self) -> list[tuple[str, ...]]:
-        """Return a row per microgrid; if there are many, only the extremes and the total."""
+        """Return a row per microgrid; if many, only the largest gains and losses, and the total."""
         chosen = select_table_rows(self.sums)
         rows = [(self.names[i], self.sums[i]) for i in chosen]
         if len(chosen) < len(self.names):

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 ROWS_MAX = 12
 """Maximum number of microgrids that a short table lists in full."""
 ENDS_SHOWN = 5
-"""Number of winners, and of losers, that a short table shows otherwise."""
+"""Number of largest gains, and of largest losses, shown when a table cannot list all microgrids."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +57,7 @@ def sums_of(outcome: MicrogridOutcome, number: int) -> Sums:
 
 
 def together(sums: list[Sums]) -> Sums:
-    """Add up several microgrids."""
+    """Return the field-by-field sum of several microgrids' totals."""
     return Sums(*map(sum, zip(*map(astuple, sums), strict=True)))
 
 

@@ -67,7 +67,7 @@ class Programme:
 
     @property
     def serving(self) -> tuple[int, ...]:
-        """Columns of green energy for the load, in the order in which they are to be served."""
+        """Indices of the variables that serve the load with green energy, in serving order."""
         lower = range(len(Column), self.cost.shape[2])
         return (Column.GREEN_DEMANDED, *lower, Column.GREEN_OTHER)
 

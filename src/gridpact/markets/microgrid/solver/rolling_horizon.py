@@ -89,7 +89,7 @@ def roll(
 
 
 def _later(bid: MicrogridBid, content_uwh: int) -> MicrogridBid:
-    """Return the bid for the rest of the window, with the content within the storage's limits."""
+    """Return the bid without its first period, starting from the clamped storage content."""
     store = bid.storage
     content = min(max(content_uwh, store.content_min_uwh), store.content_max_uwh)
     later = msgspec.structs.replace(

@@ -98,7 +98,7 @@ class Solution:
 
 
 def columns_of(programme: Programme, duals: FloatArray, balance: FloatArray) -> FloatArray:
-    """Compute A'y, shape (M, T, 12)."""
+    """Multiply the transposed constraint matrix by the duals: A'y, shape (M, T, 12)."""
     prices: FloatArray = programme.matrix.T @ np.concatenate([duals.ravel(), balance])
     return prices.reshape(programme.cost.shape)
 
