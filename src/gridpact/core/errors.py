@@ -102,7 +102,7 @@ EXTRAS = {
 
 
 def needed(error: ModuleNotFoundError) -> str:
-    """Name the package that failed to import and how to install it; empty if no extra has it."""
+    """Name a missing package and how to install it; empty if no gridpact extra provides it."""
     package = (error.name or "").partition(".")[0]
     return f"{package}; {install(EXTRAS[package])}" if package in EXTRAS else ""
 

@@ -103,7 +103,7 @@ class _Kernel:
 
 
 def _link(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a copy of a function that calls the compiled forms of its callees."""
+    """Return a copy of `function` in which its callees are replaced by their compiled forms."""
     namespace = dict(function.__globals__)
     for name in function.__code__.co_names:
         callee = namespace.get(name)

@@ -18,7 +18,7 @@ __all__ = ["MARKETS", "Listing", "load", "order_books"]
 
 
 class Feature(Flag):
-    """Parts of a market on which scenario settings depend."""
+    """Capabilities that a market design may have or lack, on which scenario settings depend."""
 
     ORDER_BOOK = auto()
     """Orders for single slots, which can be sealed, settled firmly and quoted adaptively."""
@@ -66,16 +66,17 @@ class Listing(NamedTuple):
     scenarios: str = ""
     """Builder of non-TOML scenarios: (source or None for the default, days) -> `Scenario`."""
     history: bool = True
-    """Whether its members forecast from the days before a run."""
+    """Whether members forecast in this market, and so need readings from before a run."""
     gates: int = 1
     """Default number of gates per slot in simulated runs."""
     timed: bool = False
     """Whether matching depends on the arrival order. On a ledger, that order is set by gate and
     then by lottery, because senders could profit from a false timestamp."""
     solver: str = ""
-    """The operator's duty that supplies solver results: a `gridpact.operations.duty.Duty`."""
+    """Import path of the operator's `gridpact.operations.duty.Duty` that runs the solver."""
     agent: str = ""
-    """Agent of real members: a `gridpact.operations.agents.contract.MarketAgent`."""
+    """Import path of the trading agent for members of a real, not simulated, community: a
+    `gridpact.operations.agents.contract.MarketAgent`."""
     definition: str = ""
     """Import path of a function that builds a new community's `Market` from its id and slot length;
     empty for an order book."""

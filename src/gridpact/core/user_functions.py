@@ -27,11 +27,11 @@ NAME_LENGTH_MAX = 48
 SHOWN_MAX = 60
 
 current_rule: ContextVar[Callable[..., Any] | None] = ContextVar("current_rule", default=None)
-"""The rule of the current run or audit. Runs in different threads each see their own."""
+"""The user's clearing function for the current run or audit; each thread has its own value."""
 
 
 class UserFunctionError(GridpactError):
-    """A user's function raised an exception; the text is its traceback and one line on the call."""
+    """A user's function raised an exception; the message has the traceback and names the call."""
 
     def __init__(self, original: Exception, explanation: str) -> None:
         super().__init__("".join(traceback.format_exception(original)) + explanation)
@@ -69,7 +69,7 @@ def call_user_function(
 
 @contextmanager
 def using_rule(rule: Callable[..., Any] | None) -> Iterator[None]:
-    """Clear `function.NAME` markets with this rule, in this thread and the tasks that it starts."""
+    """Set the user's function that clears `function.NAME` markets in this thread and its tasks."""
     token = current_rule.set(rule)
     try:
         yield
@@ -85,7 +85,7 @@ def name_function(function: Callable[..., Any]) -> str:
 
 
 def name_market(rule: Callable[..., Any]) -> str:
-    """Return the name under which a ledger records a rule.
+    """Return the market name under which a ledger records a user's clearing function.
 
     >>> name_market(lambda book: 0)
     'function.lambda'

@@ -198,7 +198,7 @@ def _check_vehicle(
 
 
 def _check_order(problems: _ProblemCollector, where: str, windows: Iterable[Window]) -> None:
-    """Record windows that are empty, overlap or are out of order."""
+    """Record a problem for each time window that is empty, overlapping or out of order."""
     previous: Window | None = None
     for number, window in enumerate(windows):
         if window.end_s <= window.start_s:

@@ -210,7 +210,8 @@ class Planning(IntEnum):
     SELF_CONSUMPTION = 1
     """Store any surplus, discharge as soon as there is demand, and never sell stored energy."""
     ARBITRAGE = 2
-    """Give stored energy one value per horizon and compare each slot's prices with it."""
+    """Assign stored energy one price for the whole planning horizon, and charge or discharge by
+    comparing each slot's prices with it."""
     OPTIMISED = 3
     """Solve a linear program over the horizon."""
 
@@ -266,7 +267,8 @@ class HomePlan:
     stored_uwh: tuple[int, ...]
     """Usable stored energy at the end of each slot."""
     floor_uwh: tuple[int, ...]
-    """Minimum usable energy from which the day's final target is reachable on this forecast."""
+    """Minimum usable stored energy per slot from which the battery can still reach its end-of-day
+    target on this forecast."""
     flexible_wh: tuple[int, ...]
     """Total energy of all flexible loads."""
     deferrable_wh: dict[tuple[str, int], tuple[int, ...]]

@@ -100,7 +100,7 @@ class CarbonLine(Wire, frozen=True):
 
 
 class CarbonStatement(Wire, frozen=True):
-    """A participant's daily carbon totals; the lines are stored separately under `frontier`."""
+    """A participant's daily carbon totals; `frontier` commits to the separately stored lines."""
 
     load_wh: Int64
     generated_wh: Int64

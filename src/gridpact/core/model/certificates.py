@@ -50,7 +50,7 @@ class Scheme(Wire, frozen=True):
     correctable_days: Natural
     """Days after its slot during which a reading can be corrected although the slot is final."""
     official: Flag
-    """1: the issuer is an official issuing body. 0: documents call these an internal claim."""
+    """1: the issuer is an official issuing body. 0: the certificates are only an internal claim."""
 
 
 class Zone(Wire, frozen=True):
@@ -173,7 +173,7 @@ class SoldPart(Wire, frozen=True):
 
 
 class BoughtPart(Wire, frozen=True):
-    """Reference to an entry in the seller's `MeasuredDay.sold`."""
+    """A member's purchase of energy, as a reference into the seller's `MeasuredDay.sold`."""
 
     place: Natural
     part: Natural
@@ -300,7 +300,7 @@ class CorrectedUse(Wire, frozen=True):
 
 
 class UseLine(Wire, frozen=True):
-    """Line of a usage statement; exactly one of the two fields is set."""
+    """Line of a member's statement of certificate use: either a retirement or a correction."""
 
     retired: Retired | None
     corrected: CorrectedUse | None

@@ -377,7 +377,8 @@ class Curtailment:
     trades: tuple[DeliverableTrade, ...]
     """Trades in input order."""
     binding: tuple[Violation, ...]
-    """Violations that curtailment resolved, in that order, with their values before each step."""
+    """Violations in the order in which curtailment resolved them, each with its value just before
+    it was resolved."""
     pre_existing: tuple[Violation, ...]
     """Violations that exist without any trade, worst first; curtailment cannot resolve them."""
 

@@ -61,9 +61,9 @@ class Phase(IntEnum):
 
 
 OPEN_PHASES = tuple(phase for phase in Phase if phase is not Phase.REVEALED)
-"""Phases of a slot whose orders can be read by anyone who has the payload."""
+"""Phase sequence of a slot in a market without sealed orders; it omits `REVEALED`."""
 SEALED_PHASES = tuple(Phase)
-"""Phases of a slot whose orders are sealed until gate closure."""
+"""Phase sequence of a slot in a sealed-bid market; it includes `REVEALED`."""
 
 
 class Side(IntEnum):
@@ -107,7 +107,7 @@ class Meter(Wire, frozen=True):
 
 
 class Metering(Wire, frozen=True):
-    """The meters of one participant, by id."""
+    """The meters of one participant, sorted by id."""
 
     meters: list[Meter]
 
@@ -199,8 +199,8 @@ class SlotReadings(Wire, frozen=True):
     readings: list[Reading]
     """Latest version from each sender, sorted by (meter, sender)."""
     settled: list[Reading]
-    """Readings that the settlement used, sorted by meter. They are saved when the first later
-    version arrives; until then the list is empty."""
+    """Readings that the settlement used, sorted by meter. They are saved when a reading is first
+    corrected after settlement; until then the list is empty."""
 
 
 class LineKind(IntEnum):
@@ -324,16 +324,17 @@ class SlotState(Wire, frozen=True):
     turnover_nano: Natural
     """Total that buyers pay for traded energy, excluding fees."""
     reference_price_micro_per_kwh: Int64
-    """Mean trade price of the first stage; -1 when there was none."""
+    """Mean trade price of the auction's first stage; -1 if that stage made no trade."""
     grid_import_wh: Natural
-    """Shortages bought from the grid in settlement."""
+    """Energy that members lacked in settlement and bought from the grid."""
     grid_export_wh: Natural
     archive: bytes
-    """Merkle root of the commitments of the entries removed at `final`; empty before."""
+    """Merkle root of the commitments of the state entries that were removed when the slot became
+    final; empty until then."""
 
 
 class SharedEnergy(Wire, frozen=True):
-    """Metered sharing totals of a slot, from which each member can verify its own share."""
+    """Totals of the energy that members shared in a slot; each can verify its part from them."""
 
     surplus_wh: Natural
     """Sum of all export registers."""

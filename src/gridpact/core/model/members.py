@@ -43,7 +43,7 @@ class Quoting(IntEnum):
     """Quote away from the limit price, by a random share of its distance to the other side's best
     price."""
     RANDOM = 3
-    """Quote a uniformly random price between the two limits."""
+    """Quote a uniformly random price between the seller's and the buyer's limit price."""
     ADAPTIVE = 4
     """Shade the quote by a share that grows when orders trade and shrinks when they do not."""
 

@@ -107,7 +107,7 @@ class MicrogridTerms(Wire, frozen=True):
     """Price of stored energy that is missing after the window."""
 
     def since(self, period: int) -> MicrogridTerms:
-        """Return the terms for the periods from `period` on."""
+        """Return the prices for the periods from `period` on."""
         return MicrogridTerms(
             self.retail_micro_per_kwh[period:],
             self.feed_in_micro_per_kwh[period:],
@@ -126,7 +126,7 @@ class SlotBid(Wire, frozen=True):
 
 
 class SlotSteps(Wire, frozen=True):
-    """Lower steps of a slot's bid, stored in a separate state entry only if there are any."""
+    """The lower-valued green demand steps of a slot's bid, stored separately if it has any."""
 
     lower_steps: LowerSteps
 
@@ -192,8 +192,8 @@ class Clearing(Wire, frozen=True):
     left_out: list[Name]
     """Microgrids that bid but are excluded from the clearing, sorted."""
     costs_nano: Int64
-    """Sum of the participants' joint and stand-alone costs over the window. Including the latter
-    makes a proposal lose if it overstates a stand-alone cost for its own gain."""
+    """Sum of all microgrids' joint and stand-alone costs over the window. Stand-alone costs count
+    so that a proposal which overstates one for the proposer's gain ranks lower."""
     certificate: Hash
     """Hash of the transaction body and the certificate."""
     agreements: list[Agreement]

@@ -194,7 +194,7 @@ class SlotResult:
     grid: SlotGrid | None
     """Power flow results of the slot; None if the scenario has no network."""
     shared: SharedEnergy | None = None
-    """Metered sharing totals; None under firm settlement."""
+    """Totals of the metered energy that members shared; None under firm settlement."""
     paths: SlotPaths | None = None
     """Grid paths of the slot's trades; None if no trades were routed."""
 
@@ -409,9 +409,10 @@ class RoundScores:
     score_micro: dict[str, int]
     """Total score over all components."""
     weights: dict[str, int]
-    """Voting weights from then on, once they have changed."""
+    """Voting weights of the validators after this round; empty until they first change."""
     delegates: tuple[str, ...] = ()
-    """Validators that voted on this day's blocks; empty, like the rest, unless they are elected."""
+    """Validators that voted on this day's blocks. This field and those below are empty unless
+    validators are elected."""
     composite_micro: dict[str, int] = field(default_factory=dict)
     """Composite score of [WANG24], which elects the next day's delegates."""
     reputation_micro: dict[str, int] = field(default_factory=dict)
@@ -429,7 +430,7 @@ class Origin:
     green_wh: int = 0
     """Energy from members whose plants get certificates."""
     sellers: dict[str, tuple[bool, bool]] = field(default_factory=dict)
-    """Flags (is near, is green) of each seller."""
+    """For each seller's id: whether it is in the same area, and whether it gets certificates."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -450,7 +451,7 @@ class RunResult:
     homes: tuple[HomeResult, ...]
     """Results of the members with controllable assets, sorted by participant."""
     forecast: ForecastErrors
-    """Errors of the order energies against the meters, excluding battery flows."""
+    """Forecast errors: ordered energy compared with metered energy, excluding battery flows."""
     carbon: CarbonResult | None
     """Carbon results; None if the scenario has no carbon tracing."""
     gains: Gains
@@ -469,7 +470,8 @@ class RunResult:
     remarks: tuple[str, ...]
     """Warnings about repairs to the input data and about anything that was skipped."""
     estimated: dict[tuple[str, str], Estimated] = field(default_factory=dict)
-    """Estimated parts by participant and billing day, only for bills that have any."""
+    """Parts of bills that rest on estimated readings, by participant and billing day; bills without
+    such readings are omitted."""
     certificates: CertificateResult | None = None
     """Certificate results; None if the scenario has no certificates."""
     allowances: tuple[AllowanceCycleResult, ...] = ()

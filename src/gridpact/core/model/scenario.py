@@ -127,7 +127,7 @@ class Forecasting(IntEnum):
     CERTAIN = 3
     """Use the actual values as the forecast, for markets without orders; needs no history."""
     BACKTESTED = 4
-    """Use the forecast of real members' agents, which picks the most accurate of three rules."""
+    """Forecast as the agents of real members do, by the most accurate of three rules."""
 
 
 @dataclass(frozen=True, slots=True)

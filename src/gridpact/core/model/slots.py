@@ -65,7 +65,7 @@ class SlotRow:
         return slots
 
     def alike(self, start_s: int, end_s: int) -> tuple[int, int]:
-        """Cut an interval at slot boundaries, and measure the leading run of equal pieces.
+        """Cut an interval at slot boundaries, and count its leading pieces of equal length.
 
         Returns the length of the first piece in seconds, and the number of consecutive pieces from
         there on that can be treated alike.

@@ -45,7 +45,7 @@ class TraceState(IntEnum):
     CENTRE = 5
     """The grid operator's own data centre computes on unmasked data."""
     ACCEPTED = 6
-    """A result is accepted and paid; the rates and shares are pending."""
+    """A result is accepted and paid; its carbon rates are not yet published."""
     DONE = 7
     NO_PACKAGES = 8
     """A substation missed its deadline; nothing was paid."""
@@ -96,7 +96,7 @@ class TraceTerms(Wire, frozen=True):
 
 
 class TraceRun(Wire, frozen=True):
-    """One assignment to a provider, and its result."""
+    """One provider's computation for a tracing job, with the hashes of its task and result."""
 
     provider: Name
     """Id of the provider, or `data-centre` for the grid operator's own."""
@@ -109,7 +109,7 @@ class TraceRun(Wire, frozen=True):
 
 
 class TraceSame(Wire, frozen=True):
-    """Outcome of comparing two runs, which are identified by their indices in the job."""
+    """Whether two providers' results agree; their runs are given as indices into the job's runs."""
 
     one: Natural
     other: Natural
@@ -118,7 +118,7 @@ class TraceSame(Wire, frozen=True):
 
 
 class TraceRight(Wire, frozen=True):
-    """Outcome of the residual check of one run."""
+    """Whether one provider's result passed the residual check."""
 
     run: Natural
     right: Annotated[int, Meta(ge=0, le=1)]
@@ -164,7 +164,7 @@ class TraceJob(Wire, frozen=True):
     rates: Digest
     """Hash of the carbon rates, [SUN23] (37)-(39)."""
     shares: list[Hash]
-    """Hash of each substation's own share; empty until published."""
+    """Hash of the carbon rates that concern each substation; empty until published."""
 
 
 class ProviderStanding(Wire, frozen=True):

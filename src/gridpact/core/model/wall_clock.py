@@ -69,7 +69,7 @@ class WallClock:
         return np.where(middle_s < first_day_s, -1, self.at(middle_s))
 
     def last_known(self, slots: IntArray, season_days: int, known: int) -> IntArray:
-        """Find the same time of day in the latest season for which readings are known.
+        """Find the latest known slots at the same time of day, stepping back by `season_days`.
 
         Args:
             slots: indices of the slots whose time of day is looked up.

@@ -84,7 +84,7 @@ def money_fixed(amount_nano: int, digits: int, *, signed: bool = False) -> str:
 
 
 def money_parts(parts_nano: Sequence[int], digits: int, *, signed: bool = False) -> tuple[str, ...]:
-    """Format the parts of a sum, rounded by `rounded_parts`.
+    """Format money amounts, rounded by `rounded_parts` to add up to their rounded sum.
 
     >>> money_parts([3_333_333_333, 3_333_333_333, 3_333_333_334], 2)
     ('3.33', '3.33', '3.34')
@@ -96,7 +96,7 @@ def money_parts(parts_nano: Sequence[int], digits: int, *, signed: bool = False)
 
 
 def rounded_parts(parts_nano: Sequence[int], digits: int) -> tuple[int, ...]:
-    """Round the parts of a sum so that they add up to the rounded sum.
+    """Round money amounts so that they add up to their rounded sum.
 
     The units that are left over go to the largest remainders, as on a printed invoice.
 

@@ -81,7 +81,7 @@ class Message:
         self.browser_variant = None
 
     def in_browser(self, variant: Message) -> Message:
-        """Add the text that web pages show instead, if this one names a command or a flag."""
+        """Attach the wording for web pages to a message that names a terminal command or flag."""
         self.browser_variant = variant
         return self
 

@@ -77,7 +77,7 @@ def check_flow(
 
 
 def _check_values(flow: SolvedFlow, snapshot: int, floor_mw: float) -> None:
-    """Reject values of a snapshot that are invalid regardless of the power balance."""
+    """Reject non-finite powers, negative sources or loads, and branches with two outflows."""
     network = flow.network
     for name, ids, values, remedy in (
         ("source", network.source_ids, flow.p_source_mw, "a unit that takes power is a load"),

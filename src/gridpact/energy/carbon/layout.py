@@ -34,7 +34,7 @@ class Incidence:
     incident: IntArray
 
     def columns(self, p_mw: FloatArray) -> FloatArray:
-        """Select the columns of the included branches, giving shape (T, kept)."""
+        """Drop the columns of self-loops from an array of branch powers, giving shape (T, kept)."""
         chosen = p_mw if self.kept is None else p_mw[:, self.kept]
         return np.ascontiguousarray(chosen)
 

@@ -118,7 +118,7 @@ def _sort_components(  # noqa: PLR0913, PLR0917 - arrays, once
     sorted_count: int,
     in_degree: IntArray,
 ) -> tuple[IntArray, IntArray]:
-    """Order the remaining buses by strongly connected components, upstream first.
+    """Order the still unsorted buses by strongly connected components, upstream first.
 
     This is an iterative Tarjan's algorithm. It emits components in reverse topological order, so
     they are reversed at the end.
@@ -253,7 +253,7 @@ def sweep_ordered(  # noqa: PLR0913, PLR0917 - arrays, once
 
 
 def _is_in_block(bus: int, order: IntArray, blocks: IntArray, k: int) -> bool:
-    """Return whether a bus is in block k; a linear scan suffices because blocks are small."""
+    """Return whether a bus is in loop-flow block k; blocks are small, so a linear scan suffices."""
     is_member = False
     if blocks[k + 1] - blocks[k] > 1:
         for position in range(blocks[k], blocks[k + 1]):
@@ -331,7 +331,7 @@ def ring_factors(
 def solve_ring(
     factors: FloatArray, pivots: IntArray, members: IntArray, values: FloatArray
 ) -> None:
-    """Solve one block in place, replacing its buses' external carbon inflow by their intensity."""
+    """Solve one loop-flow block: `values` turns from its buses' carbon inflows into intensities."""
     size = members.size
     work = np.empty(size)
     for i in range(size):

@@ -124,7 +124,7 @@ def trace_with_stores(
 
 
 def _advance(store: Store, charged_mwh: float, charged_t: float, discharged_mwh: float) -> Store:
-    """Return the state after one snapshot; discharge uses the intensity from before charging."""
+    """Return a storage unit's state after one snapshot; it discharges before it charges."""
     remaining_mwh = store.energy_mwh - discharged_mwh / store.discharge_efficiency
     discharged_t = 0.0 if discharged_mwh == 0.0 else store.t_per_mwh * discharged_mwh
     return replace(
@@ -145,7 +145,7 @@ def _check_capacity(store: Store, charged_mwh: float, snapshot: int) -> None:
 
 
 def _discharge_intensity(store: Store, p_mw: float, hours: float, snapshot: int) -> float:
-    """Return the discharge intensity, rejecting a discharge that exceeds the stored energy."""
+    """Return the carbon intensity of a unit's discharge; reject discharging more than it holds."""
     if p_mw == 0.0:
         return 0.0
     max_mw = store.energy_mwh * store.discharge_efficiency / hours

@@ -200,7 +200,7 @@ def _read_bus(row: Row) -> Bus:
 
 
 def line_of(row: Row, line_id: str, from_bus: str, to_bus: str) -> Line:
-    """Read a line from a row with pandapower's column names."""
+    """Read a cable or overhead line from a table row with pandapower's column names."""
     return Line(
         line_id=line_id,
         from_bus=from_bus,

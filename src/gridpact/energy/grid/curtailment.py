@@ -157,7 +157,7 @@ class _Slot:
         return flowing[relief >= SENSITIVITY_MIN_SHARE * relief_max] if relief_max > 0 else flowing
 
     def _curtail_group(self, group: IntArray, is_feasible: FeasibilityCheck) -> IntArray:
-        """Curtail `group` as little as `is_feasible` allows, and return all trade energies."""
+        """Curtail the trades in `group` just enough to be feasible; return every trade's energy."""
         pro_rata = self.rule == CurtailmentRule.PRO_RATA
         top = PERMILLE if pro_rata else int(self.kept_wh[group].sum())
 
@@ -180,7 +180,7 @@ class _Slot:
         )
 
     def _restore(self, group: IntArray, is_feasible: FeasibilityCheck) -> None:
-        """Restore energy to a curtailed group where later rounds have freed capacity."""
+        """Give energy back to the trades in `group` where later curtailments freed capacity."""
         curtailed_wh = self.energy_wh[group] - self.kept_wh[group]
         pro_rata = self.rule == CurtailmentRule.PRO_RATA
         top = PERMILLE if pro_rata else int(curtailed_wh.sum())
@@ -213,7 +213,7 @@ class _Slot:
         return kept_wh
 
     def _keep_earliest(self, energy_wh: IntArray, group: IntArray, level: int) -> IntArray:
-        """Return the earliest `level` Wh of `group`, taking trades in chronological order."""
+        """Return the energy per trade when `group` keeps only `level` Wh, oldest trades first."""
         by_time = self.order[np.isin(self.order, group)]
         end_wh = np.cumsum(energy_wh[by_time])
         start_wh = end_wh - energy_wh[by_time]

@@ -136,7 +136,7 @@ def _collect_violations(
 
 
 def excess(flow: PowerFlow, violation: Violation) -> FloatArray:
-    """Return each snapshot's excess over the violated limit, in its unit; positive = violated.
+    """Return how far each snapshot exceeds the limit of `violation`, in % or pu; + = violated.
 
     Returns:
         shape (S,); infinite for snapshots without a solution.

@@ -211,7 +211,7 @@ class GridModel:
     def _solve(
         self, solver: Any, p_load: FloatArray, q_load: FloatArray, threads: int
     ) -> tuple[dict[str, FloatArray], BoolArray]:
-        """Return the results by name and a convergence mask; unconverged rows are undefined."""
+        """Return result arrays by quantity, and a mask of the converged (valid) snapshots."""
         output = solver.calculate_power_flow(
             error_tolerance=TOLERANCE_PU,
             max_iterations=ITERATIONS_MAX,
@@ -268,7 +268,7 @@ class GridModel:
         }
 
     def _add_bypassed(self, ends: dict[str, FloatArray], voltage: FloatArray) -> None:
-        """Fill in the flows of bypassed lines: each end supplies half of the shunt admittance."""
+        """Set the flows of lines within one busbar: each end feeds half the shunt admittance."""
         lines = np.flatnonzero(self._bypassed)
         bus = self.topology.from_bus[lines]
         volts = np.nan_to_num(voltage[:, bus]) * self._nominal_v[bus]

@@ -113,7 +113,7 @@ def network_of_frames(frames: Frames, frequency_hz: float, reference: str) -> Ne
 def _check_supported(
     name: str, rows: list[Row], frame: list[dict[str, Any]], source: Source
 ) -> None:
-    """Reject unsupported elements that affect the power flow, and report the others."""
+    """Reject unsupported elements that affect the power flow; list harmless ones as skipped."""
     if not rows or name in METADATA or name.startswith(("res_", "_")):
         return
     if name in IGNORED or (name not in SUPPORTED and "in_service" not in frame[0]):

@@ -92,7 +92,7 @@ def build_solver(
 def _branch_columns(
     topology: Topology, branches: Branches, node_index: IntArray, bypassed: BoolArray
 ) -> Columns:
-    """Return the columns of all branches that are not bypassed.
+    """Return the solver's input arrays for all branches that closed switches do not bypass.
 
     The solver needs two distinct nodes per branch. A line that starts at a busbar and has an open
     end at the same busbar therefore gets a spare node for its open end.

@@ -141,7 +141,7 @@ def _row_values(row: object, columns: object) -> dict[str, Any] | None:
 
 
 def _check_supported(name: str, rows: list[Row], source: Source) -> None:
-    """Reject unsupported components that affect the power flow, and report the others."""
+    """Reject unsupported components that affect the power flow; list harmless ones as skipped."""
     if name in SUPPORTED:
         return
     if name.endswith(IGNORED_SUFFIXES) and name not in REMEDIES:
@@ -174,12 +174,12 @@ def _read_bus(row: Row) -> Bus:
 
 
 def _is_connected(row: Row) -> bool:
-    """Return whether at least one end is connected; a single open end becomes a switch."""
+    """Return whether a branch is connected at one end or both; an open end becomes a switch."""
     return row.flag("from_status") or row.flag("to_status")
 
 
 def _read_line(row: Row) -> Line:
-    """Read a line as if it were 1 km long; `tan1` is conductance divided by susceptance."""
+    """Read a line as 1 km long, as the format has no lengths; `tan1` is the ratio G / B."""
     c_nf = row.number("c1", 0, low=0) * 1e9
     omega = 2 * math.pi * FREQUENCY_HZ
     return Line(

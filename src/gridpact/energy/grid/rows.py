@@ -41,7 +41,7 @@ class Source:
         self.problems.append(Problem(where, message))
 
     def short(self, where: str) -> str:
-        """Strip the file name from a location, for lists that concern a single file."""
+        """Strip the leading file name from the location of a problem, to shorten messages."""
         return where.removeprefix(f"{self.reference}: ")
 
     def raise_if_invalid(self) -> None:

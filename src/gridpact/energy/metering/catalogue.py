@@ -70,7 +70,7 @@ def load_profile(path: Path) -> FormatProfile:
 
 
 def _list_faults(profile: FormatProfile) -> Iterator[tuple[str, str]]:
-    """Yield the key and message of each fault that the profile's types cannot express."""
+    """Yield the key and message of each error in a format profile that type checks do not catch."""
     zone = profile.time.zone
     try:
         parse_zone(zone or "UTC")
@@ -119,7 +119,7 @@ def find_profile(name: str) -> FormatProfile:
 def recognise(
     table: Table, options: ReadOptions
 ) -> tuple[FormatProfile, Literal["bundled", "confirmed", "chosen"]] | None:
-    """Return the profile of a table and the reason for it, or None if its format is unknown.
+    """Return a table's format profile and that profile's origin; None if the format is unknown.
 
     The setting `profile` comes first, then the confirmed profiles, then the bundled ones.
 
@@ -146,7 +146,7 @@ def recognise(
 
 
 def fits(profile: FormatProfile, table: Table, assigned: Iterable[str] = ()) -> bool:
-    """Test whether a table has the profile's signature, and a rule for each column with numbers.
+    """Test whether a format profile recognises a table and has a rule for each numeric column.
 
     Args:
         assigned: patterns of the columns to which the user gave a role.

@@ -1,4 +1,4 @@
-"""Validation of a channel's cells, and their conversion to the energy of each interval."""
+"""Validation of a meter file's value cells, and their conversion to energy per interval."""
 
 from __future__ import annotations
 
@@ -152,7 +152,7 @@ class ChannelReader:
     def _check_texts(
         self, channel: Channel, track: Track, numbers: Numbers, period: tuple[int, int]
     ) -> None:
-        """Report or count the cells without a number."""
+        """Report empty and non-numeric cells, or only count them if the data policy allows them."""
         empty = numbers.blank
         if self._policy.substitute_absurd and not self._policy.substitute_gaps:
             # Placeholders such as n/a then count as absurd, so that they are substituted.
@@ -185,7 +185,7 @@ class ChannelReader:
     def _read_flags(
         self, channel: Channel, rows: IntArray, valid: NDArray[np.bool_]
     ) -> NDArray[np.uint8]:
-        """Return the flag of each row, and report the unknown codes of rows with a value."""
+        """Return each row's quality flag, and report unknown quality codes in rows with a value."""
         if channel.quality not in self._codes:
             column = self._layout.rows.text(channel.quality)
             known = map(self._layout.flag_of, column.texts)
@@ -203,7 +203,7 @@ class ChannelReader:
         return flags
 
     def _limit(self, factor: Fraction) -> tuple[int, str]:
-        """Return the highest plausible amount of an interval, and its description."""
+        """Return the highest plausible value of one interval, and that limit as message text."""
         highest_w = HIGHEST_W if self._policy.highest_w is None else self._policy.highest_w
         wh = Fraction(highest_w * self._interval_s, SECONDS_PER_HOUR)
         if 0 < wh < QUANTITY_MAX:
@@ -220,7 +220,7 @@ class ChannelReader:
         factor: Fraction,
         signed: bool,
     ) -> NDArray[np.bool_]:
-        """Report or count implausible values, and return a mask of the remaining ones."""
+        """Report implausible values, or count them if skipped; return a mask of usable values."""
         limit, allowed = self._limit(factor)
         high = valid & (amounts > limit)
         wrong = high | (valid & (amounts < (-limit if signed else 0)))
@@ -311,7 +311,7 @@ class ChannelReader:
         return steps, valid & ~wrong
 
     def _rejected(self, absurd_rows: IntArray) -> list[int]:
-        """Return the rows to report, or count them and return none if the policy skips them."""
+        """Return the implausible rows to report; if the data policy skips them, only count them."""
         if self._policy.substitute_absurd:
             self.skipped["absurd"] += len(absurd_rows)
             return []

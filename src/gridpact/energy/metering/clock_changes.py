@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 def resolve_marks(
     times: IntArray, clock: Clock, interval_s: int
 ) -> tuple[IntArray, IntArray, list[int]]:
-    """Resolve timestamps near a clock change to instants, each following the previous row's.
+    """Convert local timestamps near a clock change to instants; row order resolves ambiguity.
 
     Args:
         times: shape (N,), the result of `Clock.times` for one meter's rows, oldest first.

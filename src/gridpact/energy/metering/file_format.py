@@ -36,7 +36,7 @@ UNITS = {"wh": ProfileUnit.WH, "kwh": ProfileUnit.KWH, "w": ProfileUnit.W, "kw":
 
 
 def add_time_column(table: Table, source: ProfileSource) -> ProfileSource:
-    """Return the source with the table's time column, unless the scenario names one.
+    """Return `source` with its time column detected from the table, unless the scenario names one.
 
     Raises:
         InputError: no column holds times.

@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 LONGEST_GAP_DAYS = 366
 """Longest time without any reading. Beyond it, a wrong year is more likely than a pause."""
 SPARE_SLOTS = 20_000_000
-"""Number of slots, summed over all series, up to which files may be mostly empty. The limit
-protects memory."""
+"""Number of slots, summed over all series, above which files with mostly empty slots are rejected,
+to protect memory."""
 NOTES_MAX = 10
 
 

@@ -32,7 +32,7 @@ def number_of(count: int, one: str, many: str) -> str:
 def file_remarks(
     file: str, *, missing: int, empty: int, absurd: int, repeated: int, repeats: Repeats
 ) -> tuple[str, ...]:
-    """Report how many faulty readings of a file the policy accepted."""
+    """Return a warning that counts a file's faulty readings which the data policy tolerated."""
     kept = "first" if repeats is Repeats.FIRST else "last"
     phrases = (
         (missing, "reading is missing", "readings are missing"),

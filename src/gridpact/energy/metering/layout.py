@@ -69,7 +69,7 @@ class Channel:
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    """A summand of a series."""
+    """One channel, or its positive or negative values, as a summand of an energy series."""
 
     channel: Channel
     sign: int = 0

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 def merge_parts(
     parts: Sequence[SlotEnergy], lengths_s: IntArray, repeats: Repeats
 ) -> tuple[SlotEnergy, dict[int, list[int]]]:
-    """Merge parts of a series into all slots. Readings that several parts share count once.
+    """Merge the pieces of one series from several files; readings that overlap count once.
 
     Of two readings with quality codes, a final one supersedes a provisional one.
 
@@ -89,7 +89,7 @@ class Part:
 
     @property
     def source(self) -> Path:
-        """The file, with the sheet in its name if nothing else names the meter."""
+        """The file's path, extended by the sheet's title if the table does not name its meter."""
         if self.info.meter:
             return self.path
         sheet = self.file.removeprefix(self.path.name)
@@ -110,7 +110,7 @@ class SeriesMerger:
         self.notes: list[str] = []
 
     def merge(self, parts: list[Part]) -> list[MeterSeries]:
-        """Return the merged series. The list is emptied, so that merged parts are released.
+        """Return one series per meter and role. `parts` is emptied to release its memory.
 
         Raises:
             InputError: files contradict each other, and the policy does not say which counts.

@@ -36,7 +36,7 @@ INTERVAL_MAX_S = 3600
 
 
 class MeterFile:
-    """A file whose rows have been placed in time. Its faults are recorded in `problems`.
+    """A meter file with each row assigned to a time interval; errors are recorded in `problems`.
 
     Args:
         slot_s: the slot length, or None if the slots will be chosen to suit the file.

@@ -34,7 +34,7 @@ QUALITY_WORDS = {
 }
 
 MeterParts = dict[str, list[tuple[str, Part]]]
-"""The meter and the column of each term of each series. A wide file's meter is ""."""
+"""For each series, the (meter, column) pairs that are summed; the meter is "" in wide layout."""
 
 
 def lay_out_series(
@@ -135,7 +135,7 @@ def explain_absent(
 
 
 def _split_long_names(series: Iterable[str], columns: Mapping[str, str]) -> MeterParts:
-    """Split the valid names of a long file's series, given the column of each suffix."""
+    """Split series names like `m1/import + m2/import` into (meter, column) pairs, if valid."""
     by_suffix = {suffix: Part(column) for suffix, column in columns.items()}
     if "" in columns:
         by_suffix = {suffix: Part(columns[""], sign) for suffix, sign in HALVES.items()} | by_suffix
@@ -153,7 +153,7 @@ def _split_long_names(series: Iterable[str], columns: Mapping[str, str]) -> Mete
 
 
 def _join_successive(parts: MeterParts, groups: dict[str, RowGroup], labels: TextColumn) -> None:
-    """Treat the meters of a sum as one if they never have a reading at the same time.
+    """Merge the rows of meters that a series adds up, if their readings never coincide in time.
 
     Examples are the registers of two tariffs, and a meter and its replacement.
     """

@@ -21,7 +21,7 @@ alone uses more."""
 
 
 def register_in(numbers: FloatArray) -> int | None:
-    """Test whether readings come from a register, which only rises until it is replaced.
+    """Test whether readings are a cumulative meter register, which rises except for one reset.
 
     Returns:
         The index of the first reading after a reset, 0 without a reset, or None for no register.

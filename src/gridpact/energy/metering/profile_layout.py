@@ -111,7 +111,7 @@ class ProfileLayouts:
         ]
 
     def _find(self, pattern: str, after: int = -1) -> str:
-        """Return the first matching column right of index `after`, else the first one, else ""."""
+        """Return the next matching column right of index `after`, wrapping around; "" if none."""
         header = self._table.header
         names = (*header[after + 1 :], *header[: after + 1])
         return next((name for name in names if _matches_column(pattern, name)), "")
@@ -185,7 +185,7 @@ class ProfileLayouts:
     def _list_terms(
         self, cells: Mapping[str, str], indices: IntArray, line: int
     ) -> Iterator[tuple[str, Term]]:
-        """Yield the series key and term of each used column in rows with these key cells."""
+        """Yield a series key and summand per value column, for one meter's or register's rows."""
         kind = ", ".join(cells[name] for name in dict.fromkeys(self._filters.values()) if name)
         row_meter = _clean_id(cells.get(self._meter, ""))
         group = RowGroup(" ".join(filter(None, [row_meter, kind])), indices)

@@ -217,7 +217,7 @@ def _describe(
 
 
 def _assemble(tables: list[_PlacedTable], options: ReadOptions, policy: DataPolicy) -> MeterData:
-    """Sum tables in the slots of all days that they span, and merge their series.
+    """Sum each table's readings into slots over all days covered, and merge the tables' series.
 
     The list is emptied on the way, so that each table's memory is released once it is summed.
     """

@@ -47,7 +47,7 @@ _QUALITY_OF_FLAG = np.array(
 
 @dataclass(frozen=True, slots=True)
 class Series:
-    """The requested series in the slots of a window."""
+    """Energy and quality per slot of the series that a scenario reads from its meter files."""
 
     start_s: int
     """Start of the files' first interval, in Unix seconds."""
@@ -203,7 +203,7 @@ def _read_table(
     window: Window,
     contents: _Contents,
 ) -> dict[str, str]:
-    """Add one file to `contents`, and return the reason for each series that it lacks.
+    """Read one meter file into `contents`; return a message for each requested series it lacks.
 
     Args:
         names: the name in this file of each series that it may have.
@@ -260,7 +260,7 @@ def series_problem(tables: Sequence[Table], series: str) -> str:
 
 
 def _name_series_in(table: Table, source: ProfileSource, series: Sequence[str]) -> dict[str, str]:
-    """Return each series' name within a file, omitting the series of other files."""
+    """Map the scenario's series names to their names in this file; omit other files' series."""
     if len(source.files) == 1 or source.layout is not ProfileLayout.WIDE:
         return {name: name for name in series}
     names = {}

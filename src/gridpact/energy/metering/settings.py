@@ -113,7 +113,7 @@ def apply_settings(profile: FormatProfile, settings: Mapping[str, str]) -> Forma
 
 
 def _assign_role(rules: list[ColumnRule], pattern: str, role: Role) -> list[ColumnRule]:
-    """Give a role to the columns, or to the kinds of rows, that match a pattern."""
+    """Return the column rules with `role` set for those whose column name or row filter matches."""
 
     def is_named(rule: ColumnRule) -> bool:
         return any(matches(pattern, text) for text in (rule.name, *rule.where.values()))

@@ -120,7 +120,7 @@ def sum_intervals(
 
 
 def add_terms(name: str, terms: Sequence[SlotEnergy], *, may_alternate: bool) -> SlotEnergy:
-    """Add up the terms of a series. A slot is covered only as far as all of them are.
+    """Add up the summands of a series; a slot counts as covered only where all have readings.
 
     Args:
         may_alternate: whether terms that rarely have readings at the same time are tariff

@@ -44,7 +44,7 @@ class ReadOptions:
     """Everything that the reader needs besides the files."""
 
     time_zone: str
-    """The zone whose local days divide the result."""
+    """Time zone whose midnights divide the result into days."""
     settings: Mapping[str, str] = field(default_factory=dict)
     """The user's `--set` options: keys of [profiles], `profile` and `columns.NAME`."""
     confirmed: Sequence[FormatProfile] = ()

@@ -21,7 +21,7 @@ UWH_PER_PPM_MW = 10**6
 
 
 def queue_hash(queue: PathQueue) -> bytes:
-    """Return the machine-independent hash by which queues are compared."""
+    """Return the machine-independent hash of a slot's routed paths, which replicas compare."""
     return tagged_hash(_TAG, encode(queue))
 
 

@@ -17,7 +17,7 @@ as plain strings."""
 
 
 def choose_types(batch: pl.DataFrame) -> dict[str, pl.DataType]:
-    """Choose the columns of text to encode, from the first rows of a file.
+    """Choose the text columns to dictionary-encode, from the first rows of a file.
 
     A dictionary entry takes several times the memory of a plain string. In a large file, columns
     whose values rarely repeat, such as cumulative registers, therefore stay plain.

@@ -162,7 +162,7 @@ def above(numbers: pl.Series, limit: int) -> pl.Series:
 
 
 def sums(numbers: pl.Series, bounds: IntArray) -> pl.Series:
-    """Sum the numbers from each bound to the next; the last segment runs to the end."""
+    """Sum consecutive segments of `numbers`; each starts at an index in `bounds`."""
     import polars as pl
 
     if len(bounds) == len(numbers):

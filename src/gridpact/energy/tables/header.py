@@ -49,7 +49,7 @@ def find_header(rows: Sequence[list[str]], known_columns: Iterable[str]) -> int:
 
 
 def _find_data_starts(rows: Sequence[list[str]]) -> list[int]:
-    """Return where each run of timestamped rows starts, if it has a row of the usual shape."""
+    """Return the start index of each run of timestamped rows that includes a typical data row."""
     time_columns = [
         next((column for column, cell in enumerate(row) if looks_like_a_time(cell)), None)
         for row in rows
@@ -85,7 +85,7 @@ def _skip_titles(rows: Sequence[list[str]]) -> int:
 
 
 def _is_invalid_reading(rows: Sequence[list[str]], index: int) -> bool:
-    """Return whether a row is a first reading with an invalid time, directly below the header."""
+    """Return whether a row is the first data row below the header, despite an invalid timestamp."""
     row, above = rows[index], rows[index - 1]
     has_values = any(_DECIMAL.fullmatch(cell.strip()) for cell in row)
     return has_values and _is_text(above) and _count_filled(above) >= _count_filled(row)

@@ -58,7 +58,7 @@ class ProblemLog:
             raise InputError([*problems, Problem(self.file, rest)])
 
     def problems(self) -> list[Problem]:
-        """Return the first problems in the order of lines, and how many more there are."""
+        """Return the first `PROBLEMS_SHOWN` problems by line, and one entry counting the rest."""
         listed = [problem for _, _, problem in sorted(self._stored)[:PROBLEMS_SHOWN]]
         if self.count > len(listed):
             rest = self.count - len(listed)

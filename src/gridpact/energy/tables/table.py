@@ -89,7 +89,7 @@ class Table(ABC):
     def compact_rows(
         self, columns: Sequence[str], problems: ProblemLog
     ) -> tuple[pl.DataFrame, list[int]]:
-        """Return columns of the whole file as they are cached, each as Categorical or String.
+        """Return the requested columns for all rows, in their cached type: Categorical or String.
 
         Returns:
             A frame with `line` and the columns, named by their index in `columns`, and the line

@@ -60,7 +60,7 @@ def parse_serial_dates(texts: pl.Series) -> IntArray:
 
 
 def split_labels(labels: pl.Series) -> tuple[pl.Series, pl.Series]:
-    """Split labels into the date and the rest, each of which has few distinct values."""
+    """Split timestamps into date and time of day, each of which has few distinct values."""
     import polars as pl
 
     label = pl.first()

@@ -152,7 +152,7 @@ class Clock:
         return instants
 
     def candidates(self, mark: int, interval_s: int) -> tuple[list[int], bool]:
-        """Return the instants that a marked label can denote, in ascending order.
+        """Return the instants that a timestamp near a clock change can denote, in ascending order.
 
         Returns:
             The instants, empty if the clock change skips the label, and whether the label is a
@@ -169,7 +169,7 @@ class Clock:
         return sorted(instants), not exists
 
     def guesses(self, times: IntArray) -> IntArray:
-        """Return `times` with each mark replaced by the earliest instant that it can denote."""
+        """Return `times` with each timestamp near a clock change set to its earliest instant."""
         earliest = [min(_instants(time, self._zone), default=NOT_A_TIME) for time in self._marked]
         is_marked = (times >= _FIRST_MARK) & (times < _FIRST_MARK + len(earliest))
         instants = times.copy()

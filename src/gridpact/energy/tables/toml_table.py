@@ -42,7 +42,7 @@ class Findings:
 
 
 def short_name(key: str) -> str:
-    """Return the alias of a money key that takes currency units; empty for other keys.
+    """Return the alias under which a `_micro` key takes currency units; empty for other keys.
 
     >>> short_name("retail_micro_per_kwh"), short_name("deposit_micro"), short_name("days")
     ('retail', 'deposit', '')
@@ -271,7 +271,7 @@ class TableReader:
         return re.sub(r"\[\d+\]", "", self.where(key))
 
     def refuse(self, keys: Iterable[str], reason: str) -> None:
-        """Record an error for each of these keys that is present, as they do not apply here."""
+        """Record an error for each of `keys` that is present, saying why it does not apply."""
         for key in keys:
             if self.has(key):
                 self.problem(key, f"has no meaning here: {reason}; remove it")

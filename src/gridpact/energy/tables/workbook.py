@@ -44,7 +44,7 @@ class _Rank(NamedTuple):
 
 
 def read_sheets(path: Path, known_columns: Sequence[str]) -> dict[str, Table]:
-    """Return the sheets that hold the wanted table, by title; there is at least one.
+    """Return the sheets that most likely hold the data, by title; there is at least one.
 
     These are the data exchange's reports, else the sheets with the most known columns, else those
     with the finest timestamps. Cover sheets, notes and daily totals are thereby skipped.

@@ -54,7 +54,7 @@ class FlowSeries:
     parts: Iterator[FlowToTrace]
     """Batches of snapshots; they can be iterated only once."""
     left_out: tuple[str, ...] = ()
-    """Descriptions of the input's elements that these flows exclude."""
+    """Descriptions of the network elements and loads that the power flow does not include."""
     grid: Network | None = None
     """The network, if the flows were solved from its nominal loads."""
 

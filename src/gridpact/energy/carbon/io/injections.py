@@ -153,7 +153,7 @@ def read_injections(path: Path, bus_ids: Sequence[str]) -> Injections:
 def _next_step(
     previous: list[int], start: int, step: int | None, line: int, problem_log: ProblemLog
 ) -> int | None:
-    """Check a start against the previous one and return the step, which the first two define."""
+    """Check that snapshot start times are evenly spaced, and return the time step in seconds."""
     if not previous:
         return None
     interval_s = start - previous[0]

@@ -131,7 +131,7 @@ def read_bus_id(reader: TableReader, key: str, buses: dict[str, float]) -> str:
 
 
 def read_source(row: TableReader, known: set[str], buses: dict[str, float]) -> SourceRow:
-    """Read a source except for its power; the caller reads the power and finishes the row."""
+    """Read a source's id, bus, kind and intensity; the caller must read its power from `row`."""
     name, bus = read_unique_id(row, known), read_bus_id(row, "bus", buses)
     kind = row.choice("kind", KINDS, default="generation")
     store = _read_store(row, name, kind)

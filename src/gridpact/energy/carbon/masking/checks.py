@@ -59,7 +59,7 @@ def difference(first: FloatArray, second: FloatArray) -> float:
 
 
 def same_answer(one: Answer, other: Answer) -> bool:
-    """Compare two answers: X, w and e must all agree. Source: [SUN23], 4.3, eq. (40)-(44)."""
+    """Return whether two providers' results agree. Source: [SUN23], 4.3, eq. (40)-(44)."""
     return all(
         difference(first, second) <= AGREEMENT_TOLERANCE
         for first, second in (
@@ -92,7 +92,7 @@ def residual(problem: Problem, x_mw: FloatArray, bits: Bits) -> float:
 
 
 def is_right(problem: Problem, x_mw: FloatArray, bits: Bits) -> bool:
-    """Check that the answer solves the equations, by its residual."""
+    """Return whether a provider's solution satisfies the tracing equations, by its residual."""
     return residual(problem, x_mw, bits) <= RESIDUAL_MAX
 
 

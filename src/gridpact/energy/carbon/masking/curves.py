@@ -51,9 +51,9 @@ class CurveMask:
     """The secret factors that unmask a provider's result."""
 
     coal: FloatArray
-    """Positive factors s sz that unmask the coal rate; shape (k,)."""
+    """Products of the secret positive scales s and sz, which unmask the coal rate; shape (k,)."""
     carbon: FloatArray
-    """Positive factors s sz t that unmask the carbon intensity; shape (k,)."""
+    """Products of the secret positive scales s, sz, t, which unmask the intensity; shape (k,)."""
 
 
 def mask_curves(

@@ -96,7 +96,7 @@ class Mask:
 
 
 def mask_problem(problem: Problem, mask: Mask) -> MaskedProblem:
-    """Mask a problem before a provider gets it. Source: eq. (10)-(11)."""
+    """Mask the linear system before it is sent to a provider. Source: eq. (10)-(11)."""
     shifted = problem.right * mask.scale + problem.matrix @ mask.offset
     matrix = csc_array(mask.left @ (problem.matrix @ mask.right))
     matrix.sort_indices()

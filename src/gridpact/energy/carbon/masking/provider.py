@@ -43,7 +43,7 @@ def solve_masked(task: MaskedProblem) -> FloatArray:
 
 
 def price_masked(task: MaskedCurves) -> tuple[FloatArray, FloatArray]:
-    """Compute the masked w' and e', each of shape (k,).
+    """Compute the masked coal rate w' and carbon intensity e' of k units, each of shape (k,).
 
     Source: [SUN23], eq. (24)-(26) and (29)-(33).
     """
@@ -52,13 +52,13 @@ def price_masked(task: MaskedCurves) -> tuple[FloatArray, FloatArray]:
 
 
 def solve_clear(problem: Problem) -> FloatArray:
-    """Solve for X, shape (N, g), without masks, as the operator would. Source: [SUN23], eq. (8)."""
+    """Return each source's power through each node, (N, g), unmasked. Source: [SUN23], eq. (8)."""
     solved: FloatArray = splu(problem.matrix).solve(problem.right)
     return solved
 
 
 def price_clear(curves: Sequence[CoalCurve], p_mw: FloatArray) -> tuple[FloatArray, FloatArray]:
-    """Compute coal rate w and intensity e, each of shape (k,). Source: [SUN23], eq. (20)-(21)."""
+    """Return each unit's coal rate and CO2 intensity, unmasked. Source: [SUN23], eq. (20)-(21)."""
     units = list(zip(curves, p_mw, strict=True))
     coal = np.array([float(curve.coal_t_per_mwh(p)) for curve, p in units])
     return coal, np.array([float(curve.t_per_mwh(p)) for curve, p in units])

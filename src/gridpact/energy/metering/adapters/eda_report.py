@@ -42,7 +42,7 @@ class _Source(NamedTuple):
 
 
 def adapt_reports(tables: Sequence[Table]) -> list[Table]:
-    """Replace the reports among a file's tables by their adapted form.
+    """Replace each EDA report among a file's tables by a view with uniform column names.
 
     Raises:
         InputError: a report has the same series twice, or a surplus without its generation.
@@ -121,7 +121,7 @@ class _ReportTable(Table):
     def compact_rows(
         self, columns: Sequence[str], problems: ProblemLog
     ) -> tuple[pl.DataFrame, list[int]]:
-        """Return columns of the whole report."""
+        """Return the requested columns for all rows of the report, as `Table.compact_rows` does."""
         import polars as pl
 
         sources = {"time": self._report.header[0]} | {

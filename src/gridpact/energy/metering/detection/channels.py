@@ -68,7 +68,7 @@ class Channel:
     owner: str = ""
     role: Role | None = None
     is_chosen: bool = False
-    """Whether the user set the role."""
+    """Whether the user's settings gave this channel its role, such as import or export."""
     is_assumed: bool = False
     is_register: bool = False
     is_negated: bool = False
@@ -106,7 +106,7 @@ def is_solar(
 
 
 def read_channels(axis: TimeAxis, layout: Layout, zone: tzinfo) -> list[Channel]:
-    """Measure every combination of a value column and selector cells that has numbers."""
+    """Return a `Channel` with statistics per value column and row direction, register or unit."""
     times = len(axis.instants_s)
     meters = combine_codes(axis, [layout.meter] if layout.meter else [], np.zeros_like(axis.rows))
     # Sorting by this key orders the rows by meter, and each meter's rows by time.
@@ -171,7 +171,7 @@ def _parse_floats(
 def _select_rows(
     axis: TimeAxis, layout: Layout, keys: IntArray
 ) -> Iterator[tuple[dict[str, str], IntArray]]:
-    """Yield each combination of selector cells, with its rows in the order of their keys."""
+    """Group rows by their stated direction, register or unit, each sorted by meter and time."""
     groups = combine_codes(axis, layout.selectors, np.zeros_like(keys))
     order = np.lexsort((keys, groups))
     order = order[keys[order] >= 0]
@@ -196,5 +196,5 @@ def _find_trend(values: FloatArray, steps: FloatArray, text: str, *, several_met
 
 
 def daily_amount(channel: Channel, interval_s: int) -> float:
-    """Return the mean sum of one meter's day, in the file's unit."""
+    """Return a channel's mean daily total per meter, in the file's unit."""
     return channel.amount / channel.readings * SECONDS_PER_DAY / interval_s

@@ -59,7 +59,7 @@ class UnpivotedTable(FrameTable):
         self.name, self.preamble = table.name, table.preamble
 
     def pivot_profile(self, profile: FormatProfile) -> FormatProfile:
-        """Convert a profile of this table into one of the original table.
+        """Convert a format profile of the reshaped table into one for the table with a row per day.
 
         Raises:
             InputError: the profile finds energy outside the intervals' columns.

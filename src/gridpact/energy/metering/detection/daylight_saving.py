@@ -30,7 +30,7 @@ _NONZERO = re.compile("[1-9]")
 def choose_clock(
     time: TimeFormat, axis: TimeAxis, value_columns: Sequence[str], user_zone: str
 ) -> TimeFormat:
-    """Return the time format with the clock that the file follows.
+    """Decide whether timestamps follow daylight saving time, and return the adjusted time format.
 
     A file with rows for the hour that the clocks skip either keeps standard time, or has local
     time and pads that day to 24 hours. Only energy in that hour proves standard time.

@@ -135,7 +135,7 @@ def _summarise(path: Path, curves: Sequence[Curve]) -> _File:
 
 
 def _drop_copies(files: Sequence[_File]) -> tuple[list[_File], list[str]]:
-    """Drop files whose readings are all in another file of the same name."""
+    """Drop copies such as `ada (1).csv` that add no readings; return the other files and notes."""
     kept: list[_File] = []
     notes = []
     # The longest file comes first, and then the shorter name: `ada.csv` before `ada (1).csv`.
@@ -176,7 +176,7 @@ def _contains(whole: _File, part: _File) -> bool:
 
 
 def _find_households(files: Sequence[_File]) -> list[tuple[str, Sequence[_File]]]:
-    """Divide files into groups that continue each other, each with its name."""
+    """Group meter files by household, and return each household's name with its files."""
     if not _any_apart(files):
         # The household of huber-old.csv and huber-new.csv is huber.
         names = [re.split(r"[-_ .]+", file.base_name) for file in files]
@@ -206,7 +206,7 @@ def _any_apart(files: Sequence[_File]) -> bool:
 
 
 def _are_apart(first: _File, second: _File) -> bool:
-    """Test whether two files are from different meters that have the same name or none."""
+    """Test whether two files with unnamed or equally named meters are from different meters."""
     meters = first.meters | second.meters
     if all(map(_METER_ID.search, meters)):
         return False

@@ -108,7 +108,7 @@ def find_layout(table: Table, axis: TimeAxis, settings: Mapping[str, str]) -> La
 
 
 def _texts(axis: TimeAxis, column: str) -> list[str]:
-    """Return some distinct cells of the whole column, without placeholders for missing values."""
+    """Return a sample of a column's distinct texts, without placeholders for missing values."""
     texts = map(str.strip, axis.data.text(column).texts[:SAMPLE_TEXTS])
     return list(dict.fromkeys(text for text in texts if text.casefold() not in words.NO_VALUE))
 
@@ -220,7 +220,7 @@ def _choose_decimal_mark(
 
 
 def find_quality_codes(axis: TimeAxis, layout: Layout, settings: Mapping[str, str]) -> QualityCodes:
-    """Assign a meaning to every code in the quality columns.
+    """Classify each quality code in a table as measured, substitute, provisional or missing.
 
     Raises:
         UndecidedError: a code is unknown.

@@ -144,7 +144,7 @@ def _is_same_way(first: Channel, second: Channel) -> bool:
 
 
 def discard_power_beside_energy(channels: Sequence[Channel]) -> None:
-    """Discard a power channel if the table also has energy for the same owner and direction."""
+    """Discard a channel in W or kW if an energy channel has the same owner and direction."""
     for group in by_owner(channels).values():
         energies = [c for c in group if words.units_in(c.text) & {"wh", "kwh", "mwh"}]
         for channel in group:
@@ -193,7 +193,7 @@ def discard_sums(channels: Sequence[Channel], options: ReadOptions) -> None:
 
 
 def _discard_sum(group: Sequence[Channel], suspects: Sequence[Channel], parts_min: int) -> None:
-    """Discard the first suspect that equals the sum of the group's other channels."""
+    """Discard the first channel in `suspects` that equals the sum of the others in `group`."""
     if len(group) < 2:
         return
     total = np.nansum([channel.sample for channel in group], axis=0)
@@ -209,7 +209,7 @@ def _discard_sum(group: Sequence[Channel], suspects: Sequence[Channel], parts_mi
 
 
 def _is_part(part: FloatArray, whole: FloatArray) -> bool:
-    """Test whether a curve is capped by another, as a community's share is by the consumption."""
+    """Test whether `part` often equals `whole` but never exceeds it, like a community share."""
     equal = (part == whole) & (part > 0)
     is_capped = len(np.unique(part[equal])) > 3 and equal.sum() * 5 > (part > 0).sum()
     return bool(is_capped and (part < whole).any() and not (part > whole).any())

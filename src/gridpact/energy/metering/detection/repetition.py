@@ -65,7 +65,7 @@ def join_tables(tables: Sequence[Table]) -> Table | None:
 
 
 def names_its_meters(profile: FormatProfile) -> bool:
-    """Test whether every used column names its meter and holds interval energy.
+    """Test whether a format profile takes meters from column names and has no cumulative registers.
 
     Only then can files be joined: otherwise a file's name or its first register reading may matter.
     """

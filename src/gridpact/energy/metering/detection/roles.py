@@ -40,7 +40,7 @@ def in_use(channels: Iterable[Channel]) -> list[Channel]:
 
 
 def by_owner(channels: Iterable[Channel]) -> dict[str, list[Channel]]:
-    """Group the channels in use by their owner."""
+    """Group the channels that are not discarded by the household or meter in their names."""
     groups = defaultdict(list)
     for channel in in_use(channels):
         groups[channel.owner.casefold()].append(channel)
@@ -48,18 +48,18 @@ def by_owner(channels: Iterable[Channel]) -> dict[str, list[Channel]]:
 
 
 def list_names(channels: Sequence[Channel]) -> str:
-    """Name the first channels for a message."""
+    """List the names of up to `NAMES_SHOWN` channels for a message, and count the rest."""
     names = ", ".join(shown(channel.name) for channel in channels[:NAMES_SHOWN])
     return f"{names} and {len(channels) - NAMES_SHOWN} more" if channels[NAMES_SHOWN:] else names
 
 
 def choose(channels: Iterable[Channel], role: Role | None) -> dict[str, str]:
-    """Return the settings that assign a role to the channels; None keeps each one's own role."""
+    """Return `columns.NAME` settings that give the channels `role`; None keeps detected roles."""
     return {f"columns.{c.name}": role or c.role or Role.IMPORT for c in channels}
 
 
 def ask_role(question: str, channels: Sequence[Channel], *roles: Role) -> UndecidedError:
-    """Return the error that asks the user for the channels' role, offering `roles` first."""
+    """Return the error that asks if the channels are import, export or unused, `roles` first."""
     roles += (Role.IMPORT, Role.EXPORT, Role.UNUSED)
     return UndecidedError(
         f"{list_names(channels)} {question}", {_ANSWERS[r]: choose(channels, r) for r in roles}
@@ -115,7 +115,7 @@ def _describe_identifier(channel: Channel) -> str:
 
 
 def find_directions(table: Table, channels: Sequence[Channel], options: ReadOptions) -> bool:
-    """Give a role to the remaining channels, and check each role against the daily curve.
+    """Infer import or export for channels without a role, and check roles against daily curves.
 
     Returns:
         Whether a role comes from the file's name.
@@ -193,7 +193,7 @@ def _resolve_two_sided(channel: Channel, group: Sequence[Channel]) -> Role:
 
 
 def _role_around(text: str, group: Sequence[Channel], *, can_defer: bool) -> Role | None:
-    """Infer a role from a title or a file name, for channels whose own names state none."""
+    """Infer import or export from a title or file name, if the column names state neither."""
     is_solar = all(channel.is_solar for channel in group)
     if is_solar and (text in words.DATA_EXPORT or text in words.TWO_SIDED):
         return Role.EXPORT
@@ -241,7 +241,7 @@ def _settle_gross_and_net(group: Sequence[Channel]) -> None:
 
 
 def check_owners(table: Table, channels: Sequence[Channel], options: ReadOptions) -> None:
-    """Ask about columns whose unknown words may describe a quantity rather than name a member.
+    """Ask the user about columns whose names may describe a quantity rather than name a member.
 
     Raises:
         UndecidedError: there is such a column.

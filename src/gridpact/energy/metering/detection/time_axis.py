@@ -38,7 +38,7 @@ _UTC = Words(r"\b(?:utc|gmt)\b(?! ?[+-])")
 _MIDNIGHT = re.compile(r"\b00:00(:00)?$")
 OFFSET = re.compile(r"(?<=\d)(?: ?(?:Z|UTC)|(?<=:\d\d)(?:\.0+)? ?[+-]\d\d:?\d\d)$")
 _INTERVALS_PER_DAY = {24: 3600, 25: 3600, 48: 1800, 50: 1800, 96: 900, 100: 900}
-"""Length of the interval by the highest number of a day. One day a year has 25 hours."""
+"""Interval length in seconds, by the highest interval number in a day of 24 or 25 hours."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -70,7 +70,7 @@ def sample_cells(table: Table, column: str) -> list[str]:
 
 
 def _columns_where(table: Table, test: Callable[[str], bool]) -> list[str]:
-    """Return the columns in which most of the first cells pass a test."""
+    """Return the columns in which most of the sampled non-empty cells satisfy `test`."""
     # A wide table repeats few texts, so each is tested once and most columns are skipped unread.
     passing = {cell for cell in set().union(*table.sample) if cell.strip() and test(cell.strip())}
     columns = zip(table.header, zip_longest(*table.sample, fillvalue=""), strict=False)
@@ -237,7 +237,7 @@ def _find_interval(table: Table, instants_s: IntArray, labels: Sequence[str], he
 def choose_time_format(
     table: Table, axis: TimeAxis, settings: Mapping[str, str], user_zone: str, *, registers: bool
 ) -> TimeFormat:
-    """Decide whether timestamps are starts or ends.
+    """Return the time format, deciding whether timestamps mark the starts or ends of intervals.
 
     Args:
         registers: whether all values are register readings, which are taken at an instant.

@@ -39,7 +39,7 @@ def wh_per_unit(unit: words.Unit, interval_s: int) -> float:
 
 
 def read_units(table: Table, channels: Sequence[Channel], settings: Mapping[str, str]) -> None:
-    """Set the units that the user, a selector, a column or the cells above the header state."""
+    """Set each channel's unit from the settings, its cells and name, or rows above the header."""
     above = words.units_in(*table.preamble)
     for channel in channels:
         cells = sample_cells(table, channel.column)[:3]
@@ -95,7 +95,7 @@ def _are_whole(channels: Sequence[Channel]) -> bool:
 
 
 def _check_stated_units(channels: Sequence[Channel], interval_s: int) -> None:
-    """Ask if the stated unit is off by a factor of 1000 for every channel."""
+    """Ask the user for the unit if all values seem off by a factor of 1000 in the stated unit."""
     active = [channel for channel in channels if channel.amount]
     units = {channel.unit for channel in active}
     daily = [daily_amount(channel, interval_s) for channel in active]

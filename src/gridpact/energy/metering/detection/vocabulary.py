@@ -141,7 +141,7 @@ _TRANSLITERATION = str.maketrans(
 
 @lru_cache(maxsize=4096)
 def role_in(name: str) -> Role | None:
-    """Return the role that a name states, or None.
+    """Return the role, such as import or generation, that a column or file name states, or None.
 
     >>> [str(role_in(name)) for name in ("1-0:2.8.0", "A+ [kWh]", "pv_ada", "Production", "kWh")]
     ['export', 'import', 'generation', 'export', 'None']
