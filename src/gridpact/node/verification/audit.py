@@ -278,11 +278,13 @@ class _Replay:
             unchecked.update(self.application.execute_in(block, candidate))
             # One block may take a slot through all its phases, so its end state is not enough.
             if CLOCK in unchecked:
-                self._check_balances(where, unchecked)
+                self._check_balances(where, unchecked, all_accounts=True)
                 unchecked.clear()
         result = self.application.seal_block(block, proposal)
         self._compare_block(where, record, rows, result)
-        self._check_balances(where, unchecked)
+        # Every barrier advances the clock. What follows the block's last one must balance too.
+        has_barrier = CLOCK in result.changes or IMPORT in result.changes
+        self._check_balances(where, unchecked, all_accounts=has_barrier and bool(unchecked))
         self.application.commit(result)
         self.report.transactions += len(rows)
         self.counts["blocks"] += 1
@@ -341,8 +343,10 @@ class _Replay:
         for document in result.documents:
             self.documents.setdefault(document.series, []).append(document)
 
-    def _check_balances(self, where: str, changes: Mapping[str, Entry | None]) -> None:
-        """Check that money, energy and certificates balance after these changes."""
+    def _check_balances(
+        self, where: str, changes: Mapping[str, Entry | None], *, all_accounts: bool
+    ) -> None:
+        """Check that what has changed balances and, with `all_accounts`, that all money does."""
         slots = {
             key: entry.value
             for key, entry in changes.items()
@@ -351,9 +355,7 @@ class _Replay:
         state = self.application.state
         if IMPORT in state.entries:  # a part of the carried state is still missing
             return
-        # Every barrier advances the clock, even if it changes no slot.
-        is_barrier = CLOCK in changes or IMPORT in changes
-        for text in balance_violations(state) if is_barrier else ():
+        for text in balance_violations(state) if all_accounts else ():
             self.report_violation(f"{where}: {text}")
         for key, slot in slots.items():
             _, market, start_s = key.split("/")

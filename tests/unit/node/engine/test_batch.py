@@ -154,3 +154,14 @@ def test_the_audit_balances_every_barrier_inside_a_block(bench: BatchBench, monk
     monkeypatch.setattr(audit, "energy_residual_wh", lambda *call: phases.append(call[-1].phase))
     assert len(bench.finish()) == 1
     assert {Phase.CLEARED, Phase.SETTLED, Phase.FINAL} <= set(phases)
+
+
+def test_the_audit_balances_what_follows_the_last_barrier(bench: BatchBench, monkeypatch) -> None:
+    bench.open()
+    bench.accept(bench.register("newcomer"))  # This adds a deferred transaction to the state.
+    sizes = []
+    monkeypatch.setattr(
+        audit, "balance_violations", lambda state: sizes.append(len(state.entries)) or []
+    )
+    assert len(bench.finish()) == 1
+    assert sizes[-1] == len(bench.application.state.entries) > sizes[-2]
