@@ -69,7 +69,7 @@ def print_rows(rows: Sequence[Sequence[str]]) -> None:
 
 
 def warn_of_cents(file: Path, prices_micro_per_kwh: Iterable[int]) -> None:
-    """Warn on stderr if an order file's highest price suggests that its prices are in cents.
+    """Warn on stderr if an order file's highest price is so high or low that it suggests cents.
 
     This is only a warning, because the file names no currency and 30 JPY is a normal price.
     """

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class GapFilling(NamedTuple):
-    """The estimates for a range of days, and their consequences."""
+    """Estimates of missing readings, with the days that they complete and the bills that change."""
 
     totals: DayTotals
     settled: list[date]

@@ -77,7 +77,7 @@ def _has_serial_dates(rows: Sequence[list[str]]) -> bool:
 
 
 def _skip_titles(rows: Sequence[list[str]]) -> int:
-    """Return the first row that is not a title of one cell, in a table without timestamps."""
+    """Return the index of the first row below any one-cell titles, in a table without times."""
     filled = [_count_filled(row) for row in rows]
     first = next((index for index, count in enumerate(filled) if count > 1), 0)
     is_table = 2 * sum(count > 1 for count in filled) > len(rows)

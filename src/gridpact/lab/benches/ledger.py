@@ -26,7 +26,7 @@ def bench_ledger() -> dict[str, dict[str, float | int]]:
     Returns:
         Orders per second, including signature checks, execution, state tree and disk; the number of
         blocks; and as baseline the time that one core needs just to verify as many signatures.
-        `ratio` is the share of that rate which the ledger reaches.
+        `ratio` is that time divided by the ledger's.
     """
     before = verify_rate()
     with tempfile.TemporaryDirectory() as folder:

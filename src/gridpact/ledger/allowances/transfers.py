@@ -159,4 +159,4 @@ def _deliver(
 ALLOWANCE_GOODS = Register(
     name=REGISTER, unit_nano=_unit_nano, lock=lock, unlock=unlock, deliver=_deliver
 )
-"""Each scheme's allowances are a good of the order book."""
+"""Hooks by which the order book escrows and delivers the allowances of a scheme."""

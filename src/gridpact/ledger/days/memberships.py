@@ -22,7 +22,10 @@ def keeps_days(call: Call, market: str) -> bool:
 
 
 def set_membership(call: Call, body: SetMembership, _: Membership) -> Verdict:
-    """Validate a request for new membership terms. Rejections: UNKNOWN_MARKET."""
+    """Validate new participation factors, shares and prices for a member's metering points.
+
+    Rejections: UNKNOWN_MARKET.
+    """
     return Verdict.ACCEPTED if keeps_days(call, body.market) else Verdict.UNKNOWN_MARKET
 
 

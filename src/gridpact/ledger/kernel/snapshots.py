@@ -195,7 +195,8 @@ def opened_entries(snapshot: Snapshot, namespaces: Mapping[str, Namespace]) -> d
         entries[key] = entry_of(namespaces, key, salt, value)
     for key, commitment in public.commitments:
         if entries[key].content() != commitment:
-            raise SnapshotError(f"{key!r} does not match its commitment")
+            problem = f"the state entry {key!r} does not match its commitment"
+            raise SnapshotError(f"{problem}; use another copy of the snapshot")
     if root_of(entries) != record.market_root:
         raise SnapshotError(f"its values do not match the market root of block {record.height}")
     return entries

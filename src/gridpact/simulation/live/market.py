@@ -189,10 +189,11 @@ class LiveMarket:
         """
         row, run = self._row(participant_id), self._run
         if self.scenario.carbon is not None or self.scenario.certificates is not None:
-            text = "cannot have a device where [carbon] or [certificates] follow simulated meters"
-            raise InputError(
-                [Problem(participant_id, f"{text}; remove these tables from the scenario")]
+            text = (
+                "cannot connect an external meter, because the scenario's [carbon] or "
+                "[certificates] table needs simulated meters; remove these tables from the scenario"
             )
+            raise InputError([Problem(participant_id, text)])
         run.decide(Metered(run.closed_s + 1, participant_id, outside=True))
         meter_id = self.scenario.members[row].meter_id
         return DeviceKey(participant_id, meter_id, run.keys.pair(meter_id)[1][:32])
