@@ -39,6 +39,9 @@ SEED_MAX = 2**63 - 1
 
 Answer = TypeVar("Answer")
 
+_SHOWN_WARNINGS: dict[Any, Any] = {}
+"""The warnings of studies that this process has shown, so that a sweep does not repeat them."""
+
 
 @hide_frames
 def run(  # noqa: PLR0913 - all but the first are optional keywords
@@ -111,7 +114,8 @@ def study_scenario(scenario: Scenario) -> Study:
     _log_warnings_only()
     study = run_study(scenario)
     for warning in study.warnings:
-        warnings.warn(warning, SettingWarning, stacklevel=3)
+        # A worker process has no line of the user's code to point to, so name the scenario instead.
+        warnings.warn_explicit(warning, SettingWarning, scenario.name, 0, registry=_SHOWN_WARNINGS)
     return study
 
 

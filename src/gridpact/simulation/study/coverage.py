@@ -65,7 +65,8 @@ def list_uncovered(scenario: Scenario) -> list[str]:
     parts = [scenario, scenario.tariff, scenario.metering, scenario.network, scenario.carbon]
     parts += [part for member in members for part in (member, member.account, member.agent)]
     names = dict.fromkeys(name for part in parts if part for name in _list_uncovered_fields(part))
-    return [*(text for text, fails in checks.items() if fails), *(f"{n} is set" for n in names)]
+    unsupported = (f"the setting {name} is not at its default" for name in names)
+    return [*(text for text, fails in checks.items() if fails), *unsupported]
 
 
 def _list_uncovered_fields(part: Any) -> Iterator[str]:

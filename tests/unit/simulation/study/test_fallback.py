@@ -61,10 +61,11 @@ def test_an_uncovered_setting_is_named(words):
 
 
 def test_a_future_key_is_not_covered_until_it_is_listed():
+    reason = "the setting rebate_percent is not at its default"
     assert list_uncovered(extend(VILLAGE, Scenario)) == []
-    assert list_uncovered(extend(VILLAGE, Scenario, rebate_percent=5)) == ["rebate_percent is set"]
+    assert list_uncovered(extend(VILLAGE, Scenario, rebate_percent=5)) == [reason]
     member = extend(VILLAGE.members[0], Member, rebate_percent=5)
-    assert list_uncovered(replace(VILLAGE, members=(member,))) == ["rebate_percent is set"]
+    assert list_uncovered(replace(VILLAGE, members=(member,))) == [reason]
 
 
 def test_every_listed_field_exists():
