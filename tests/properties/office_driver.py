@@ -131,6 +131,8 @@ class Sequence:
 
         try:
             with (
+                # A copy stands for a kill only if no other thread writes meanwhile.
+                patch("gridpact.community.periods.pdf_files._THREADS", 1),
                 patch.object(os, "fsync", interrupt_after(os.fsync)),
                 patch.object(office_module, "send", interrupt_after(office_module.send)),
             ):

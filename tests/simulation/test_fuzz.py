@@ -115,7 +115,7 @@ def test_state_change_by_a_rejection_is_detected(monkeypatch: pytest.MonkeyPatch
         return verdict
 
     monkeypatch.setattr(Application, "_handle", sloppy)
-    assert any("changed system/fund" in text for text in fuzz_violations())
+    assert any("changed the state keys system/fund" in text for text in fuzz_violations())
 
 
 def test_unconsumed_nonce_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -223,8 +223,7 @@ def _read_vehicle(table: TableReader, run: RunDays) -> VehiclePattern:
         needed_wh=table.integer("needed_wh", 0, QUANTITY_MAX),
     )
     if not discharge_w and not table.faulty("discharge_w"):
-        message = "has no effect while discharge_w is 0; remove it, or set discharge_w"
-        table.refuse(("discharge_permille",), message)
+        table.refuse(("discharge_permille",), "discharge_w is 0, so it cannot discharge")
     table.finish()
     _check(table, pattern.name, Home(participant_id="", vehicles=(vehicle_of(pattern, run),)), run)
     return pattern

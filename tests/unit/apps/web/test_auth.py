@@ -41,7 +41,7 @@ def test_another_invitation_ends_the_first(accounts):
 @pytest.mark.parametrize("password", ["short", "x" * 201])
 def test_a_rejected_password_keeps_the_invitation_valid(accounts, password):
     token = accounts.invite("ada", Role.MEMBER, "m1", 0)
-    with pytest.raises(InputError, match="choose 10 to 200"):
+    with pytest.raises(InputError, match="use 10 to 200"):
         accounts.accept(token, password, 0)
     assert accounts.find_invited(token, 0) is not None
 

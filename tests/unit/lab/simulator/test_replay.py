@@ -245,7 +245,7 @@ def test_two_leaders_of_one_term_are_a_violation(tmp_path: Path) -> None:
     result = replay(files)
     assert not result.is_good
     assert [played.difference for played in result.traces] == ["", ""]
-    assert result.violation == "one leader per term: term 1: a and b"
+    assert result.violation == "one leader per term: both a and b were elected in term 1"
 
 
 def test_decisions_are_compared_also_where_traces_are_missing(tmp_path: Path) -> None:
@@ -265,7 +265,7 @@ def test_invariants_are_checked_when_a_trace_matches(tmp_path: Path) -> None:
     node.decide(b"block")
     result = replay([node.close()], made_as(ForgetfulVoter))
     assert result.traces[0].difference == ""
-    assert result.violation.startswith("votes are durable: a for a in term 1")
+    assert result.violation.startswith("votes are durable: the vote of a for a in term 1")
     assert not result.is_good
 
 

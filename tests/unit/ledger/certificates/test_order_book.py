@@ -136,7 +136,7 @@ def test_mutant_that_keeps_withdrawn_offers_is_detected(monkeypatch: pytest.Monk
     bench.accept(bench.correct("sun", 0, 350))
     bench.barrier()
     bench.accept(bench.match())
-    with pytest.raises(InvariantError, match="has 350 of 900"):
+    with pytest.raises(InvariantError, match=r"sold 900 .* only 350 are locked"):
         bench.barrier()
 
 

@@ -12,7 +12,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from gridpact.core.units import NANO_PER_CENT, SECONDS_PER_HOUR
 from gridpact.lab.faults.rehearsal.slots import (
     BUY,
     SELL,
@@ -25,6 +24,9 @@ from gridpact.lab.faults.rehearsal.slots import (
     settle_slot,
 )
 
+# The recomputation is independent of the product, so it shares not even its constants.
+SECONDS_PER_HOUR = 3600
+NANO_PER_CENT = 10_000_000
 DOCUMENT_KINDS = {BUY: "invoice", SELL: "self_billed"}
 Amounts = dict[Item, tuple[int, int]]
 """Energy in Wh and money in nano-currency."""
