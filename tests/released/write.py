@@ -35,6 +35,7 @@ from tests.support.ledger_harness import (
     Bench,
     Signed,
     genesis_with,
+    with_one_seat,
 )
 from tests.support.trace_harness import PROVIDERS, STATIONS, TraceBench
 from tests.unit.node.written_ledger import (
@@ -243,7 +244,8 @@ class WrittenTraces(TraceBench):
 
     def __init__(self, folder: Path) -> None:
         keys = SimulatedKeys(SEED)
-        genesis = genesis_with(keys, parties=[(name, Role.SUBSTATION) for name in STATIONS])
+        stations = [(name, Role.SUBSTATION) for name in STATIONS]
+        genesis = with_one_seat(genesis_with(keys, parties=stations))
         self.store = LedgerStore.create(folder, genesis)
         self.store.save_initial(dict(Bench(genesis, keys).application.state.entries))
         super().__init__(genesis)
