@@ -256,7 +256,7 @@ def without_a_check(script: str) -> Iterator[tuple[str, str]]:
 
 
 def test_removing_any_check_changes_the_result_for_a_forgery(
-    issued: Invoices, archived: list[ProofFile], browser: Browser
+    issued: Invoices, archived: list[ProofFile], browser: Browser, tmp_path: Path
 ) -> None:
     """Each mutant accepts a forgery, or rejects it for a different reason."""
     page = browser.new_page()
@@ -264,6 +264,14 @@ def test_removing_any_check_changes_the_result_for_a_forgery(
     cases += [
         [b64encode(data).decode(), code] for data, code, why in archived_cases(archived) if why
     ]
+    cases.append([b64encode(page_with({"1.contract.json": b"{}"})).decode(), cases[0][1]])
+    office = seller_invoices.make_market(tmp_path)
+    paths = {path.stem: path for path in close(office, PERIOD, unlock(office.folder / KEY), TODAY)}
+    code = read_bills(office, PERIOD)[-1].documents[0].check_code
+    for old, new in ((">8.000<", ">8.001<"), ("-m1-", "-m5-")):
+        gift = Sent.document(paths["2026-m1-0003"].read_bytes(), code)
+        gift.xml = gift.xml.replace(old, new)
+        cases.append([b64encode(gift.file()).decode(), code])
     page.evaluate(KEEP, cases)
     script = _script("check.js")
     expected = page.evaluate(RUN, [script, None])

@@ -33,7 +33,8 @@ async function inPage(data) {
   const sources = files.filter(([name]) => name.endsWith(".source-bill.json"));
   must(!files.some(([name]) => name.endsWith(".contract.json")) || xml, "supply-contract",
     "checks the signatures of this contract");
-  must(xml && proof, "no-proof", "has no proof in it; name a document of a community");
+  must(xml && proof, "no-proof",
+    "contains no proof; give a community's invoice, credit note or contract");
   return { xml: xml[1], proof: proof[1], sources: sources.map(([, source]) => source) };
 }
 

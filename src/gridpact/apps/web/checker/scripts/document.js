@@ -124,9 +124,9 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = []) {
   const total = nano(say(tree, "GrandTotalAmount"));
   const sum = Object.values(parts).reduce((before, amount) => before + amount, 0n);
   must(sum === total, "other-total",
-    `the parts of ${number} are ${money(sum)}, its total is ${money(total)}`);
+    `the parts of ${number} are ${money(sum)}, but its total is ${money(total)}`);
   must(firstDay === beginning(proved.period), "other-period",
-    `${number} begins on ${firstDay}, its proof is of ${proved.period}`);
+    `${number} begins on ${firstDay}, but its proof is for ${proved.period}`);
 
   const isInvoice = INVOICES.includes(type);
   const hasPenalties = rows.some((row) => say(row, "SellerAssignedID") === "penalty");
@@ -157,11 +157,11 @@ export function documentOf(xml, proved, ledgerCurrency = "", sources = []) {
   }
   must(!("energy" in open) || old, "other-energy",
     `the energy on ${number} is ${money(parts.energy)}, ` +
-      `that on the ledger ${money(shown.energy)}`,
+      `but the ledger has ${money(shown.energy)}`,
     { here: parts.energy, there: shown.energy, currency });
   must(!("charges" in open) || old, "other-charges",
     `the sum of market charges on ${number} is ${money(parts.charges)}, ` +
-      `that on the ledger ${money(shown.charges)}`,
+      `but the ledger has ${money(shown.charges)}`,
     { here: parts.charges, there: shown.charges, currency });
   // Amounts alone prove nothing about a gift.
   const openWh = seller ? unprovedWh(rows, lines, firstDay) : 0n;
