@@ -65,7 +65,7 @@ class Member:
     plant_w: int = 0
     """Total power of a seller's plants in an organiser's market; 0 if it is not stated."""
     is_household: bool = True
-    """Whether a seller is a household, for which a supplier's duties start at a smaller plant."""
+    """Whether a seller is a household; a supplier's duties then apply from a smaller plant size."""
 
     @property
     def name(self) -> str:

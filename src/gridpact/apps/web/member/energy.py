@@ -53,7 +53,7 @@ class PeriodView(NamedTuple):
     earlier: Period | None
     later: Period | None
     is_divided: bool
-    """Whether the energy is split by source, which a device's own readings are not."""
+    """Whether the energy is split by source. A device's own readings are never split."""
     estimated: int
     """Number of a day's slots, or of a longer period's days, whose readings may still change."""
     is_seller: bool
