@@ -8,8 +8,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-import structlog
-
+from gridpact.core.log import get_logger
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.monitoring import read_ledger_gauges, read_peer_gauges
 from gridpact.node.p2p import Counts as LinkCounts
@@ -19,7 +18,7 @@ from gridpact.node.rpc import LocalApi, NodeStatus, door_path
 from gridpact.node.rpc.server import build_status
 from gridpact.node.runtime.metrics import Address, Counts, Health, Metrics, OverdueWork
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class Validator(ABC):

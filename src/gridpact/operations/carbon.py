@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import NamedTuple, cast
 
 import msgspec
-import structlog
 
+from gridpact.core.log import get_logger
 from gridpact.core.model import (
     CarbonRules,
     MemberCarbon,
@@ -46,7 +46,7 @@ NOT_TRACED = bytes(32)
 POWER_FACTOR_PERMILLE = 930
 """Power factor assumed for members' loads, because readings have no reactive energy."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class SlotAllocation(NamedTuple):

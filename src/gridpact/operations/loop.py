@@ -15,9 +15,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-import structlog
-
 from gridpact.core.errors import GridpactError, InvariantError, StoreError
+from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.client.submitter import Position, Submitter, Written
@@ -40,7 +39,7 @@ BATCH_MAX = 2_000
 
 _RACES = (Verdict.PHASE_NUMBER_WRONG, Verdict.NONCE_USED, Verdict.NONCE_AHEAD)
 _BARRIERS = (Kind.PHASE, Kind.BARRIER)
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 _Batch = list[tuple[Assignment, Request]]
 
 

@@ -12,9 +12,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-import structlog
-
 from gridpact.core.errors import GridpactError
+from gridpact.core.log import get_logger
 from gridpact.core.model import Role
 from gridpact.core.registry import MARKETS
 from gridpact.ledger.rules.genesis import Genesis
@@ -42,7 +41,7 @@ REOPEN_S = 5.0
 IDLE_ROUND_S = 600.0
 """Interval of idle rounds. They are only a precaution, since duties announce their next work."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class NodeService:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import warnings
 from typing import TYPE_CHECKING, Any
 
-from gridpact.apps.api.runs import _log_warnings_only, choose_scenario
+from gridpact.apps.api.runs import choose_scenario
 from gridpact.core.errors import InputError, Problem, SettingWarning, install
 from gridpact.simulation.scenario.setting_effects import list_ineffective_settings
 
@@ -41,7 +41,6 @@ def parallel_env(
     except ModuleNotFoundError as error:
         text = f"learning environments need {error.name}; {install('learning')}"
         raise InputError([Problem("parallel_env", text)]) from error
-    _log_warnings_only()
     chosen = choose_scenario(scenario, days=None, seed=None)
     environment = MarketEnv(chosen, members, days, episode_days)
     for text in list_ineffective_settings(chosen):

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import dataclasses
-import logging
 import shutil
 import tempfile
 import warnings
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
-
-import structlog
 
 from gridpact.apps.api.functions import Function, Strategies, add_functions, hide_frames
 from gridpact.apps.api.results import Result
@@ -83,7 +80,6 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
     Warns:
         SettingWarning: a setting had no effect; the message names its key and the reason.
     """
-    _log_warnings_only()
     name, rule = (market, None) if isinstance(market, str) else (None, market)
     chosen = choose_scenario(scenario, days=days, seed=seed, market=name, certificates=certificates)
     chosen, log = add_functions(chosen, rule, strategy, engine), TradeLog()
@@ -111,7 +107,6 @@ def run(  # noqa: PLR0913 - all but the first are optional keywords
 @hide_frames
 def study_scenario(scenario: Scenario) -> Study:
     """Call `run_study`, and report warnings and errors in the same way as `gridpact.run`."""
-    _log_warnings_only()
     study = run_study(scenario)
     for warning in study.warnings:
         # A worker process has no line of the user's code to point to, so name the scenario instead.
@@ -207,9 +202,3 @@ def _read(scenario: str | Path | Scenario | None, market: str | None, days: int)
 def _warn_about_settings(result: RunResult) -> None:
     for remark in filter(is_about_setting, result.remarks):
         warnings.warn(remark, SettingWarning, stacklevel=4)
-
-
-def _log_warnings_only() -> None:
-    """Log only warnings, to keep notebooks quiet, unless the caller configured logging."""
-    if not structlog.is_configured():
-        structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))

@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import os
 import sys
 from pathlib import Path
 from threading import Thread
-
-import structlog
 
 
 def _exit_with_parent() -> None:
@@ -18,10 +15,6 @@ def _exit_with_parent() -> None:
 
 
 def _run(part: str, folder: str, *numbers: str) -> None:
-    structlog.configure(
-        wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING),
-        logger_factory=structlog.WriteLoggerFactory(file=sys.stderr),
-    )
     Thread(target=_exit_with_parent, daemon=True).start()
     if part == "market":
         from gridpact.apps.demo.founding import found_village

@@ -7,7 +7,6 @@ from traceback import format_exception
 from typing import Any
 from urllib.parse import urlencode
 
-import structlog
 from litestar import MediaType, Response
 from litestar.exceptions import HTTPException, NotAuthorizedException
 from litestar.response import Redirect
@@ -17,6 +16,7 @@ from gridpact.apps.web.api.problems import input_problems, request_problems
 from gridpact.apps.web.rendering import render
 from gridpact.apps.web.request_context import WebRequest
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 
 API = "/api/"
@@ -29,7 +29,7 @@ _EXPLANATIONS = {
     413: Message("The form or file is too large."),
 }
 _UNREADABLE_REQUEST = Message("The request could not be read. Reload the page and try again.")
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def render_error(

@@ -10,7 +10,6 @@ from asyncio import get_running_loop
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 
-import structlog
 from litestar import Response, Router, get, post
 from litestar.background_tasks import BackgroundTask
 from litestar.concurrency import sync_to_thread
@@ -26,11 +25,12 @@ from gridpact.apps.web.site import Part
 from gridpact.community.invoicing.types import Party
 from gridpact.community.periods.mail import address_of, send_text
 from gridpact.core.errors import GridpactError
+from gridpact.core.log import get_logger
 
 PATH = "/password"
 _MAILING = ThreadPoolExecutor(1, "password-reset")
 """Thread that sends the e-mails, so that a slow mail server does not block pages."""
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 @get(PATH, sync_to_thread=True)

@@ -8,13 +8,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-import structlog
-
 from gridpact.community.contracts.clauses import get_right_to_object
 from gridpact.community.contracts.pdf import render_contract
 from gridpact.community.membership.directory import read_people
 from gridpact.community.periods.mail import address_of, send_text
 from gridpact.core.errors import GridpactError
+from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message, Translator
 from gridpact.ledger.supply.types import WHOLE_PPM, add_days
 
@@ -26,7 +25,7 @@ if TYPE_CHECKING:
     from gridpact.community.office import Office
     from gridpact.ledger.supply.types import Signature, SupplyContract
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class Step(NamedTuple):

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import logging
 from dataclasses import replace
 from itertools import cycle
 from multiprocessing import get_context
 from pathlib import Path
 from time import process_time
 from typing import TYPE_CHECKING, NamedTuple
-
-import structlog
 
 from gridpact.core.errors import invariant
 from gridpact.lab.benches.day import Figures, peak_memory_mb, through_the_year
@@ -82,8 +79,6 @@ def build_scenario(case: Case) -> Scenario:
 
 
 def _measure(case: Case) -> Figures:
-    # A new process would log each run to the standard output.
-    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))
     run_study(build_scenario(case._replace(members=min(case.members, 99), days=1))).sum_tables()
     scenario, times_s = build_scenario(case), list[float]()
     while True:

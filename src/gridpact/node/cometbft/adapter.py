@@ -18,10 +18,10 @@ from dataclasses import dataclass
 from typing import Any, cast
 
 import msgspec
-import structlog
 
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError, Problem, invariant
+from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.core.version import __version__
 from gridpact.ledger.app.application import BlockResult, Candidate, Unreadable
@@ -49,7 +49,7 @@ DECIDED_WAITS_S = 5.0
 FRESH_S = 5.0
 """Longest gap between two proposals at which the second's timestamp is used to check the clock."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)

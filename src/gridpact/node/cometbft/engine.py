@@ -14,9 +14,8 @@ import asyncio
 from collections import Counter, deque
 from collections.abc import Callable, Sequence
 
-import structlog
-
 from gridpact.core.errors import StoreError
+from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.ledger.kernel.envelope import Transaction
@@ -36,7 +35,7 @@ EARLY_S = 1.0
 KNOWN = "tx already exists in cache"
 """CometBFT's error text for a transaction that it already has."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class CometbftEngine(LocalEngine):

@@ -6,10 +6,9 @@ import shutil
 from collections.abc import Collection
 from pathlib import Path
 
-import structlog
-
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import sync_folder
+from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.ledger.kernel.blocks import validators_id
 from gridpact.ledger.rules.erasures import is_about_erased
@@ -24,7 +23,7 @@ PAYLOADS = "payloads.sqlite"
 SNAPSHOTS = "snapshots"
 """Names of the payload store and the snapshot folder, beside the ledger folder."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class CometbftLedger(LiveLedger):

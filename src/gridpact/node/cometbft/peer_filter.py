@@ -6,8 +6,7 @@ disconnect a peer, so only a restart gets rid of one that has lost its seat.
 
 from __future__ import annotations
 
-import structlog
-
+from gridpact.core.log import get_logger
 from gridpact.node.cometbft.messages import ResponseQuery
 
 FILTER = "/p2p/filter/"
@@ -17,7 +16,7 @@ NO_SEAT = 5
 LOGGED_MAX = 32
 """Number of refused nodes that are logged, each once, so that strangers cannot flood the log."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class PeerFilter:

@@ -6,9 +6,8 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
-import structlog
-
 from gridpact.core.errors import GridpactError
+from gridpact.core.log import get_logger
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.cometbft.adapter import Adapter
 from gridpact.node.cometbft.config import COMETBFT, join_address
@@ -19,7 +18,7 @@ from gridpact.node.replica.settings import PORT_MAX, ReplicaMember, ReplicaSetti
 
 _NODE_ADDRESS = re.compile(r"[0-9a-f]{40}@([\w.-]+|\[[0-9a-fA-F:.]+\]):[1-9][0-9]{0,4}", re.ASCII)
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def open_roster(home: Path, settings: NodeSettings, genesis: Genesis) -> Roster:

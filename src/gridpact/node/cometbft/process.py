@@ -11,9 +11,8 @@ import sys
 from collections.abc import Awaitable, Callable, Mapping
 from pathlib import Path
 
-import structlog
-
 from gridpact.core.errors import GridpactError, InputError, Problem
+from gridpact.core.log import get_logger
 
 PROGRAM = "cometbft"
 VERSION = "v0.38.25"
@@ -29,7 +28,7 @@ STEADY_S = 10.0
 LAST_WORDS_BYTES = 2**16
 """Length of the log tail that is searched for the cause of an exit."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def find_program() -> Path:

@@ -11,8 +11,7 @@ import contextlib
 import time
 from collections.abc import Callable, Collection
 
-import structlog
-
+from gridpact.core.log import get_logger
 from gridpact.node.cometbft.rpc import RpcClient, RpcError
 
 LONG_OUTAGE_S = 90.0
@@ -20,7 +19,7 @@ LONG_OUTAGE_S = 90.0
 GRACE_S = 20.0
 """Time to wait before a restart, in case the peer was itself restarted and reconnects first."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class Reconnection:

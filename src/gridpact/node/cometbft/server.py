@@ -13,9 +13,8 @@ import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable
 
-import structlog
-
 from gridpact.core.errors import GridpactError, InvariantError
+from gridpact.core.log import get_logger
 from gridpact.node.cometbft.messages import read_request, write_exception, write_response
 from gridpact.node.cometbft.protobuf import Message, WireError, prefix_length, read_varint
 from gridpact.node.runtime.frames import READ_BYTES, FrameError, FrameReader
@@ -33,7 +32,7 @@ Handler = Callable[[int, Message], Awaitable[Message]]
 Requests = asyncio.Queue[tuple[int, Message] | str]
 """One connection's (number, request) pairs in order; a string is a decoding error."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class AbciServer(OwnerServer):

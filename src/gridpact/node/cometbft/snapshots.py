@@ -13,11 +13,10 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
-import structlog
-
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
 from gridpact.core.files import sync_folder, write_atomically
+from gridpact.core.log import get_logger
 from gridpact.ledger.app.application import Application
 from gridpact.node.cometbft import messages as abci
 from gridpact.node.storage.snapshot import restore_ledger, snapshot_at
@@ -32,7 +31,7 @@ PROOF_BLOCKS = 2
 """Number of blocks above a snapshot that CometBFT needs to verify it."""
 _HASH_BYTES = 32
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def make_tick(height: int) -> bytes:

@@ -19,9 +19,9 @@ from pathlib import Path
 from typing import Annotated, TypeVar
 
 import msgspec
-import structlog
 
 from gridpact.core.files import sync_folder, write_atomically
+from gridpact.core.log import get_logger
 from gridpact.node.cometbft.adapter import Adapter
 from gridpact.node.cometbft.config import COMETBFT, DATA
 from gridpact.node.cometbft.peer_calls import CAN_REPLAY, SNAPSHOT, PeerCalls, RpcRequest
@@ -37,7 +37,7 @@ REQUEST_BYTES_MAX = 4096
 _LOOPBACK = "127.0.0.1"
 
 _Answer = TypeVar("_Answer")
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class _BlockId(msgspec.Struct):

@@ -16,10 +16,9 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
-import structlog
-
 from gridpact.core.codec import Hash
 from gridpact.core.errors import InputError, Problem, invariant
+from gridpact.core.log import get_logger
 from gridpact.node.p2p.connection import (
     DISMISSAL,
     FRAME_BYTES_MOST,
@@ -45,7 +44,7 @@ CHANNEL_MAX = 255
 _ACCEPT_AGAIN_S = 0.5
 """Delay before accepting again when the operating system is out of sockets."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class Mesh:

@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import cast
 
 import msgspec
-import structlog
 
 from gridpact.core.files import sync_folder, write_atomically
+from gridpact.core.log import get_logger
 from gridpact.ledger.kernel import owner_of
 from gridpact.ledger.rules.erasures import ERASURE_LEAF, ErasureRequest
 from gridpact.node.engine.local import LocalEngine
@@ -40,7 +40,7 @@ SCAN_BATCH = 500
 REWRITE_BYTES_PER_S = 20 * 2**20
 """Low estimate of the speed of rewriting a store, used to stagger the validators' rewrites."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def read_erased(ledger: Path) -> set[str]:

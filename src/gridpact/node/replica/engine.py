@@ -13,8 +13,6 @@ import itertools
 from collections import Counter, deque
 from collections.abc import Callable
 
-import structlog
-
 from gridpact.consensus.protocol import Leadership
 from gridpact.consensus.state_machine import (
     Decide,
@@ -25,6 +23,7 @@ from gridpact.consensus.state_machine import (
 )
 from gridpact.core.codec import CodecError, decode
 from gridpact.core.errors import StoreError
+from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import BlockResult, Candidate
 from gridpact.ledger.rules.keys import party_key
@@ -55,7 +54,7 @@ RESEND_TICKS = 10
 """Every so many ticks, transactions pending since the previous such tick are forwarded again."""
 _PARTY = party_key("")
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class ReplicaEngine(LocalEngine):

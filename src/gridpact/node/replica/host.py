@@ -13,8 +13,6 @@ import time
 from collections import deque
 from collections.abc import Callable
 
-import structlog
-
 from gridpact.consensus.protocol import Leadership, View
 from gridpact.consensus.state_machine import (
     CancelTimer,
@@ -35,6 +33,7 @@ from gridpact.consensus.state_machine import (
     Suspect,
     TimerFired,
 )
+from gridpact.core.log import get_logger
 from gridpact.node.replica.idle_timers import IdleTimers
 from gridpact.node.replica.records import Records
 from gridpact.node.replica.trace import Recorder
@@ -45,7 +44,7 @@ ANNOUNCE_S = 0.001
 SUSPECTS_LOGGED = 20
 """Maximum log lines for protocol violations, and for late messages; the rest are only counted."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 ReplicaOutput = Decide | Restore | ReadReady | Refused | Judge | Leadership

@@ -8,13 +8,12 @@ from functools import partial
 from pathlib import Path
 from random import Random, SystemRandom
 
-import structlog
-
 from gridpact.consensus.configuration import configuration_of
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.protocol import Origin, Position, Promises
 from gridpact.consensus.state_machine import Met, Parted
 from gridpact.core.errors import InputError
+from gridpact.core.log import get_logger
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.genesis import Genesis
 from gridpact.node.p2p import Mesh
@@ -42,7 +41,7 @@ REPLICA = 1
 """Channel of consensus messages; all other channels belong to the application."""
 _OTHER_ADDRESS = "name another one of this machine in listen_host and listen_port"
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 async def make_network(

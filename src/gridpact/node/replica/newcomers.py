@@ -11,11 +11,11 @@ from collections.abc import Callable
 from pathlib import Path
 
 import msgspec
-import structlog
 
 from gridpact.consensus.engines import ENGINES, REPLICA_ENGINES, protocol_of
 from gridpact.core.errors import InputError, Problem
 from gridpact.core.files import write_atomically, write_durably
+from gridpact.core.log import get_logger
 from gridpact.ledger.app.genesis_files import genesis_hash, genesis_to_json
 from gridpact.ledger.rules.genesis import Genesis, Seat
 from gridpact.node.replica.folders import GENESIS, SIGNER, check_genesis, make_keys, read_genesis
@@ -43,7 +43,7 @@ POLL_S = 1.0
 POLL_GROWTH, POLL_MAX_S = 1.1, 10.0
 """While the file stays the same, the interval grows by this factor up to this limit."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def write_seated_home(

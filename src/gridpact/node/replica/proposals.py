@@ -8,11 +8,10 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable, Iterator
 
-import structlog
-
 from gridpact.consensus.protocol import Leadership
 from gridpact.consensus.state_machine import Overdue, Propose, Reconfigure, TransferLeadership
 from gridpact.core.codec import encode
+from gridpact.core.log import get_logger
 from gridpact.core.model import Verdict
 from gridpact.ledger.app.application import Candidate
 from gridpact.ledger.app.decoder import judge_payload
@@ -45,7 +44,7 @@ STALLED_TICKS = 6
 Weights = tuple[tuple[str, int], ...]
 """Voting weights by name."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class Proposals:

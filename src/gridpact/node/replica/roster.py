@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import msgspec
-import structlog
 
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.log import get_logger
 from gridpact.ledger.app.application import Application
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.genesis import Genesis, Seat
@@ -23,7 +23,7 @@ from gridpact.ledger.rules.seats import GOVERNANCE_SINCE, get_seats, make_keyles
 from gridpact.node.replica.known_seats import KnownSeats, read_known_seats, write_known_seats
 from gridpact.node.replica.settings import ReplicaMember, ReplicaSettings, split_address
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,11 +13,10 @@ import asyncio
 import shutil
 from collections.abc import Callable
 
-import structlog
-
 from gridpact.consensus.state_machine import Decide, Restore
 from gridpact.core.codec import Wire, decode
 from gridpact.core.errors import StoreError
+from gridpact.core.log import get_logger
 from gridpact.ledger.app.application import BlockResult
 from gridpact.ledger.kernel.blocks import header_of
 from gridpact.node.replica import sync_server
@@ -58,7 +57,7 @@ RETRY_S = 0.1
 """Delay before all peers are tried again, after none of them helped."""
 
 _Response = BlocksSent | RecordsSent | ProofsSent | SnapshotSent
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class _BadResponseError(Exception):

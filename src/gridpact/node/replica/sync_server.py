@@ -5,11 +5,10 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
-import structlog
-
 from gridpact.consensus.engines import protocol_of
 from gridpact.core.codec import Wire
 from gridpact.core.errors import GridpactError
+from gridpact.core.log import get_logger
 from gridpact.node.replica.blocks import (
     BlocksSent,
     ProofsSent,
@@ -37,7 +36,7 @@ Without it, repeated requests from a peer would occupy the processor and keep a 
 open, which blocks erasures.
 """
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class SyncServer:

@@ -6,8 +6,7 @@ import asyncio
 import contextlib
 from collections.abc import Callable
 
-import structlog
-
+from gridpact.core.log import get_logger
 from gridpact.node.engine.local import LocalEngine
 from gridpact.node.replica.proposals import Proposals
 
@@ -18,7 +17,7 @@ IDLE_TICK_S = 60.0
 LEADERLESS_TICKS = 20
 """Number of ticks without a leader after which a warning is logged."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class Ticks:

@@ -12,8 +12,6 @@ import re
 from itertools import count
 from pathlib import Path
 
-import structlog
-
 from gridpact.consensus.engines import protocol_of
 from gridpact.consensus.protocol import Origin
 from gridpact.consensus.state_machine import Effect, Event, Replica, Signer, Verifier
@@ -25,12 +23,13 @@ from gridpact.consensus.trace import (
     digest,
     frame_bytes,
 )
+from gridpact.core.log import get_logger
 from gridpact.node.storage.tables import store_errors
 
 TRACE_BYTES_MAX = 2**30
 """Maximum size of one trace file."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def delete_traces(home: Path) -> None:

@@ -6,12 +6,11 @@ import asyncio
 from functools import partial
 from pathlib import Path
 
-import structlog
-
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.consensus.state_machine import Finality
 from gridpact.core.codec import Wire
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.log import get_logger
 from gridpact.ledger.rules.voting import FIXED
 from gridpact.node.monitoring import has_quorum
 from gridpact.node.p2p import Counts as LinkCounts
@@ -49,7 +48,7 @@ from gridpact.node.runtime.metrics import (
 from gridpact.node.storage.store import LedgerStore
 from gridpact.node.validator import Validator
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class ReplicaValidator(Validator):

@@ -9,10 +9,9 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-import structlog
-
 from gridpact.core.codec import encode
 from gridpact.core.errors import GridpactError, InputError, Problem
+from gridpact.core.log import get_logger
 from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node.engine.embedded import EmbeddedEngine
 from gridpact.node.engine.port import EnginePort
@@ -30,7 +29,7 @@ REQUESTS_MAX = 1024
 UNSENT_BYTES_MAX = 4 * 2**20
 """Responses to a client are held back while its send buffer exceeds this size."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def door_path(home: Path) -> Path:

@@ -11,9 +11,9 @@ from pathlib import Path
 from select import select
 from typing import TypeVar
 
-import structlog
 from msgspec.structs import replace
 
+from gridpact.core.log import get_logger
 from gridpact.node.cometbft.messages import PublicKey, Timestamp
 from gridpact.node.cometbft.protobuf import WireError, decode, encode, prefix_length, read_varint
 from gridpact.node.runtime.frames import FrameError, FrameReader
@@ -55,7 +55,7 @@ ANSWER_WAITS_S = 5.0
 _STEPS = {PREVOTE_TYPE: PREVOTE, PRECOMMIT_TYPE: PRECOMMIT}
 
 _Signable = TypeVar("_Signable", Vote, Proposal)
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class CometbftService:

@@ -16,6 +16,7 @@ import structlog
 
 from gridpact.consensus.engines import ENGINES, protocol_of
 from gridpact.core.errors import GridpactError, invariant
+from gridpact.core.log import get_logger
 from gridpact.node.signer.cometbft_signer import CometbftSigner
 from gridpact.node.signer.errors import SignerGoneError
 from gridpact.node.signer.folder import (
@@ -38,7 +39,7 @@ LOCK_WAITS_S = 3.0
 """How long to wait for the signer of a just-killed node to release the lock."""
 STOP_WAITS_S = 5.0
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def run(

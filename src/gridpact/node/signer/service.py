@@ -8,9 +8,9 @@ from select import select
 from typing import Any
 
 import msgspec
-import structlog
 
 from gridpact.consensus.protocol import Position
+from gridpact.core.log import get_logger
 from gridpact.ledger.kernel.versions import protocol_problem
 from gridpact.node.runtime.frames import FrameError
 from gridpact.node.runtime.ports import unix_address
@@ -24,7 +24,7 @@ CALLERS_MAX = 8
 REST_WAITS_S = 5.0
 """Timeout for the remainder of a partly received message."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class SignerService:

@@ -15,10 +15,10 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 import msgspec
-import structlog
 
 from gridpact.core.errors import StoreError, invariant
 from gridpact.core.files import OWNER_ONLY, take_lock, write_atomically
+from gridpact.core.log import get_logger
 
 SLOT_BYTES = 4096
 SLOTS = 2
@@ -30,7 +30,7 @@ _HEAD = struct.Struct(">32sQH")
 _BODY = struct.Struct(">QH")
 
 Position = TypeVar("Position", bound=msgspec.Struct)
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def create_position(path: Path, first: msgspec.Struct) -> None:

@@ -7,9 +7,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
-import structlog
-
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.log import get_logger
 from gridpact.core.model import Reporting, Scenario, Side
 from gridpact.core.registry import MARKETS, load
 from gridpact.node import EnginePort
@@ -24,7 +23,7 @@ from gridpact.simulation.live.run import LiveRun, open_run, put_ledger_aside
 PATIENCE_S = 600
 """Time after a slot's end for which settlement waits for devices; at most two thirds of a slot."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class LiveMarket:

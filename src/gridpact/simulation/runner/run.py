@@ -9,9 +9,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-import structlog
-
 from gridpact.consensus.engines import ENGINES, VALIDATORS
+from gridpact.core.log import get_logger
 from gridpact.core.model import Profiles, RunResult, Scenario, SlotResult
 from gridpact.core.registry import MARKETS, load
 from gridpact.core.user_functions import using_rule
@@ -31,7 +30,7 @@ from gridpact.simulation.runner.trade_log import TradeLog
 from gridpact.simulation.runner.trader import DayTrader, Progress
 from gridpact.simulation.scenario import load_profiles
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 @starts_a_loop

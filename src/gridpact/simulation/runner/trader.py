@@ -15,9 +15,9 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
-import structlog
 
 from gridpact.core.errors import InvariantError, invariant
+from gridpact.core.log import get_logger
 from gridpact.core.model import (
     Phase,
     Profiles,
@@ -66,7 +66,7 @@ Progress = Callable[[int, int, SlotResult], None]
 CUTS_PER_TRANSACTION = 400
 """Number of curtailed trades that fit in one payload, even with the longest branch names."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class _ClearedSlot(NamedTuple):

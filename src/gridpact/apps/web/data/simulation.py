@@ -7,11 +7,11 @@ from contextlib import asynccontextmanager, suppress
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-import structlog
 from litestar.exceptions import ServiceUnavailableException
 
 from gridpact.apps.web.data.description import Market
 from gridpact.core.errors import GridpactError
+from gridpact.core.log import get_logger
 from gridpact.core.text.times import zone_of
 from gridpact.simulation.live import LiveMarket
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from gridpact.core.model import Scenario
     from gridpact.simulation.live import DeviceKey, LiveClock
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class SimulationSource:

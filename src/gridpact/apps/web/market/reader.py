@@ -9,8 +9,6 @@ from pathlib import Path
 from threading import Lock
 from typing import NamedTuple
 
-import structlog
-
 from gridpact.apps.web.data.forecast import ForecastHour, forecast
 from gridpact.apps.web.data.history.types import Slot
 from gridpact.apps.web.folder import MarketFolder
@@ -25,6 +23,7 @@ from gridpact.apps.web.market.day import (
 from gridpact.apps.web.market.grid import Grid, GridSlot, Home
 from gridpact.apps.web.market.privacy import Step, find_street, merge_quotes
 from gridpact.core.errors import InputError
+from gridpact.core.log import get_logger
 from gridpact.core.model import CarbonRules, Clock, Phase, Side, SlotState
 from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.energy.grid import load_network
@@ -40,7 +39,7 @@ AGE_MAX_S = 900
 MARGINAL_PRICING = ("uniform", "muda")
 """Markets in which a single order can set the price, so that the price would reveal it."""
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class Curves(NamedTuple):

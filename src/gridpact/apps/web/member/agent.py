@@ -8,8 +8,6 @@ from decimal import Decimal
 from threading import Lock
 from typing import Any, NamedTuple
 
-import structlog
-
 from gridpact.apps.web.forms import Form
 from gridpact.apps.web.member.access import find_last_day, find_person, require_person
 from gridpact.apps.web.request_context import RequestContext
@@ -17,6 +15,7 @@ from gridpact.community.agents import may_sign_for, read_instructions, replace_i
 from gridpact.community.membership.keys import holds_own_key
 from gridpact.community.office import Office
 from gridpact.core.errors import GridpactError, InputError
+from gridpact.core.log import get_logger
 from gridpact.core.registry import MARKETS
 from gridpact.core.text.translation import Message, Translator
 from gridpact.ledger.rules.standing_instructions import StoredInstructions, instructions_key
@@ -34,7 +33,7 @@ _OWN_KEY = Message(
     "device, with the command gridpact meter instruct."
 )
 _READ_ONLY = Message("These settings cannot be changed here at the moment. Please ask the office.")
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 _changing = Lock()
 
 

@@ -6,7 +6,6 @@ from base64 import b64encode
 from dataclasses import replace
 from typing import Any, Literal, NamedTuple
 
-import structlog
 from litestar import MediaType, Response, get
 from litestar.exceptions import NotFoundException
 from litestar.params import FromPath
@@ -27,10 +26,11 @@ from gridpact.community.invoicing.types import Document
 from gridpact.community.periods.issue_log import DOCUMENTS
 from gridpact.community.periods.pdf_files import repair_bics
 from gridpact.community.periods.verification import verify_document
+from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 from gridpact.ledger.kernel.proofs import ProofError
 
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 class InvoiceRow(NamedTuple):

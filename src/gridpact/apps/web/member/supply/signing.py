@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-import structlog
 from litestar import Response
 
 from gridpact.apps.web.forms import Form
@@ -19,6 +18,7 @@ from gridpact.community.contracts.records import list_contracts
 from gridpact.community.membership.types import Person
 from gridpact.community.office import Office
 from gridpact.core.errors import GridpactError, InputError, Problem
+from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 from gridpact.ledger.supply.types import SupplyContract
 from gridpact.node.signer.keyfile import SigningKey
@@ -50,7 +50,7 @@ _UNAVAILABLE = Message(
     "The office could not complete this step. Check your contracts, and try again in a few "
     "minutes if it is missing there. If that does not help, tell the organiser."
 )
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 def open_reader(context: RequestContext) -> ContractReader:

@@ -7,7 +7,6 @@ import time
 from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING
 
-import structlog
 from litestar.concurrency import sync_to_thread
 
 from gridpact.community import clock
@@ -15,6 +14,7 @@ from gridpact.community.periods.market_days import list_unbilled_days, plan_day_
 from gridpact.community.readings.formats import list_format_files
 from gridpact.community.readings.inbox import is_complete, list_held, process_inbox, scan_inbox
 from gridpact.core.errors import GridpactError
+from gridpact.core.log import get_logger
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 POLL_S = 20
 
-_log = structlog.get_logger()
+_log = get_logger(__name__)
 
 
 class InboxWatcher:

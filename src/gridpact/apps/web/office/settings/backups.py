@@ -12,7 +12,6 @@ from threading import Event, Thread
 from typing import Any
 from urllib.parse import quote
 
-import structlog
 from litestar import Litestar, Response, get, post
 from litestar.concurrency import sync_to_thread
 from litestar.datastructures import UploadFile
@@ -35,12 +34,13 @@ from gridpact.community.demo_guard import require_real
 from gridpact.community.office import SETTINGS
 from gridpact.community.settings import read_settings
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.log import get_logger
 from gridpact.core.text.translation import Message
 
 BACKUPS = f"{PATH}/backups"
 POLL_S = 60
 UPLOAD_BYTES_MAX = 2**31
-_log = structlog.get_logger(__name__)
+_log = get_logger(__name__)
 
 
 @get("/settings/backups", sync_to_thread=True)
