@@ -6,14 +6,15 @@ supported and the release to install.
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Sequence
 
 from gridpact.core.version import __version__
 
-LAST_READERS = {("genesis version", 1): "0.1.0", ("store version", 1): "0.1.0"}
-"""Last gridpact release that reads each format version that is no longer supported."""
 _VERSION = re.compile(r"[0-9][0-9A-Za-z.+!_-]{0,39}")
+_PARTS = re.compile(r"(\d+(?:\.\d+)*)(?:(a|b|rc)(\d+))?(?:\.post(\d+))?(?:\.dev(\d+))?")
+"""Release, pre-release, post-release and development number of a normalized PEP 440 version."""
 
 
 def version_problem(what: str, found: object, reads: Sequence[int], writer: str = "") -> str:
@@ -33,13 +34,8 @@ def version_problem(what: str, found: object, reads: Sequence[int], writer: str 
             f"{what} {found} is of a newer gridpact, this one reads {known}; "
             f"{newer_gridpact(writer)}"
         )
-    last = LAST_READERS.get((what, found))
-    if last is None:
-        return f"{what} {found} is of no released gridpact, this one reads {known}"
-    return (
-        f"{what} {found} is of an older gridpact, this one reads {known}; "
-        f"install gridpact {last}, the last that reads it"
-    )
+    # Every format that a release wrote is still read.
+    return f"{what} {found} is of no released gridpact, this one reads {known}"
 
 
 def newer_gridpact(writer: str = "") -> str:
@@ -59,8 +55,15 @@ def is_version(text: object) -> bool:
 
 def is_newer(version: str) -> bool:
     """Whether a version of gridpact is later than this one."""
-    return is_version(version) and _numbers(version) > _numbers(__version__)
+    return is_version(version) and _sort_key(version) > _sort_key(__version__)
 
 
-def _numbers(version: str) -> list[int]:
-    return [int(digits) for digits in re.findall(r"[0-9]+", version)]
+def _sort_key(version: str) -> tuple[list[int], str, int, int, float]:
+    """Order versions as PEP 440 does: 0.3.0.dev0 < 0.3.0rc1 < 0.3 = 0.3.0 < 0.3.0.post1."""
+    release, stage, number, post, dev = _PARTS.findall(version)[0]
+    numbers = [int(digits) for digits in release.split(".")]
+    while numbers and not numbers[-1]:
+        numbers.pop()
+    if not stage:  # "" sorts before "a", "b" and "rc", and "z" after them
+        stage = "" if dev and not post else "z"
+    return numbers, stage, int(number or 0), int(post or -1), int(dev) if dev else math.inf

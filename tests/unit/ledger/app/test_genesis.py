@@ -193,7 +193,7 @@ def test_invalid_file_of_a_released_version_gets_a_clear_error(
             lambda: edit_file("version", 9),
             "version 9 is of a newer gridpact, this one reads 3 to 5",
         ),
-        (lambda: edit_file("version", 1), "install gridpact 0.1.0, the last that reads it"),
+        (lambda: edit_file("version", 1), "is of no released gridpact"),
         (lambda: edit_file("version", 2), "genesis version 2 is of no released gridpact"),
         (lambda: edit_file("app_version", 99), "app_version 99 is of a newer gridpact"),
         (lambda: edit_file("app_version", 4), "app_version is 4; a file of version 4 may have 5"),

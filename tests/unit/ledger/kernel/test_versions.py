@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from itertools import product
+
 import pytest
+from packaging.version import Version
 
 from gridpact.ledger.kernel import versions
 from gridpact.ledger.kernel.versions import is_newer, is_version, version_problem
@@ -32,7 +35,6 @@ def this_one(monkeypatch: pytest.MonkeyPatch) -> None:
         (5, "0.2.0", f"is of a newer gridpact, {READ}; install a newer gridpact"),
         (5, "9 --index", f"is of a newer gridpact, {READ}; install a newer gridpact"),
         (2, "", f"is of no released gridpact, {READ}"),
-        (1, "", f"is of an older gridpact, {READ}; install gridpact 0.1.0, the last that reads it"),
     ],
 )
 def test_unsupported_version_comes_with_a_remedy(found: object, writer: str, said: str) -> None:
@@ -50,6 +52,14 @@ def test_a_single_version_is_named_alone() -> None:
 )
 def test_versions_are_compared_by_their_numbers(version: str, newer: bool) -> None:
     assert is_newer(version) == newer
+
+
+def test_development_versions_and_pre_releases_are_ordered_as_by_pip(monkeypatch) -> None:
+    suffixes = ("", ".dev0", ".dev10", "a2", "rc1.dev0", "rc1", ".post0.dev1", ".post0")
+    known = list(map("".join, product(("0", "0.1.0", "0.3", "0.3.0", "0.10.0"), suffixes)))
+    for ours, other in product(known, repeat=2):
+        monkeypatch.setattr(versions, "__version__", ours)
+        assert is_newer(other) == (Version(other) > Version(ours)), (ours, other)
 
 
 @pytest.mark.parametrize("text", ["", "new", "1 2", "1\n", "1;", "1" * 41, b"1", 1, None])
