@@ -71,10 +71,15 @@ def revise_terms(
 def plan_terms(office: Office, changes: Mapping[str, str], first_day: date | None) -> list[Task]:
     """Return the transactions that change the market terms on a ledger with a single validator."""
     view, limit = EntriesView(office.genesis, office.entries), office.settings.general_profile
-    return [
-        Task(Kind.MARKET_TERMS, SetTerms(terms, 0), None, f"terms from {terms.first_day}")
-        for terms in revise_terms(view, office.market, changes, first_day, limit.max_price)
+    revised = revise_terms(view, office.market, changes, first_day, limit.max_price)
+    # A barrier applies them in the order of `submitted_ms`, and each drops all later terms.
+    tasks = [
+        Task(Kind.MARKET_TERMS, SetTerms(terms, order), None, f"terms from {terms.first_day}")
+        for order, terms in enumerate(revised)
     ]
+    # A crash may leave only the first transactions, so each is sent after all that it would drop.
+    # The later terms then follow again, in case a running node has passed a barrier in between.
+    return [*reversed(tasks), *tasks[1:]]
 
 
 def _get_history(view: LedgerView, market: Market) -> TermsHistory:

@@ -15,6 +15,7 @@ from gridpact.apps.meter.settings import read_device
 from gridpact.community import office as office_module
 from gridpact.community.office import Office
 from gridpact.community.office_key import replace_key
+from gridpact.community.trading.terms_update import plan_terms
 from gridpact.core.errors import StoreError
 from gridpact.core.model import Party, SlotState
 from gridpact.core.model.certificates import Device
@@ -106,6 +107,45 @@ def test_terms_change_from_a_day_that_has_not_opened(folder):
     retail = {slot.tariff.billing_day: slot.tariff.retail_micro_per_kwh for slot in slots}
     assert retail == {"2026-11-01": 320_000, "2026-11-02": 310_000}
     assert office.settings.prices.get_comparison(date(2026, 11, 5)) == (290_000, 70_000, 50_000)
+
+
+def read_prices_cents(folder):
+    """Return the retail and feed-in prices of the second, fifth and ninth day."""
+    prices = Office.open(folder).settings.prices
+    return [
+        tuple(price // 10_000 for price in prices.get_comparison(day(n))[:2]) for n in (2, 5, 9)
+    ]
+
+
+@pytest.fixture
+def planned(folder):
+    """A community with other feed-in prices from the fifth day and from the ninth."""
+    run("community", "terms", folder, "feed_in=7", "--from", day(5))
+    run("community", "terms", folder, "feed_in=6", "--from", day(9))
+    return folder
+
+
+@pytest.mark.parametrize("sent", [1, 2, 3])
+def test_an_interrupted_change_of_terms_keeps_the_later_terms(planned, monkeypatch, sent):
+    def send_some(ledger, written):
+        send(ledger, written[:sent])
+        raise StoreError("killed")
+
+    change = ("community", "terms", planned, "retail=31", "--from", day(2))
+    with monkeypatch.context() as patch:
+        patch.setattr(office_module, "send", send_some)
+        assert "killed" in call(*change).err
+    Office.open(planned).finish(unlock(planned / "office-key.json"))
+    assert [feed_in for _, feed_in in read_prices_cents(planned)] == [8, 7, 6]
+    run(*change)
+    assert read_prices_cents(planned) == [(31, 8), (31, 7), (31, 6)]
+
+
+def test_barriers_during_a_change_of_terms_keep_the_later_terms(planned):
+    office, key = Office.open(planned), unlock(planned / "office-key.json")
+    for task in plan_terms(office, {"retail": "31"}, day(2)):
+        office.write([task], key)
+    assert read_prices_cents(planned) == [(31, 8), (31, 7), (31, 6)]
 
 
 def test_a_device_key_is_issued_and_revoked(folder, tmp_path):
