@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Self, TypeVar
 import msgspec
 from msgspec import Meta
 
+from gridpact.apps.client.cancellation import preserve_cancellation
 from gridpact.core.codec import CodecError, Name, WireType, decode
 from gridpact.core.errors import GridpactError
 from gridpact.core.model import Verdict
@@ -128,7 +129,8 @@ class Server:
         import httpx
 
         try:
-            response = await self._client.request(method, path, json=body)
+            with preserve_cancellation():
+                response = await self._client.request(method, path, json=body)
         except httpx.HTTPError as error:
             text = f"{self.address} does not respond: {str(error) or type(error).__name__}"
             raise ServerError(text) from error

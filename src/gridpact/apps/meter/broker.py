@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import ssl
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, Annotated
 
 import msgspec
 from msgspec import Meta
+
+from gridpact.apps.client.cancellation import preserve_cancellation
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -48,8 +50,11 @@ class Broker(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
             will=will,
             keepalive=KEEPALIVE_S,
         )
-        async with client:
-            yield client
+        with preserve_cancellation():  # against a failure to disconnect
+            async with AsyncExitStack() as stack:
+                with preserve_cancellation():
+                    await stack.enter_async_context(client)
+                yield client
 
     def __str__(self) -> str:
         return f"{self.host}:{self.port}"

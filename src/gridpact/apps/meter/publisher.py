@@ -8,6 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from gridpact.apps.client.cancellation import preserve_cancellation
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.health import Health
 from gridpact.apps.meter.home_assistant import (
@@ -68,10 +69,10 @@ class Publisher:
 
     async def _publish(self, client: Client) -> None:
         for topic, message in self._discovery.items():
-            await client.publish(topic, json.dumps(message), qos=1, retain=True)
+            await _publish_retained(client, topic, json.dumps(message))
         # The state goes first, because the one retained from a killed process may show a surplus.
         await self._publish_state(client)
-        await client.publish(self._status_topic, ONLINE, qos=1, retain=True)
+        await _publish_retained(client, self._status_topic, ONLINE)
         self._health.clear("broker", "The MQTT broker is reachable again.")
         while True:
             with suppress(TimeoutError):
@@ -83,9 +84,14 @@ class Publisher:
 
     async def _publish_state(self, client: Client, **overrides: str) -> None:
         state = json.dumps(self._get_state() | overrides)
-        await client.publish(self._state_topic, state, qos=1, retain=True)
+        await _publish_retained(client, self._state_topic, state)
 
     async def _go_offline(self, client: Client) -> None:
         """Publish "no surplus" and "offline", since a clean disconnect sends no last will."""
         await self._publish_state(client, surplus="OFF")
-        await client.publish(self._status_topic, OFFLINE, qos=1, retain=True)
+        await _publish_retained(client, self._status_topic, OFFLINE)
+
+
+async def _publish_retained(client: Client, topic: str, payload: str) -> None:
+    with preserve_cancellation():
+        await client.publish(topic, payload, qos=1, retain=True)

@@ -8,6 +8,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
+from gridpact.apps.client.cancellation import preserve_cancellation
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
 from gridpact.apps.meter.slots import Register
@@ -32,7 +33,8 @@ class Http(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
         try:
             async with httpx.AsyncClient(timeout=TIMEOUT_S) as client:
                 while True:
-                    response = await client.get(self.url)
+                    with preserve_cancellation():
+                        response = await client.get(self.url)
                     response.raise_for_status()
                     registers = finder.find(response.content)
                     if not registers:

@@ -7,6 +7,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
+from gridpact.apps.client.cancellation import preserve_cancellation
 from gridpact.apps.meter.broker import Broker
 from gridpact.apps.meter.messages import RegisterFinder, RegisterNames
 from gridpact.apps.meter.slots import Register
@@ -30,7 +31,8 @@ class Mqtt(RegisterNames, frozen=True, forbid_unknown_fields=True, kw_only=True)
         try:
             async with broker.connect() as client:
                 for topic in topics:
-                    await client.subscribe(topic, qos=1)
+                    with preserve_cancellation():
+                        await client.subscribe(topic, qos=1)
                 async for message in client.messages:
                     # Skip retained messages: the broker keeps them indefinitely, so their age is
                     # unknown.

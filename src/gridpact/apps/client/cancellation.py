@@ -1,0 +1,28 @@
+"""Protection of a task's cancellation against network libraries that lose it."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any, cast
+
+
+@contextmanager
+def preserve_cancellation() -> Iterator[None]:
+    """Raise CancelledError if the task was cancelled in the block, and the block did not raise it.
+
+    In Python 3.11, `asyncio.wait_for` drops a cancellation that arrives together with its result,
+    and aiomqtt awaits every acknowledgement with it. An error while a connection closes replaces
+    the cancellation too. A task that retries forever would then never stop.
+    """
+    task = cast("asyncio.Task[Any]", asyncio.current_task())
+    earlier = task.cancelling()  # Cleanup code may still use the network.
+    try:
+        yield
+    except Exception as error:
+        if task.cancelling() > earlier:
+            raise asyncio.CancelledError from error
+        raise
+    if task.cancelling() > earlier:
+        raise asyncio.CancelledError
