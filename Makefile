@@ -12,8 +12,10 @@ PYTEST := $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile
 FAST := tests/golden $(addprefix tests/unit/,ledger/kernel ledger/rules ledger/settlement \
   markets/auction markets/bilateral markets/requests markets/sharing community/database apps/meter)
 SEEDS ?= 0:200
+SEED ?= 1
+COUNT ?= 100
 SHIPPED := .venv/shipped
-.PHONY: demo test test-fast test-long test-studies lint check bench compare-speed fuzz explore office kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
+.PHONY: demo test test-fast test-long test-studies lint check bench compare-speed fuzz mutants explore office kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
 
 demo: .venv/.run          ## one trading day: ledger, settlement, report in out/demo
 	$(BIN)/gridpact run --out out/demo --replace $(ARGS)
@@ -35,6 +37,8 @@ compare-speed: .venv/.test $(ASSUME)/.made ## this checkout beside version 0.1 a
 	$(BIN)/python tools/compare_speed.py $(ARGS)
 fuzz: .venv/.test         ## malformed transactions: each is rejected and changes nothing
 	$(BIN)/gridpact fuzz --count 100000 $(ARGS)
+mutants: .venv/.test      ## do the tests notice changes to the code that decides money? SEED=2 COUNT=300
+	$(BIN)/python tools/mutants.py --seed $(SEED) --count $(COUNT) $(ARGS)
 explore: .venv/.test     ## properties with other examples each time; `make test` repeats its own
 	GRIDPACT_FULL_SEARCH=1 $(BIN)/python -m pytest tests/properties tests/unit --hypothesis-profile=random $(ARGS)
 office: .venv/.test       ## random events in a community against a model; SEEDS=0:2000 for more
