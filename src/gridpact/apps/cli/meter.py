@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import signal
 from contextlib import closing, suppress
 from importlib import resources
@@ -71,6 +72,9 @@ def run(file: Settings) -> None:
     from gridpact.apps.meter.settings import read_meter
 
     config = read_meter(file, signing=True)
+    # Python's default. `main` makes collections rare for the sake of ledgers, but each HTTP
+    # response is a reference cycle, and a thousand of them would wait here with their bodies.
+    gc.set_threshold(700, 10, 10)
 
     async def run_until_terminated() -> None:
         task = asyncio.create_task(run_meter(config, typer.echo))

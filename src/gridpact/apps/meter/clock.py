@@ -63,6 +63,10 @@ class Clock:
         then_ms, since_ms = self._market
         return then_ms + int((monotonic_ms() - since_ms) * self.speed)
 
+    def is_future(self, at_ms: int) -> bool:
+        """Return whether a time is further ahead than two correct clocks can differ."""
+        return at_ms > self.now_ms() + JUMP_MS * max(1, self.speed)
+
     def read(self) -> Timestamp:
         """Return the timestamp for a reading that has just arrived."""
         last_ms, since_ms = self._last

@@ -17,11 +17,13 @@ from msgspec import Meta
 from gridpact.apps.meter.registers import MILLIWH_PER_WH
 from gridpact.apps.meter.slots import Register
 from gridpact.core.errors import InputError, Problem
+from gridpact.core.units import MS_PER_S
 from gridpact.operations.agents.history import Direction
 
 MILLIWH = {"Wh": MILLIWH_PER_WH, "kWh": 1000 * MILLIWH_PER_WH, "MWh": 10**6 * MILLIWH_PER_WH}
 MAX_MILLIWH = 10**6 * MILLIWH["MWh"]
 MAX_JSON_BYTES = 2**20
+_MAX_TIME_S = 2**40
 PathSuffix = Annotated[str, Meta(min_length=1, max_length=200)]
 
 
@@ -75,6 +77,18 @@ class RegisterNames(msgspec.Struct, frozen=True, forbid_unknown_fields=True, kw_
     """Cumulative export registers, named in the same way."""
     unit: Literal["Wh", "kWh", "MWh"] = "kWh"
     """Unit of the registers in `import` and `export`."""
+    time: PathSuffix | None = None
+    """Number with the time of the readings in Unix seconds, named like a register. Without it, a
+    reading is dated when it arrives."""
+
+
+class TimedReadings(dict[Register, int]):
+    """The readings of a device that dates its messages."""
+
+    def __init__(self, readings: Mapping[Register, int], at_ms: int | None) -> None:
+        super().__init__(readings)
+        self.at_ms = at_ms
+        """Time of the readings in Unix milliseconds; None if the message has no valid one."""
 
 
 class RegisterFinder:
@@ -83,6 +97,7 @@ class RegisterFinder:
     def __init__(self, names: RegisterNames) -> None:
         configured = DeviceType("", names.unit, tuple(names.import_), tuple(names.export))
         self._devices = (configured,) if configured.imports or configured.exports else DEVICE_TYPES
+        self._time = names.time
         self._paths: dict[str, tuple[str, ...]] = {}
 
     def find(self, message: bytes, origin: Sequence[str] = ()) -> dict[Register, int]:
@@ -109,8 +124,16 @@ class RegisterFinder:
             }
             if readings:
                 self._devices = (device,)  # never count both a total and its parts
-                return readings
+                if self._time is None:
+                    return readings
+                return TimedReadings(readings, self._find_time_ms(self._time, numbers))
         return {}
+
+    def _find_time_ms(self, name: str, numbers: Mapping[tuple[str, ...], Decimal]) -> int | None:
+        times_s = [numbers[path] for path in self._match_paths(name, numbers)]
+        if len(times_s) != 1 or not times_s[0].is_finite() or not 0 <= times_s[0] <= _MAX_TIME_S:
+            return None
+        return int(times_s[0] * MS_PER_S)
 
     def _match_paths(self, name: str, numbers: Iterable[tuple[str, ...]]) -> list[tuple[str, ...]]:
         """Return the paths that end with a name; only a name with `*` may match several."""
@@ -121,7 +144,8 @@ class RegisterFinder:
                 if self._paths.setdefault(name, path) != path:
                     both = " and ".join("/".join(match) for match in (self._paths[name], path))
                     text = f"{name!r} matches both {both}. Give a longer part of the path."
-                    raise InputError([Problem("[source] import, export", text)])
+                    keys = "time" if name == self._time else "import, export"
+                    raise InputError([Problem(f"[source] {keys}", text)])
         return paths
 
 

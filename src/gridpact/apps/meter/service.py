@@ -16,7 +16,7 @@ from typing import Any, BinaryIO
 from gridpact.apps.meter.clock import Clock
 from gridpact.apps.meter.health import Health, Log
 from gridpact.apps.meter.home_assistant import build_state
-from gridpact.apps.meter.messages import MILLIWH
+from gridpact.apps.meter.messages import MILLIWH, TimedReadings
 from gridpact.apps.meter.overview import Overview, compute_overview
 from gridpact.apps.meter.publisher import Publisher
 from gridpact.apps.meter.settings import Meter
@@ -41,6 +41,11 @@ _NO_REGISTER = NoReading(
     "A message contains no known register. If no first reading follows, "
     "name the registers with `import` and `export` in [source].",
     is_fault=False,
+)
+_NO_TIME = NoReading(
+    "A message has no time, or one in the future. Check the device's clock, and that `time` in "
+    "[source] names a number in Unix seconds.",
+    is_fault=True,
 )
 
 
@@ -140,6 +145,13 @@ class _Service:
             self._health.clear("meter", "The meter is readable again.")
 
     def _record(self, readings: Mapping[Register, int]) -> None:
+        at_ms = None
+        if isinstance(readings, TimedReadings):
+            at_ms = readings.at_ms
+            # After a reading from the future, the store would ignore all correct ones.
+            if at_ms is None or self._clock.is_future(at_ms):
+                self._explain(_NO_TIME)
+                return
         if self._has_reading:
             self._health.clear("meter", "The meter is readable again.")
         else:
@@ -147,9 +159,9 @@ class _Service:
             self._health.clear("meter")
             self._log(_format_first_reading(readings))
         timestamp = self._clock.read()
-        if timestamp.jumped:
+        if timestamp.jumped and at_ms is None:
             self._store.clock_moved(timestamp.expected_ms, timestamp.now_ms)
-        slots = self._store.take(timestamp.now_ms, readings)
+        slots = self._store.take(timestamp.now_ms if at_ms is None else at_ms, readings)
         for slot in slots:
             self._log(self._format_slot(slot))
         if slots and self._uploader is not None:
