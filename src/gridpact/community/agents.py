@@ -83,7 +83,7 @@ class _OfficeAgents:
             author = open_author(person, self._key)
         except CryptoError:
             return Assignment(name, Author(person.id, self._key.sign), market, _demand_restart)
-        return Assignment(name, author, market, MemberAgent(author))
+        return Assignment(name, author, market, MemberAgent(author, owns_orders=True))
 
 
 def _demand_restart(_: Context) -> NoReturn:

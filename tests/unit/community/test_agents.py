@@ -115,6 +115,24 @@ def test_a_new_limit_replaces_the_orders_whose_gate_is_open(folder):
     assert set(count_verdicts(folder)) == {Verdict.ACCEPTED}
 
 
+@pytest.mark.parametrize(
+    ("table", "prices"), [({"buy_below": 20}, [200_000]), ({"trade": False}, [])]
+)
+def test_no_order_outlasts_a_change_that_overtook_it(folder, monkeypatch, table, prices):
+    submit, changes = Submitter.submit, [StoredInstructions(json.dumps(table).encode())]
+
+    async def change_first(self, written, position=None):
+        author = written[0].author
+        if author.party == ADA and changes:
+            change = Written(author, Kind.STANDING_INSTRUCTIONS, SetInstructions(), changes.pop())
+            await submit(self, [change])
+        return await submit(self, written, position)
+
+    monkeypatch.setattr(Submitter, "submit", change_first)
+    assert trade(folder, at(1, -11)) == []
+    assert [price for *_, price in list_orders(folder, ADA, at(1, 20))] == prices
+
+
 def test_the_agent_states_and_withdraws_a_preference_and_a_premium(tmp_path):
     folder = found(tmp_path, "auction", "--certificates", "granular").folder
     instruct(folder, ADA, "prefer_green=true", "certificate_premium=2")

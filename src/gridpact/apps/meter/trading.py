@@ -18,6 +18,7 @@ from gridpact.core.units import SECONDS_PER_DAY
 from gridpact.ledger.app.genesis_files import genesis_from_bytes
 from gridpact.ledger.app.transaction_types import LEAVES
 from gridpact.ledger.rules.genesis import Genesis
+from gridpact.ledger.rules.transactions import CancelOrder, Kind, PlaceOrder
 from gridpact.node.client.submitter import Author
 from gridpact.operations.agents.contract import load_agent
 from gridpact.operations.agents.forecast import HISTORY_DAYS
@@ -89,6 +90,11 @@ class Trader:
         slots = [slot.energy for slot in self._store.since(self._read_until_s)]
         self._unread |= {slot.start_s: slot for slot in slots}
         self._read_until_s = max([self._read_until_s, *(slot.start_s for slot in slots)])
+        # An agent that is paused or has nothing to order makes no forecast, and so takes no slot.
+        oldest_s = self._read_until_s - HISTORY_DAYS * SECONDS_PER_DAY
+        self._unread = {
+            start_s: slot for start_s, slot in self._unread.items() if start_s >= oldest_s
+        }
         context = Context(view, market, signer.party, state.now_s)
         # A forecast of one-minute slots takes long enough to delay readings.
         steps = await asyncio.to_thread(lambda: list(self._agent(context)))
@@ -124,3 +130,30 @@ class Trader:
                 request.on_verdict(verdict)
         counts = Counter(verdict.name.lower().replace("_", " ") for verdict in verdicts)
         self._log(f"orders: {', '.join(f'{count} {name}' for name, count in counts.items())}")
+        if not self._is_confirmed:
+            await self._cancel_overtaken(server, batch, verdicts, last_nonce)
+
+    async def _cancel_overtaken(
+        self, server: Server, batch: Sequence[Request], verdicts: Sequence[Verdict], last_nonce: int
+    ) -> None:
+        """Cancel the orders of a batch that another transaction of the member has overtaken.
+
+        That transaction may have changed the limits. The next round orders these slots again.
+        """
+        overtaken = [
+            CancelOrder(request.body.market, request.body.slot_start_s, nonce)
+            for nonce, (request, verdict) in enumerate(
+                zip(batch, verdicts, strict=True), last_nonce + 1
+            )
+            if request.kind == Kind.ORDER
+            and isinstance(request.body, PlaceOrder)
+            and verdict == Verdict.ACCEPTED
+        ]
+        if overtaken:
+            first_nonce = await self._signer.last_nonce(server) + 1
+            await server.submit(
+                [
+                    self._signer.sign(nonce, Kind.CANCEL, body, None)
+                    for nonce, body in enumerate(overtaken, first_nonce)
+                ]
+            )

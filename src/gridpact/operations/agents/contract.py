@@ -74,6 +74,8 @@ class AgentContext(Generic[InstructionsType]):
     """Forecasts the member's import and export in the slots with the given starts."""
     countersign: Callable[[bytes], bytes]
     """Signs a statement hash with the member's key, as `ledger.kernel.envelope.countersign`."""
+    owns_orders: bool = False
+    """Whether all orders of the member are the agent's, because the member cannot sign any."""
 
     def forecast_net_wh(self, starts: Iterable[int]) -> dict[int, int]:
         """Forecast export minus import by slot, within the power of the registered devices."""
@@ -106,6 +108,8 @@ class MarketAgent(Generic[InstructionsType]):
     """
     schedule: Callable[[LedgerView, Market, str], Iterable[Dispatch]] | None = None
     """Returns a member's dispatch schedule, in a market whose clearing schedules its plants."""
+    pause: Callable[[AgentContext[InstructionsType]], Iterable[Step]] | None = None
+    """Optional function that is called instead of `plan` while the member has paused trading."""
 
 
 def load_agent(mechanism: str) -> MarketAgent[Any]:

@@ -99,14 +99,16 @@ class MemberAgent:
         *,
         overrides: dict[str, Any] | None = None,
         local_readings: Callable[[], Iterable[SlotEnergy]] = tuple,
+        owns_orders: bool = False,
     ) -> None:
         """Prepare the agent.
 
         Args:
             overrides: instructions that take precedence over those on the ledger.
             local_readings: returns readings that are not on the ledger, such as today's.
+            owns_orders: see `AgentContext.owns_orders`.
         """
-        self._author = author
+        self._author, self._owns_orders = author, owns_orders
         self._overrides, self._local_readings = overrides or {}, local_readings
         self._ledger_history = LedgerHistory()
         self._history: History | None = None
@@ -155,11 +157,14 @@ class MemberAgent:
         instructions = self._read_instructions(context, stored)
         view, market, member, now_s, *_ = context
         terms = get_terms(view, market.market, now_s)
-        if terms is None or not instructions.trade:
+        agent = load_agent(market.mechanism)
+        plan = agent.plan if instructions.trade else agent.pause
+        if terms is None or plan is None:
             return
         zone = zone_of(terms.time_zone)
-        yield from plan_preferences(context, instructions)
-        yield from load_agent(market.mechanism).plan(
+        if instructions.trade:
+            yield from plan_preferences(context, instructions)
+        yield from plan(
             AgentContext(
                 member=member,
                 market=market,
@@ -172,6 +177,7 @@ class MemberAgent:
                 countersign=lambda statement: self._author.sign(
                     countersign_digest(genesis_hash(view.genesis), statement)
                 ),
+                owns_orders=self._owns_orders,
             )
         )
 

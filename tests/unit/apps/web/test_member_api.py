@@ -6,7 +6,7 @@ import asyncio
 import hashlib
 import json
 import re
-from contextlib import chdir, closing
+from contextlib import asynccontextmanager, chdir, closing
 from datetime import UTC, datetime
 from pathlib import Path
 from types import SimpleNamespace
@@ -23,6 +23,7 @@ from gridpact.apps.client.signer import Signer
 from gridpact.apps.meter.health import Health
 from gridpact.apps.meter.orders import StandingLimits
 from gridpact.apps.meter.registers import Limits
+from gridpact.apps.meter.slots import Register
 from gridpact.apps.meter.store import MeterStore
 from gridpact.apps.meter.trading import Trader
 from gridpact.apps.web.sites import open_site
@@ -33,6 +34,8 @@ from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import unlock
 from gridpact.operations.agents.contract import is_visible
+from gridpact.operations.agents.forecast import HISTORY_DAYS
+from gridpact.operations.agents.history import Direction
 from gridpact.operations.service import NodeService
 
 ACCOUNT, STATE = "/api/member/account", "/api/member/state"
@@ -191,3 +194,61 @@ def test_the_meter_trades_once_by_the_instructions_that_its_command_gave(market,
     orders = connect(market, "m3").fetch_account().orders
     expected = [(at(1, hour), 150_000) for hour in range(11, 24)]
     assert [(order.start_s, order.price_micro_per_kwh) for order in orders] == expected
+
+
+@asynccontextmanager
+async def open_trader(market, tmp_path):
+    """Yield Ben's agent, as his meter runs it, with its server and its store."""
+    with closing(MeterStore(tmp_path / "meter.sqlite", Limits(3600, 100_000))) as store:
+        async with Server(market.address) as server:
+            signer = Signer("m3", unlock(market.parent / "m3.key"), await server.market())
+            trader = Trader(signer, StandingLimits("m3.key"), store, Health(store, print), print)
+            yield trader, server, store
+
+
+@pytest.fixture
+def ben(market):
+    """Ben's client. He has no orders and no instructions before and after the test."""
+    client = connect(market, "m3")
+
+    def reset():
+        client.replace_instructions({})
+        for order in client.fetch_account().orders:
+            client.cancel_order(order)
+
+    reset()
+    yield client
+    reset()
+
+
+def test_the_meter_replaces_orders_that_a_new_limit_overtook(market, ben, tmp_path):
+    async def trade():
+        async with open_trader(market, tmp_path) as (trader, server, _):
+            await trader.trade(server)  # The first batch has a single order.
+
+            async def change_first(signed):
+                del server.submit
+                await asyncio.to_thread(ben.replace_instructions, {"buy_below": 12})
+                return await server.submit(signed)
+
+            server.submit = change_first
+            for _ in range(3):
+                await trader.trade(server)
+
+    asyncio.run(trade())
+    _, *later = ben.fetch_account().orders
+    assert [order.price_micro_per_kwh for order in later] == [120_000] * 12
+
+
+def test_a_paused_meter_holds_no_more_readings_than_a_forecast_uses(market, ben, tmp_path):
+    ben.replace_instructions({"trade": False})
+
+    async def count_held_readings():
+        async with open_trader(market, tmp_path) as (trader, server, store):
+            for days in range(0, 100, 25):
+                at_ms = (at(1, 0) + days * 86_400) * 1000
+                store.take(at_ms, {Register(Direction.IMPORT, "1.8.0"): days * 10**6})
+                await trader.trade(server)
+            return len(trader._unread)
+
+    assert 0 < asyncio.run(count_held_readings()) <= HISTORY_DAYS * 24 + 1

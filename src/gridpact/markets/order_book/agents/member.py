@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from gridpact.core.model import Phase, Side, SlotOrders
+from gridpact.core.model import Order, Phase, Side, SlotOrders
 from gridpact.core.units import MS_PER_S
 from gridpact.ledger.orderbook.rules import book_rules
 from gridpact.ledger.rules.keys import position_key
-from gridpact.ledger.rules.transactions import Kind, OrderPayload, PlaceOrder
+from gridpact.ledger.rules.transactions import CancelOrder, Kind, OrderPayload, PlaceOrder
 from gridpact.operations.agents.contract import AgentContext, MarketAgent
 from gridpact.operations.agents.instructions import PriceLimits
 from gridpact.operations.agents.quoting import StandingLimits
@@ -16,16 +16,23 @@ from gridpact.operations.duty import Request
 
 
 def plan_orders(context: AgentContext[PriceLimits]) -> Iterator[Request]:
-    """Order the forecast net energy of each open slot in which the member has no order."""
-    member, market = context.member, context.market.market
-    unordered = [
-        start_s
-        for start_s, slot in context.slots.items()
-        if slot.phase is Phase.OPEN
-        and context.view.get(position_key("orders", member, market, start_s), SlotOrders) is None
-    ]
+    """Order the forecast net energy of each open slot that has no order at the current limit."""
+    market = context.market.market
     limits = StandingLimits.from_instructions(context.instructions)
     payer = book_rules(context.market).fee_payer
+    unordered = []
+    for start_s, orders in _list_open_orders(context):
+        tariff = context.slots[start_s].tariff
+        # Orders that were in flight when the limits changed reach the ledger after the change.
+        outdated = [
+            order
+            for order in orders
+            if context.owns_orders
+            and order.price_micro_per_kwh != limits.choose_price(order.side, tariff, payer)
+        ]
+        yield from (_cancel(market, start_s, order) for order in outdated)
+        if len(outdated) == len(orders):
+            unordered.append(start_s)
     for slot in context.forecast(unordered):
         net_wh = slot.export_wh - slot.import_wh
         side = Side.OFFER if net_wh > 0 else Side.BID
@@ -35,4 +42,24 @@ def plan_orders(context: AgentContext[PriceLimits]) -> Iterator[Request]:
             yield Request(Kind.ORDER, PlaceOrder(market, slot.start_s), order, "place an order")
 
 
-AGENT = MarketAgent(PriceLimits, plan_orders)
+def cancel_orders(context: AgentContext[PriceLimits]) -> Iterator[Request]:
+    """Cancel the agent's open orders, such as those that were in flight when it was paused."""
+    if context.owns_orders:
+        for start_s, orders in _list_open_orders(context):
+            yield from (_cancel(context.market.market, start_s, order) for order in orders)
+
+
+def _list_open_orders(context: AgentContext[PriceLimits]) -> Iterator[tuple[int, list[Order]]]:
+    """Yield the start of each open slot with the member's orders in it."""
+    for start_s, slot in context.slots.items():
+        if slot.phase is Phase.OPEN:
+            key = position_key("orders", context.member, context.market.market, start_s)
+            stored = context.view.get(key, SlotOrders)
+            yield start_s, stored.orders if stored else []
+
+
+def _cancel(market: str, start_s: int, order: Order) -> Request:
+    return Request(Kind.CANCEL, CancelOrder(market, start_s, order.nonce), what="cancel an order")
+
+
+AGENT = MarketAgent(PriceLimits, plan_orders, pause=cancel_orders)
