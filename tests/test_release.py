@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from packaging.version import Version
 from tools.licences import COPYLEFT, PERMISSIVE, allowed, installed, licence_of, required
 
 import gridpact
@@ -42,9 +43,19 @@ def test_one_unknown_licence_is_refused_unless_there_is_a_choice(licence: str, f
     assert allowed(licence, PERMISSIVE) == fine
 
 
-def test_citation_has_the_version_and_the_five_papers() -> None:
+def test_changelog_starts_with_this_version_and_citation_names_the_latest_release() -> None:
+    changelog = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
+    sections = re.findall(r"^## (\d\S+) \((.+)\)$", changelog, re.MULTILINE)
+    ours = Version(gridpact.__version__)
+    assert sections[0][0] == ours.base_version
+    assert (sections[0][1] == "unreleased") == ours.is_prerelease
+    latest = sections[1 if ours.is_prerelease else 0]
     citation = yaml.safe_load((ROOT / "CITATION.cff").read_text(encoding="utf-8"))
-    assert citation["version"] == gridpact.__version__
+    assert (citation["version"], str(citation["date-released"])) == latest
+
+
+def test_citation_has_the_five_papers() -> None:
+    citation = yaml.safe_load((ROOT / "CITATION.cff").read_text(encoding="utf-8"))
     sources = (ROOT / "docs" / "reference/sources.md").read_text(encoding="utf-8")
     _, _, papers = sources.partition("## Reproduced papers\n")
     papers, _, _ = papers.partition("\n## ")

@@ -4,7 +4,7 @@ Four members and three slots with fixed orders and readings cover both auction s
 a half unit, a cancelled and a rejected order, a withdrawal, a key rotation, a missed delivery and a
 correction. No float, profile or clock is involved, so the root is the same on every machine and
 Python version. The root is also hard-coded here, out of reach of `make golden`; changing it
-requires a state-breaking entry in the CHANGELOG.
+requires an entry in docs/reference/formats.md.
 """
 
 from __future__ import annotations

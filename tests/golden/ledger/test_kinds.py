@@ -1,7 +1,7 @@
 """Golden encodings of every transaction type and every hashed struct.
 
 A tag never changes its meaning or its schema. A difference here makes old ledgers unreadable, so it
-requires a new transaction type or a state-breaking entry in the CHANGELOG. Keys, salts and the
+requires a new transaction type or an entry in docs/reference/formats.md. Keys, salts and the
 chain id are constants, so nothing depends on simulated keys.
 """
 
