@@ -56,6 +56,8 @@ class CodecError(GridpactError):
 _BEYOND_64 = re.compile(rb"\xcf[\x80-\xff]")
 """Prefix of MessagePack integers from 2^63 on. Other data can contain the same bytes, so a match is
 confirmed by decoding."""
+_DIGITS_TO_ZERO = bytes.maketrans(b"123456789", b"000000000")
+_LONG_NUMBER = b"0" * len(str(INT64_MAX))
 _encoder = msgspec.msgpack.Encoder()
 _decoders: dict[type, msgspec.msgpack.Decoder[Any]] = {}
 
@@ -73,7 +75,14 @@ def encode(value: Wire) -> bytes:
             f"{type(value).__name__} contains a number that does not fit in 64 bits"
         ) from error
     # Searching for the integer is several times as fast as searching for the one-byte string.
-    if 0xCF in data and _BEYOND_64.search(data) and _exceeds_int64(msgspec.msgpack.decode(data)):
+    if (
+        0xCF in data
+        and _BEYOND_64.search(data)
+        # Long lists of times and hashes often match by chance. Ruling out numbers of 19 digits is
+        # several times as fast as walking through all items.
+        and _LONG_NUMBER in msgspec.json.encode(value).translate(_DIGITS_TO_ZERO)
+        and _exceeds_int64(msgspec.msgpack.decode(data))
+    ):
         raise CodecError(f"{type(value).__name__} contains a number that does not fit in 64 bits")
     return data
 

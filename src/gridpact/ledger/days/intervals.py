@@ -152,7 +152,7 @@ class DayReadings:
         length_s, from_s, until_s = self._locate(intervals, slot)
         first = floor_divide(from_s * intervals, length_s)
         end = ceil_divide(until_s * intervals, length_s)
-        return any(first <= index < end for index in (*point.estimated, *point.provisional))
+        return not set(range(first, end)).isdisjoint(point.estimated + point.provisional)
 
 
 def _scale(energy_wh: int, percent: int) -> int:

@@ -283,13 +283,15 @@ def _store(draft: Draft, market: str, start_s: int, day: DayReadings, result: _S
     price = SlotPrice(start_s, totals.price_micro_per_kwh, totals.shared_wh)
     if price != _find(prices.slots, start_s):
         updated = msgspec.structs.replace(prices, slots=_insert(prices.slots, price))
-        draft.put(day_prices_key(market, prices.day), updated)
+        added = msgspec.structs.replace(prices, slots=[price])
+        draft.put(day_prices_key(market, prices.day), updated, added=added)
     for owner, record in result.records.items():
         key = traded_key(owner, market, prices.day)
         stored = draft.get(key, TradedDay)
         slots = stored.slots if stored is not None else []
         if record != _find(slots, start_s):
-            draft.put(key, TradedDay(int(owner in day.percents), _insert(slots, record)))
+            traded = TradedDay(int(owner in day.percents), _insert(slots, record))
+            draft.put(key, traded, added=record)
 
 
 _Record = TypeVar("_Record", SlotPrice, TradedSlot)

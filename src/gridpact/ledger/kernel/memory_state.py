@@ -18,9 +18,9 @@ class PlainDraft(Draft):
         self.records: list[tuple[str, Sequence[Wire]]] = []
         """Off-state personal records as (series, values); used instead of `documents`."""
 
-    def put(self, key: str, value: Wire, salt: bytes = b"") -> None:
+    def put(self, key: str, value: Wire, salt: bytes = b"", *, added: Wire | None = None) -> None:
         """Write one value and ignore the salt."""
-        check_range(value)
+        check_range(value if added is None else added)
         self.writes[key] = Entry(value, b"", self.phase, b"")
         group_of = self.state.namespace(key).group
         if group_of is not None:

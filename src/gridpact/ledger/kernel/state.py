@@ -292,8 +292,12 @@ class Draft:
             (keys.add if present else keys.discard)(key)
         return sorted(keys)
 
-    def put(self, key: str, value: Wire, salt: bytes = b"") -> None:
+    def put(self, key: str, value: Wire, salt: bytes = b"", *, added: Wire | None = None) -> None:
         """Stage one value. Pass `salt` for sealed namespaces only.
+
+        Args:
+            added: the part of the value that is not stored yet. Only its range is checked, so that
+                a list that grows item by item is not searched again for each item.
 
         Raises:
             AmountOverflowError: an integer in the value exceeds 64 bits.
@@ -313,7 +317,8 @@ class Draft:
                 salt = before.salt
             else:
                 salt = self.derived_salt(owner_of(key), key)
-        writes[key] = Entry(value, salt, phase, check_range(value))
+        encoded = check_range(value if added is None else added)
+        writes[key] = Entry(value, salt, phase, encoded if added is None else encode_small(value))
         # Invariant: a key that has an entry, stored or staged, is already listed in its group.
         if before is None and namespace.group is not None:
             self._listed.setdefault(namespace.group(key), {})[key] = True

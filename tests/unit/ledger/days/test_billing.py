@@ -5,6 +5,7 @@ from msgspec.structs import replace
 from tests.support.bargain_harness import RULES, TRANSFERS, bids_of, certified
 from tests.support.bilateral_harness import deal, set_limits, terms_of
 from tests.support.block_harness import quotes
+from tests.support.call_counts import count_calls
 from tests.support.ledger_harness import (
     AUDITOR,
     DAY,
@@ -524,6 +525,18 @@ def test_microgrids_are_settled_by_the_meters_at_their_connections():
         "purchase shared": (500, -500 * 184_496),
     }
     assert all(bench.account(name) == (bench.sum_period(name), 0) for name in bids)
+
+
+def test_the_work_of_settling_a_slot_does_not_grow_with_the_slots_of_its_day():
+    # Like the times of some slots, this number contains the bytes that start one beyond 64 bits.
+    energy_wh, calls_per_slot = 0xCF80, []
+    for slots in (24, 96):
+        bench = RealBench("ada", "sun", slots=slots)
+        bench.deliver({"ada": [-energy_wh] * slots, "sun": [energy_wh] * slots}, Phase.METERED)
+        with count_calls() as calls:
+            bench.advance(Phase.SETTLED)
+        calls_per_slot.append(calls.total() / slots)
+    assert calls_per_slot[1] <= calls_per_slot[0]
 
 
 def test_a_lapsed_slot_is_shared_at_the_middle_of_the_band():
