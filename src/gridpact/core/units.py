@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from gridpact.core.errors import invariant
+from gridpact.core.errors import InvariantError, invariant
 
 INT64_MIN = -(2**63)
 INT64_MAX = 2**63 - 1
@@ -89,13 +89,15 @@ def divide_exact(numerator: int, denominator: int) -> int:
 
 def floor_divide(numerator: int, denominator: int) -> int:
     """Divide and round towards minus infinity; `denominator` > 0."""
-    invariant(denominator > 0, f"floor_divide by {denominator}")
+    if denominator <= 0:  # `invariant` would format its message in every call
+        raise InvariantError(f"floor_divide by {denominator}")
     return numerator // denominator
 
 
 def ceil_divide(numerator: int, denominator: int) -> int:
     """Divide and round towards plus infinity; `denominator` > 0."""
-    invariant(denominator > 0, f"ceil_divide by {denominator}")
+    if denominator <= 0:
+        raise InvariantError(f"ceil_divide by {denominator}")
     return -(-numerator // denominator)
 
 

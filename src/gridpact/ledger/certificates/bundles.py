@@ -38,7 +38,7 @@ def bundle_of(
     slot_trades = [
         trade if count else NO_TRADE for trade, count in zip(trades, counts, strict=False)
     ]
-    if all(trade == NO_TRADE for trade in slot_trades):
+    if slot_trades.count(NO_TRADE) == len(slot_trades):
         slot_trades = []
     identity = _Identity(list(parents), origin.device, firsts, counts)
     lineage = tagged_hash(_TAG, encode(identity))
@@ -48,6 +48,11 @@ def bundle_of(
 def pad_to_slots(numbers: Sequence[int], slots: int) -> list[int]:
     """Truncate or zero-pad a list to the given number of slots."""
     return [*numbers[:slots], *[0] * (slots - len(numbers))]
+
+
+def add_by_slot(left: Sequence[int], right: Sequence[int]) -> list[int]:
+    """Add two lists of the same slots."""
+    return [first + second for first, second in zip(left, right, strict=True)]
 
 
 def first_come(limit: int, numbers: Sequence[int]) -> list[int]:
@@ -78,7 +83,7 @@ def split(bundle: Bundle, counts: Sequence[int]) -> tuple[Bundle | None, Bundle 
     if not any(taken):
         return None, bundle
     left = [have - count for have, count in zip(bundle.counts, taken, strict=True)]
-    moved = [first + count for first, count in zip(bundle.firsts, taken, strict=True)]
+    moved = add_by_slot(bundle.firsts, taken)
     return _child(bundle, bundle.firsts, taken), _child(bundle, moved, left)
 
 

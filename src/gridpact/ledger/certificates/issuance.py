@@ -8,6 +8,7 @@ from a correction is offset first.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from operator import gt
 from typing import NamedTuple
 
 import msgspec
@@ -22,7 +23,7 @@ from gridpact.core.model.certificates import (
     Registers,
     Zone,
 )
-from gridpact.ledger.certificates.bundles import bundle_of, split
+from gridpact.ledger.certificates.bundles import add_by_slot, bundle_of, split
 from gridpact.ledger.certificates.devices import LOAD, STORAGE, devices_by_owner, output_max_wh
 from gridpact.ledger.certificates.holdings import bundles_of, put_bundles
 from gridpact.ledger.certificates.keys import device_key, final_slots_key, measured_key
@@ -179,7 +180,8 @@ def _device_output(
     lengths_s: Sequence[int],
 ) -> PendingOutput | None:
     """Return a device's uncertified output of a day, or None if it has no readings."""
-    capacity_wh = [output_max_wh(device.terms, length_s) for length_s in lengths_s]
+    max_wh = {length_s: output_max_wh(device.terms, length_s) for length_s in set(lengths_s)}
+    capacity_wh = [max_wh[length_s] for length_s in lengths_s]
     measured, register = draft.get(measured_key(owner, day), MeasuredDay), register_of(name, device)
     for readings in measured.registers if measured is not None else ():
         if readings.register == register:
@@ -190,7 +192,7 @@ def _device_output(
                     given_wh, capacity_wh, readings.certified_wh, readings.elsewhere_wh, strict=True
                 )
             ]
-            beyond = any(given > limit for given, limit in zip(given_wh, capacity_wh, strict=True))
+            beyond = any(map(gt, given_wh, capacity_wh))
             if device.terms.technology != STORAGE:
                 return PendingOutput(owner, name, device, readings, free_wh, 0, beyond)
             if is_closed(device, day):
@@ -225,7 +227,7 @@ def certify(
         deficit_wh -= offset_wh
         count, carried_wh = divmod(carried_wh + energy_wh - offset_wh, certificate_wh)
         counts.append(count)
-    certified_wh = [sum(pair) for pair in zip(register.certified_wh, free_wh, strict=True)]
+    certified_wh = add_by_slot(register.certified_wh, free_wh)
     return Issuance(certified_wh, counts, carried_wh, deficit_wh)
 
 
@@ -252,7 +254,7 @@ def _issue(
             draft, owner, body.day, bundle_of(origin, register.numbered, issued.counts), takers
         )
         add_to_sums(draft, body.zone, body.day, device.terms.technology, Change(issued=count))
-    numbered = [sum(pair) for pair in zip(register.numbered, issued.counts, strict=True)]
+    numbered = add_by_slot(register.numbered, issued.counts)
     changed = msgspec.structs.replace(register, certified_wh=issued.certified_wh, numbered=numbered)
     put_register(draft, owner, body.day, changed)
 

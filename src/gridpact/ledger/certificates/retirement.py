@@ -23,7 +23,7 @@ from gridpact.core.model.certificates import (
     UseLine,
 )
 from gridpact.core.units import floor_divide
-from gridpact.ledger.certificates.bundles import first_come, pad_to_slots, split, take
+from gridpact.ledger.certificates.bundles import add_by_slot, first_come, pad_to_slots, split, take
 from gridpact.ledger.certificates.holdings import (
     bundles_of,
     is_enough,
@@ -151,7 +151,7 @@ def _slot_by_slot(
     """Cover consumption only in the slots in which the energy was produced."""
     free_wh = pad_to_slots(uncovered_use.of(days[0]), len(counts))
     retirable = [
-        min(count, floor_divide(energy_wh, unit_wh))
+        count if count * unit_wh <= energy_wh else floor_divide(energy_wh, unit_wh)
         for count, energy_wh in zip(counts, free_wh, strict=True)
     ]
     covered_wh = [count * unit_wh for count in retirable]
@@ -188,7 +188,7 @@ def _write(
     use = draft.require(use_key(call.sender, day), DailyUse)
     retired_wh = use.retired_wh
     if storage is None:
-        retired_wh = [sum(pair) for pair in zip(retired_wh, energies_wh, strict=True)]
+        retired_wh = add_by_slot(retired_wh, energies_wh)
     else:
         _charge(call, storage, day, energies_wh)
     retired = Retired(
@@ -217,7 +217,7 @@ def _charge(call: Call, storage: str, day: str, energies_wh: list[int]) -> None:
     """Record that a storage device was charged with certified energy."""
     register = storage_register(call.draft, call.sender, storage, day)
     if register is not None:
-        charged_wh = [sum(pair) for pair in zip(register.charged_wh, energies_wh, strict=True)]
+        charged_wh = add_by_slot(register.charged_wh, energies_wh)
         changed = msgspec.structs.replace(register, charged_wh=charged_wh)
         put_register(call.draft, call.sender, day, changed)
 

@@ -132,15 +132,12 @@ class Takers:
             taker = self._taker(owner, part, count) if count > 0 else None
             if taker is None:
                 continue
-            bundle_number = 0  # a bundle has one trade for each slot
-            while (taker, bundle_number) in deliveries and deliveries[taker, bundle_number].counts[
-                index
-            ]:
-                bundle_number += 1
-            delivery = deliveries.setdefault(
-                (taker, bundle_number),
-                CertificateDelivery(taker, [0] * len(counts), [NO_TRADE] * len(counts)),
-            )
+            number = 0  # a bundle has one trade for each slot
+            while (delivery := deliveries.get((taker, number))) and delivery.counts[index]:
+                number += 1
+            if delivery is None:
+                delivery = CertificateDelivery(taker, [0] * len(counts), [NO_TRADE] * len(counts))
+                deliveries[taker, number] = delivery
             delivery.counts[index], delivery.trades[index] = count, part.trade
         return [deliveries[key] for key in sorted(deliveries)]
 

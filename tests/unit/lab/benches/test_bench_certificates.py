@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from gridpact.lab.benches.certificates import bench_certificates
+import pytest
+from tests.support.call_counts import count_calls
+
+from gridpact.lab.benches.certificates import SLOTS_PER_DAY, _Fleet, bench_certificates
 
 
 def test_figures_per_length() -> None:
@@ -11,3 +14,20 @@ def test_figures_per_length() -> None:
     short, long = figures.values()
     assert short["certificates"] < long["certificates"]
     assert all(case["issue_s"] > 0 and case["retire_s"] > 0 for case in figures.values())
+
+
+def test_issuing_and_retiring_take_few_calls_per_slot(monkeypatch: pytest.MonkeyPatch) -> None:
+    totals = []
+
+    def measure(step):
+        async def run(fleet, days):
+            with count_calls() as calls:
+                await step(fleet, days)
+            totals.append(calls.total())
+
+        return run
+
+    for name in ("issue", "retire"):
+        monkeypatch.setattr(_Fleet, name, measure(getattr(_Fleet, name)))
+    bench_certificates(devices=5, days=(1,))
+    assert 0 < sum(totals) / (5 * SLOTS_PER_DAY) < 20  # 16 were measured, and 33 in version 0.2
