@@ -46,7 +46,14 @@ class Silent(msgspec.Struct, frozen=True, tag="silent"):
     """A journal entry that only earlier releases wrote; it is read and ignored."""
 
 
-Note = Began | Limited | Metered | Silent
+class Waited(msgspec.Struct, frozen=True, tag="waited"):
+    """The simulation has finished a wait for its clock; see `gridpact.simulation.live.replay`."""
+
+    height: int
+    """Height of the ledger at that moment."""
+
+
+Note = Began | Limited | Metered | Silent | Waited
 _LINE = msgspec.json.Decoder(Note)
 
 
@@ -64,8 +71,10 @@ class Journal:
         """
         try:
             with self._path.open("a+b") as file:
-                file.seek(0)
-                file.truncate(file.read().rfind(b"\n") + 1)
+                file.seek(max(0, file.tell() - 1))
+                if file.read() != b"\n":
+                    file.seek(0)
+                    file.truncate(file.read().rfind(b"\n") + 1)
                 file.write(msgspec.json.encode(note) + b"\n")
                 file.flush()
                 os.fsync(file.fileno())
@@ -118,3 +127,8 @@ class Changes(Generic[Value]):
             if effective and effective[-1] is not None:
                 current[name] = effective[-1]
         return current
+
+    def latest(self) -> dict[str, Value]:
+        """Return the values that were set last, by member, even if they do not apply yet."""
+        values = {name: history[-1][1] for name, history in self._made.items()}
+        return {name: value for name, value in values.items() if value is not None}

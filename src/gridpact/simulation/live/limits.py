@@ -1,4 +1,4 @@
-"""Validation of the standing limits that members set in a live market."""
+"""The standing limits that members set in a live market, and their validation."""
 
 from __future__ import annotations
 
@@ -8,11 +8,24 @@ from gridpact.core.errors import InputError, Problem
 from gridpact.core.units import MICRO_PER_CURRENCY
 from gridpact.ledger.settlement.network_fees import price_limits
 from gridpact.operations.agents.quoting import StandingLimits
+from gridpact.simulation.live.journal import Changes
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from gridpact.core.model import FeePayer, SlotPrices
+
+
+class LiveLimits(Changes[StandingLimits]):
+    """Members' limits, implementing `gridpact.simulation.runner.standing_limits.Standing`."""
+
+    from_s = 0
+    """Agents have not ordered for slots that start at or after this time."""
+
+    def at(self, start_s: int) -> dict[str, StandingLimits]:
+        """Return the limits of a slot by member; later changes apply to later slots."""
+        self.from_s = max(self.from_s, start_s + 1)
+        return super().at(start_s)
 
 
 def price_range(prices: Iterable[SlotPrices], payer: FeePayer) -> tuple[int, int]:

@@ -18,7 +18,7 @@ from gridpact.simulation.live.journal import Limited, Metered
 from gridpact.simulation.live.limits import check_limits
 from gridpact.simulation.live.meter_registers import MeterRegisters
 from gridpact.simulation.live.results import DeviceKey, MarketNow, MemberDay
-from gridpact.simulation.live.run import LiveRun, open_run, put_ledger_aside
+from gridpact.simulation.live.run import LiveRun, give_up_replay, open_run, put_ledger_aside
 
 PATIENCE_S = 600
 """Time after a slot's end for which settlement waits for devices; at most two thirds of a slot."""
@@ -52,7 +52,7 @@ class LiveMarket:
         *,
         begins_s: int = 0,
     ) -> LiveMarket:
-        """Start trading in the background, resuming the folder's ledger if it has one.
+        """Start trading in the background, after replaying the folder's ledger if it has one.
 
         Args:
             folder: holds the ledger; see `gridpact.simulation.live.run`. Call `put_aside` first to
@@ -74,9 +74,29 @@ class LiveMarket:
             raise InputError([Problem("metering.reporting", text)])
         await asyncio.to_thread(load(MARKETS[scenario.mechanism].playing).prepare)
         market = cls(folder, scenario, clock_at, begins_s)
-        market._run = await open_run(folder, scenario, market, market._patience_s)
-        market._task = asyncio.create_task(market._trade())
+        await market._launch()
+        if market._run.engine.is_replaying:
+            _log.warning("resuming without the households' exact state", reason=market._problem)
+            await market.stop()
+            give_up_replay(folder)
+            market = cls(folder, scenario, clock_at, begins_s)
+            await market._launch()
         return market
+
+    async def _launch(self) -> None:
+        """Open the run and start its trader; return when its replay is complete or has failed."""
+        self._run = await open_run(self._folder, self.scenario, self, self._patience_s)
+        self._task = asyncio.create_task(self._trade())
+        if not self._run.engine.is_replaying:
+            return
+        caught_up = asyncio.create_task(self._run.engine.caught_up.wait())
+        try:
+            await asyncio.wait([self._task, caught_up], return_when=asyncio.FIRST_COMPLETED)
+        except asyncio.CancelledError:
+            await self.stop()
+            raise
+        finally:
+            caught_up.cancel()
 
     async def stop(self) -> None:
         """Stop trading and close the ledger; every acknowledged transaction is on disk."""
@@ -148,11 +168,10 @@ class LiveMarket:
         """
         self._row(participant_id)
         run = self._run
-        later_s = run.closed_s + 1
         return replace(
             run.book.member(participant_id),
-            limits=run.limits.at(later_s).get(participant_id),
-            has_device=run.devices.changes.at(later_s).get(participant_id, False),
+            limits=run.limits.latest().get(participant_id),
+            has_device=run.devices.changes.latest().get(participant_id, False),
         )
 
     def set_limits(self, participant_id: str, limits: StandingLimits | None) -> None:
@@ -174,7 +193,7 @@ class LiveMarket:
         if limits is not None:
             check_limits(limits, run.prices, self.scenario.currency)
             pair = limits.sell_above_micro_per_kwh, limits.buy_below_micro_per_kwh
-        run.decide(Limited(run.closed_s + 1, participant_id, pair))
+        run.decide(Limited(run.limits.from_s, participant_id, pair))
 
     def connect_device(self, participant_id: str) -> DeviceKey:
         """Let an external device report a member's readings, from the next slot on.
@@ -226,15 +245,18 @@ class LiveMarket:
     async def until(self, time_s: int) -> None:
         """Update the day view and wait for market time; past times do not wait."""
         run = self._run
+        is_replayed = run.engine.replay_wait()
         await run.book.follow(run.engine)
-        if run.book.slots and time_s >= run.resume_s:
+        if run.book.slots and time_s >= run.resume_s and not is_replayed:
             self._trades.set()
-        if time_s < self._begins_s or time_s <= run.resume_s:
+        if is_replayed or time_s < self._begins_s or time_s <= run.resume_s:
             await asyncio.sleep(0)
         else:
             if self._clock is None:
                 self._clock = self._clock_at(max(self._begins_s, self._reached_s or time_s))
             await self._clock.until(time_s)
+        if not is_replayed:
+            run.engine.record_wait()
         self._reached_s = time_s
         run.closed_s = max(run.closed_s, time_s)
 
@@ -244,10 +266,13 @@ class LiveMarket:
             while True:
                 run = self._run
                 await run.trader.trade()
+                run.engine.end_replay()
                 await run.book.follow(run.engine)
                 await self._begin_next()
         except Exception as error:
             self._problem = str(error) or type(error).__name__
+            if self._run.engine.is_replaying:
+                return  # `start` resumes in another way.
             if self._clock is None:  # The failure happened while catching up with the ledger.
                 self._problem += "; the market cannot resume; choose a new folder"
             _log.exception("the live market has stopped")
@@ -258,10 +283,10 @@ class LiveMarket:
     async def _begin_next(self) -> None:
         """Start a new ledger on the day after the current run's last day."""
         run = self._run
-        notes, end_s = run.last_notes(), run.profiles.slots[-1].end_s
+        end_s = run.profiles.slots[-1].end_s
         await run.engine.close()
         await asyncio.to_thread(put_ledger_aside, self._folder)
-        run.journal.begin(notes)
+        run.hand_over()
         run.book.end_day()
         self._run = await open_run(self._folder, self.scenario, self, self._patience_s)
         self._run.book.earlier = run.book.earlier

@@ -15,18 +15,19 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from gridpact.core.errors import InputError, Problem, StoreError
-from gridpact.core.files import make_folder
+from gridpact.core.files import make_folder, write_atomically
 from gridpact.core.model import Phase, Profiles, Scenario, SlotState
 from gridpact.ledger.app.genesis_files import genesis_hash
 from gridpact.ledger.rules.keys import slot_key
-from gridpact.node import EmbeddedEngine, LedgerStore, SimulatedKeys, Wallet
+from gridpact.node import LedgerStore, SimulatedKeys, Wallet
 from gridpact.operations.agents.quoting import StandingLimits
 from gridpact.operations.view import StateView
 from gridpact.simulation.live.day_view import DayBook
 from gridpact.simulation.live.devices import LiveDevices
-from gridpact.simulation.live.journal import Began, Changes, Journal, Limited, Metered, Note
-from gridpact.simulation.live.limits import price_range
+from gridpact.simulation.live.journal import Began, Journal, Limited, Metered, Note
+from gridpact.simulation.live.limits import LiveLimits, price_range
 from gridpact.simulation.live.meter_registers import MeterRegisters, register_at
+from gridpact.simulation.live.replay import WAITS, ReplayingEngine
 from gridpact.simulation.runner import DayTrader, genesis_of
 from gridpact.simulation.runner.standing_limits import TakesLimits
 from gridpact.simulation.scenario import load_profiles, prices_of
@@ -47,7 +48,7 @@ class LiveRun:
         self,
         scenario: Scenario,
         profiles: Profiles,
-        engine: EmbeddedEngine,
+        engine: ReplayingEngine,
         journal: Journal,
         clock: MarketClock,
         patience_s: int,
@@ -59,7 +60,7 @@ class LiveRun:
         self.trader = DayTrader(engine, scenario, profiles, wallet, clock)
         self.names = [member.participant_id for member in scenario.members]
         self.book = DayBook(scenario.market_id, self.names, profiles.slots)
-        self.limits: Changes[StandingLimits] = Changes()
+        self.limits = LiveLimits()
         players = self.trader.players
         self.takes_limits = isinstance(players, TakesLimits)
         if isinstance(players, TakesLimits):
@@ -71,12 +72,14 @@ class LiveRun:
         """Initial (import, export) register values of each meter."""
         self.trader.resume_index, self.resume_s = self._find_interruption()
         self.closed_s = self.resume_s
-        """Gates are closed up to this time; members' changes apply to later slots."""
+        """Gates are closed up to this time; changes of devices apply to later slots."""
+        if self.trader.resume_index:
+            self.limits.from_s = profiles.slots[self.trader.resume_index - 1].start_s + 1
 
     def _find_interruption(self) -> tuple[int | None, int]:
         """Return the first slot in which households can trade, and the market time reached.
 
-        The slot is None on a new ledger.
+        The slot is None on a new ledger, and on one that is replayed from its genesis.
         """
         view = StateView(self.engine.store.genesis, self.engine.application.state)
         market, reached_s = self.scenario.market_id, 0
@@ -116,8 +119,12 @@ class LiveRun:
         before_wh = self.begin_wh.get(self.names[row], (0, 0))
         return register_at(self.trader, row, time_s, before_wh)
 
-    def last_notes(self) -> list[Note]:
-        """Return the journal entries with which the next run starts."""
+    def hand_over(self) -> None:
+        """Begin the journal of the next run, to which all further changes apply from its start."""
+        self.journal.begin(self._list_last_notes())
+        self.limits.from_s, self.closed_s = 0, -1
+
+    def _list_last_notes(self) -> list[Note]:
         end_s = self.profiles.slots[-1].end_s
         first_day = self.scenario.first_day + timedelta(days=self.scenario.days)
         readings = [self.register(row, end_s) for row in range(len(self.names))]
@@ -125,8 +132,7 @@ class LiveRun:
             name: (value.import_wh, value.export_wh)
             for name, value in zip(self.names, readings, strict=True)
         }
-        limits = self.limits.at(end_s)
-        devices = self.devices.changes.at(end_s)
+        limits, devices = self.limits.latest(), self.devices.changes.latest()
         return [
             Began(first_day.isoformat(), registers_wh),
             *(Limited(0, name, _pair(value)) for name, value in limits.items()),
@@ -155,9 +161,9 @@ async def open_run(
     else:
         profiles = await asyncio.to_thread(load_profiles, scenario)
     genesis = genesis_of(scenario, SimulatedKeys(scenario.seed))
-    engine = await EmbeddedEngine.start(_open_store(folder, genesis))
+    engine = await ReplayingEngine.start(_open_store(folder, genesis))
     run = LiveRun(scenario, profiles, engine, journal, clock, patience_s)
-    for note in notes:
+    for note in journal.read():  # Members may have made changes while the run was opened.
         run.remember(note)
     return run
 
@@ -178,7 +184,9 @@ def _open_store(folder: Path, genesis: Genesis) -> LedgerStore:
         # Nothing was traded yet, and repeating a partial registration would double its deposits.
         shutil.rmtree(folder / LEDGER, ignore_errors=True)
     make_folder(folder)
-    return LedgerStore.create(folder / LEDGER, genesis)
+    store = LedgerStore.create(folder / LEDGER, genesis)
+    write_atomically(folder / LEDGER / WAITS, b"")
+    return store
 
 
 def _load_from_day(scenario: Scenario, first_day: date) -> tuple[Scenario, Profiles]:
@@ -188,6 +196,18 @@ def _load_from_day(scenario: Scenario, first_day: date) -> tuple[Scenario, Profi
         return moved, load_profiles(moved)
     except InputError:
         return scenario, load_profiles(scenario)
+
+
+def give_up_replay(folder: Path) -> None:
+    """Make the folder's ledger resume from its last state, without a replay.
+
+    Raises:
+        StoreError: the folder could not be changed.
+    """
+    try:
+        (folder / LEDGER / WAITS).unlink()
+    except OSError as error:
+        raise StoreError(f"{folder}: cannot be changed: {error.strerror}") from error
 
 
 def put_aside(folder: Path) -> None:

@@ -1,7 +1,6 @@
 """A market that was stopped or killed continues from its ledger.
 
-Under metered settlement, the homes' physics do not depend on their trades, so the market root after
-the last day must equal that of the batch run.
+The market root after the last day must equal that of the batch run.
 """
 
 from __future__ import annotations
@@ -10,19 +9,24 @@ import asyncio
 import signal
 import subprocess
 import sys
+from collections.abc import Iterable
 from dataclasses import replace
 from datetime import date
+from functools import partial
 from pathlib import Path
 
 import pytest
 from structlog.testing import capture_logs
 from tests.support.waiting import HANG_S
+from tests.unit.markets.microgrid.test_trading import cut
 from tests.unit.simulation.live.stepped_clock import Clocks, live
-from tests.unit.simulation.runner.small_day import STORING, run, scenario_in
+from tests.unit.simulation.runner.small_day import STORING, run, scenario_in, with_feeder
+from tests.unit.simulation.runner.test_blocks_day import WASHER
 
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import MeteringPolicy, Phase, Scenario, Settlement, SlotState
 from gridpact.markets.bilateral.agents.households import BilateralPlayers
+from gridpact.markets.microgrid.io.days import microgrid_scenario
 from gridpact.node import LedgerStore, audit_ledger
 from gridpact.operations.view import read_ledger
 from gridpact.simulation.live import LiveMarket, StandingLimits, put_aside
@@ -102,8 +106,8 @@ async def run_to_the_end(market: LiveMarket, clocks: Clocks) -> None:
             await clock.result().end()
 
 
-def fail_and_resume(folder: Path, scenario: Scenario, height: int) -> list[SlotState]:
-    """Let the disk fail instead of storing a block, restart, and return the finished slots."""
+def fail_at(folder: Path, scenario: Scenario, heights: Iterable[int]) -> None:
+    """Start the market once for each height, and let the disk fail instead of storing it."""
     save_block = LedgerStore.save_block
 
     def fail(store: LedgerStore, *arguments: object) -> None:
@@ -113,37 +117,73 @@ def fail_and_resume(folder: Path, scenario: Scenario, height: int) -> list[SlotS
 
     with pytest.MonkeyPatch.context() as patch, capture_logs():
         patch.setattr(LedgerStore, "save_block", fail)
-        live(folder, scenario, run_to_the_end)
-    with read_ledger(folder / "ledger") as view:
-        assert view.store.height() == height - 1
+        for height in heights:
+            live(folder, scenario, run_to_the_end)
+            with read_ledger(folder / "ledger") as view:
+                assert view.store.height() == height - 1
+
+
+def short_day(folder: Path, **changes: object) -> Scenario:
+    return scenario_in(folder, slot_length_s=4 * HOUR_S, **changes)
+
+
+def equipped_day(folder: Path, **changes: object) -> Scenario:
+    """Return a short day whose homes have a battery and a washing machine."""
+    scenario, home = short_day(folder, **changes), replace(STORING, deferrable=(WASHER,))
+    members = tuple(replace(member, home=home) for member in scenario.members)
+    return replace(scenario, members=members)
+
+
+INTERRUPTIONS = {
+    "open": (short_day, (2, 3, 5, 7, 8)),
+    "sealed": (
+        partial(equipped_day, sealed_deposit_micro=1000, settlement=Settlement.FIRM),
+        (6, 7),
+    ),
+    "estimated": (partial(short_day, metering=MeteringPolicy(late_permille=1000)), (7, 8, 35)),
+    "curtailed": (lambda folder: with_feeder(short_day(folder), folder, ampere=0.3), (21, 23)),
+    "day-ahead": (partial(short_day, mechanism="bilateral"), (6,)),
+    "requests": (partial(short_day, mechanism="requests", gates=2), (8, 35, 36)),
+    "sharing": (partial(short_day, mechanism="sharing"), (6,)),
+    "blocks": (partial(equipped_day, mechanism="blocks"), (5, 6, 16)),
+    "microgrid": (lambda _: cut(microgrid_scenario(None), 10, 13), (5, 6, 16)),
+}
+"""Scenarios, with the heights of blocks in the middle of a slot's or a day's steps."""
+
+
+@pytest.mark.parametrize("name", INTERRUPTIONS)
+def test_failures_between_blocks_change_no_result(tmp_path: Path, name: str) -> None:
+    build, heights = INTERRUPTIONS[name]
+    scenario = build(tmp_path)
+    fail_at(tmp_path / "live", scenario, heights)
+    live(tmp_path / "live", scenario, run_to_the_end)
+    expected = run(scenario, tmp_path / "batch").result.ledger.market_state_root
+    assert root_after(tmp_path / "live") == expected
+
+
+@pytest.mark.parametrize("name", INTERRUPTIONS)
+def test_a_ledger_of_an_earlier_release_resumes_and_loses_no_slot(
+    tmp_path: Path, name: str
+) -> None:
+    build, heights = INTERRUPTIONS[name]
+    scenario, folder = build(tmp_path), tmp_path / "live"
+    fail_at(folder, scenario, heights[-1:])
+    (folder / "ledger" / "waits.jsonl").unlink()
     live(folder, scenario, run_to_the_end)
     assert audit_ledger(folder / "before").ok
+    batch = run(scenario, tmp_path / "batch").result.slots
     with read_ledger(folder / "before") as view:
-        return list(view.scan("slot/", SlotState).values())
-
-
-@pytest.mark.parametrize(
-    ("changes", "heights"),
-    [
-        ({}, (2, 3, 5, 7, 8)),
-        ({"sealed_deposit_micro": 1000, "settlement": Settlement.FIRM}, (6, 7)),
-        ({"metering": MeteringPolicy(late_permille=1000)}, (7, 8)),
-        ({"mechanism": "bilateral"}, (6,)),
-        ({"mechanism": "requests", "gates": 2}, (8, 9)),
-        ({"mechanism": "sharing"}, (6,)),
-        ({"mechanism": "blocks"}, (5, 6)),
-        ({"mechanism": "microgrid"}, (26, 27, 28)),
-    ],
-    ids=["open", "sealed", "estimated", "day-ahead", "gates", "sharing", "blocks", "microgrid"],
-)
-def test_failure_between_two_blocks_loses_no_slot(tmp_path: Path, changes, heights) -> None:
-    scenario = scenario_in(tmp_path, slot_length_s=4 * HOUR_S, **changes)
-    batch = [slot.state for slot in run(scenario, tmp_path / "batch").result.slots]
-    for height in heights:
-        slots = fail_and_resume(tmp_path / str(height), scenario, height)
-        for slot, expected in zip(slots, batch, strict=True):
+        for slot, expected in zip(view.scan("slot/", SlotState).values(), batch, strict=True):
             assert slot.phase == Phase.FINAL
-            assert slot.orders <= expected.orders, "nobody orders twice"
+            assert slot.orders <= expected.state.orders, "nobody orders twice"
+
+
+def test_a_market_resumes_after_its_homes_were_edited(tmp_path: Path) -> None:
+    fail_at(tmp_path / "live", short_day(tmp_path), [20])
+    with capture_logs() as logs:
+        live(tmp_path / "live", equipped_day(tmp_path), run_to_the_end)
+    assert [entry["log_level"] for entry in logs].count("warning") == 1
+    assert audit_ledger(tmp_path / "live" / "before").ok
 
 
 def test_a_market_resumes_under_the_older_rules_that_it_began_with(tmp_path: Path) -> None:

@@ -3,20 +3,32 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
+from datetime import date
 from itertools import pairwise
 from pathlib import Path
 
 import pytest
+from structlog.testing import capture_logs
 from tests.unit.simulation.live.stepped_clock import Clocks, SteppedClock, live
-from tests.unit.simulation.runner.small_day import scenario_in
+from tests.unit.simulation.runner.small_day import STORING, scenario_in
 
 from gridpact.core.codec import sha256
 from gridpact.core.errors import InputError
-from gridpact.core.model import CreditNote, MeteringPolicy, Party, Quality, Side, Verdict
+from gridpact.core.model import (
+    CreditNote,
+    MeteringPolicy,
+    Party,
+    Quality,
+    Settlement,
+    Side,
+    Verdict,
+)
 from gridpact.ledger.rules.keys import party_key
 from gridpact.ledger.rules.transactions import Kind, ReadingPayload, ReportReading
-from gridpact.node import LedgerStore, Refusal, SimulatedKeys, Wallet
+from gridpact.node import LedgerStore, Refusal, SimulatedKeys, Wallet, audit_ledger
 from gridpact.simulation.live import LiveMarket, StandingLimits
+from gridpact.simulation.live import run as live_run
 
 HOUR_S = 3600
 MINUTE_S = 60
@@ -47,6 +59,42 @@ def test_limits_apply_from_the_next_open_gate(tmp_path: Path) -> None:
         assert market.member("home-1").limits is None
 
     live(tmp_path / "live", scenario_in(tmp_path), watch)
+
+
+@pytest.mark.parametrize("days", [2, 1], ids=["same ledger", "next ledger"])
+def test_a_limit_set_while_a_day_waits_for_devices_binds_the_next_order(
+    tmp_path: Path, days: int
+) -> None:
+    async def watch(market: LiveMarket, clocks: Clocks) -> None:
+        clock = await clocks.get()
+        midnight_s = clock.now_s + 24 * HOUR_S
+        market.connect_device("home-1")
+        await clock.go_to(midnight_s)
+        market.set_limits("home-0", StandingLimits(None, 100_000))
+        await clock.go_to(midnight_s + 20 * MINUTE_S)
+        (order,) = market.member("home-0").orders
+        assert (order.start_s, order.price_micro_per_kwh) == (midnight_s, 100_000)
+
+    changes = {"first_day": date(2024, 3, 8), "days": days, "slot_length_s": 4 * HOUR_S}
+    live(tmp_path / "live", scenario_in(tmp_path, **changes), watch)
+
+
+def test_a_limit_set_while_the_next_ledger_opens_binds_its_first_order(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def watch(market: LiveMarket, clocks: Clocks) -> None:
+        clock, load = await clocks.get(), live_run._load_from_day
+
+        def set_limits_and_load(*arguments: object) -> object:
+            market.set_limits("home-0", StandingLimits(None, 100_000))
+            return load(*arguments)
+
+        monkeypatch.setattr(live_run, "_load_from_day", set_limits_and_load)
+        await clock.go_to(clock.now_s + 24 * HOUR_S)
+        assert [order.price_micro_per_kwh for order in market.member("home-0").orders] == [100_000]
+
+    scenario = scenario_in(tmp_path, first_day=date(2024, 3, 8), slot_length_s=4 * HOUR_S)
+    live(tmp_path / "live", scenario, watch)
 
 
 def test_rejected_limits_name_the_allowed_range_and_change_nothing(tmp_path: Path) -> None:
@@ -183,6 +231,34 @@ def test_late_readings_from_before_a_device_connected_still_count(tmp_path: Path
 
     scenario = scenario_in(tmp_path, metering=MeteringPolicy(late_permille=1000))
     live(tmp_path / "live", scenario, watch)
+
+
+def test_a_restart_with_limits_and_a_device_changes_no_result(tmp_path: Path) -> None:
+    async def begin(market: LiveMarket, clocks: Clocks) -> SteppedClock:
+        clock, start_s, nonce = await with_device(market, clocks)
+        market.set_limits("home-1", StandingLimits(200_000, None))
+        assert await send(market, start_s, nonce, 1234) == Verdict.ACCEPTED
+        await clock.go_to(start_s + 2 * HOUR_S)
+        # The restart follows this reading within the same wait.
+        assert await send(market, start_s + HOUR_S, nonce + 1, 567) == Verdict.ACCEPTED
+        return clock
+
+    async def run_through(market: LiveMarket, clocks: Clocks) -> None:
+        await (await begin(market, clocks)).end()
+        await clocks.get()
+
+    async def resume(market: LiveMarket, clocks: Clocks) -> None:
+        await (await clocks.get()).end()
+        await clocks.get()
+
+    scenario = scenario_in(tmp_path, settlement=Settlement.FIRM)
+    members = tuple(replace(member, home=STORING) for member in scenario.members)
+    for name, watch in (("whole", run_through), ("restarted", begin), ("restarted", resume)):
+        with capture_logs() as logs:
+            live(tmp_path / name, replace(scenario, members=members), watch)
+        assert not logs
+    whole, restarted = (audit_ledger(tmp_path / name / "before") for name in ("whole", "restarted"))
+    assert restarted.market_state_root == whole.market_state_root
 
 
 # Registers
