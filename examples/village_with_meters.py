@@ -3,51 +3,60 @@
     python examples/village_with_meters.py village 20 --speed 60
 
 starts the MQTT broker mosquitto, the server and a `gridpact meter` for each of so many homes, all
-on this machine. Their registers are published as meters do. Three of them are killed now and then.
-After the day every reading is on the ledger, and the bills are those of `gridpact run`.
+on this machine. Their registers are published for each slot boundary, with its time. Three of the
+programs are killed now and then. After the day every reading is on the ledger, and the bills are
+those of `gridpact run`.
 """
 
 from __future__ import annotations
 
 import argparse
+import asyncio
 import json
 import re
-import signal
 import subprocess
 import sys
 import urllib.request
-from contextlib import ExitStack
+from collections import deque
+from contextlib import ExitStack, closing
+from dataclasses import asdict
 from datetime import UTC, datetime
 from http.cookiejar import CookieJar
 from itertools import cycle
 from pathlib import Path
+from threading import Event, Thread
 from time import sleep
 from urllib.error import URLError
 
 import paho.mqtt.client as mqtt
+import uvicorn
 
 import gridpact
 from gridpact.apps.meter.settings import read_meter
 from gridpact.apps.meter.store import MeterStore
+from gridpact.apps.web.demo.scenario_site import live_site
+from gridpact.apps.web.server import Place, build_app
 from gridpact.core.codec import decode
-from gridpact.core.model import CreditNote
-from gridpact.core.text.times import zone_of
+from gridpact.core.model import CreditNote, Scenario
 from gridpact.ledger.kernel.envelope import Envelope
 from gridpact.ledger.rules.transactions import Kind, ReportReading
 from gridpact.node import LedgerStore
 from gridpact.node.runtime.ports import free_ports
-from gridpact.simulation.scenario import load_scenario
+from gridpact.simulation.live import MeterRegisters, RunningClock
+from gridpact.simulation.scenario import load_profiles, load_scenario
 
 KILLED, KILLED_EVERY_S = 3, 7200
 PAUSE_S = 0.25
 """Between two publications, as of a meter that tells its registers four times a second."""
 METER = """device = "device.toml"
+slot_minutes = {minutes}
 [source]
 kind = "mqtt"
 topic = "homes/{name}"
 import = ["import_wh"]
 export = ["export_wh"]
 unit = "Wh"
+time = "time_s"
 [mqtt]
 port = {port}
 publish = false
@@ -57,36 +66,86 @@ publish = false
 class Home:
     """A simulated home with a real meter program."""
 
-    def __init__(self, name: str, folder: Path, server: str, broker: int) -> None:
+    def __init__(self, name: str, folder: Path, server: str, broker: int, slot_s: int) -> None:
         self.name, self._folder = name, folder / name
+        self.unread: deque[MeterRegisters] = deque()
+        """Registers at the slot boundaries that the program has not stored yet."""
         self._folder.mkdir(parents=True)
         cookies = urllib.request.HTTPCookieProcessor(CookieJar())
         guest = urllib.request.build_opener(cookies)
-        guest.open(f"{server}/homes/{name}", b"")
+        guest.open(f"{server}/homes/{name}", b"").close()
         device = self._folder / "device.toml"
-        device.write_bytes(guest.open(f"{server}/me/device", b"").read())
+        with guest.open(f"{server}/me/device", b"") as response:
+            device.write_bytes(response.read())
         device.chmod(0o600)
-        (self._folder / "meter.toml").write_text(METER.format(name=name, port=broker), "utf-8")
-        self._log = (self._folder / "log").open("w")
+        settings = self._folder / "meter.toml"
+        settings.write_text(METER.format(name=name, port=broker, minutes=slot_s // 60), "utf-8")
+        self._meter = read_meter(settings)
+        MeterStore(self._meter.keep, self._meter.limits).close()  # before two processes open it
         self.start()
 
     def start(self) -> None:
         """Run the meter program."""
         command = [sys.executable, "-m", "gridpact", "meter", "run", self._folder / "meter.toml"]
-        self._process = subprocess.Popen(command, stdout=self._log, stderr=self._log)
+        with (self._folder / "log").open("a") as log:
+            self._process = subprocess.Popen(command, stdout=log, stderr=log)
 
-    def first_slot_s(self) -> int:
-        """Return the start of the first slot that the program has read from end to end."""
-        meter = read_meter(self._folder / "meter.toml")
-        store = MeterStore(meter.keep, meter.limits)
-        first_s = min(slot.energy.start_s for slot in store.since(0))
-        store.close()
-        return first_s
+    def publish(self, client: mqtt.Client) -> bool:
+        """Publish the oldest unread registers; return whether all readings have been sent.
+
+        A message is repeated until it is stored, because a program misses those during its restart.
+        """
+        with closing(MeterStore(self._meter.keep, self._meter.limits)) as store:
+            while self.unread and self.unread[0].time_s <= store.last_s():
+                self.unread.popleft()
+            if self.unread:
+                client.publish(f"homes/{self.name}", json.dumps(asdict(self.unread[0])))
+            return not self.unread and not store.count_waiting()
 
     def kill(self) -> None:
         """End it as a power cut does."""
         self._process.kill()
         self._process.wait()
+
+
+class Village:
+    """The market with its clock, which waits for the meter programs before and after the day.
+
+    At a high speed, a program takes several slots to start.
+    """
+
+    def __init__(self, folder: Path, scenario: Scenario, speed: int) -> None:
+        slots = load_profiles(scenario).slots
+        self.now_s, self.end_s, self.speed = slots[0].start_s, slots[-1].end_s, speed
+        self.homes: list[Home] = []
+        self.connected, self.reported = Event(), Event()
+        self._slot_ends = {slot.end_s for slot in slots}
+        self.ledger = folder / "before"
+        """The day's ledger, once it is final."""
+        self._pace: RunningClock | None = None
+        self.site = live_site(folder, scenario, lambda _: self, begins_at=0)
+
+    async def until(self, time_s: int) -> None:
+        """Wait for a market time, and note the registers if a slot ends then."""
+        if self.ledger.exists():
+            await asyncio.Future()  # The next day's ledger would replace this one.
+        if time_s <= self.now_s:
+            return
+        awaited = self.reported if time_s > self.end_s else self.connected
+        while not awaited.is_set():  # noqa: ASYNC110 - another thread sets it
+            await asyncio.sleep(PAUSE_S)
+        self._pace = self._pace or RunningClock(self.now_s, self.speed)
+        await self._pace.until(time_s)
+        self.now_s = time_s
+        if time_s in self._slot_ends:
+            for home in self.homes:
+                home.unread.append(self.site.folder.simulation.market.registers(home.name))
+            self._slot_ends.remove(time_s)
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the homes have the registers of the whole day."""
+        return not self._slot_ends
 
 
 def read(address: str) -> dict[str, int]:
@@ -104,17 +163,19 @@ def trades(server: str) -> bool:
         return False
 
 
-def play(server: str, broker: int, homes: list[Home], end_s: int) -> None:
-    """Publish what meters show until the day is over, and kill some of them now and then."""
+def play(village: Village, broker: int) -> None:
+    """Publish what meters show until all have reported the day, and kill some now and then."""
     client = mqtt.Client(mqtt.CallbackAPIVersion.VERSION2)
     client.connect("127.0.0.1", broker)
     client.loop_start()
-    victims, next_s = cycle(homes[:KILLED]), 0
-    while (now_s := read(f"{server}/api/market")["now_s"]) < end_s:
-        for home in homes:
-            shown = read(f"{server}/api/homes/{home.name}/meter")
-            client.publish(f"homes/{home.name}", json.dumps(shown))
-        if now_s > next_s:
+    victims, next_s = cycle(village.homes[:KILLED]), village.now_s + KILLED_EVERY_S
+    village.connected.set()
+    while True:
+        is_over, now_s = village.is_over, village.now_s
+        have_reported = [home.publish(client) for home in village.homes]
+        if is_over and all(have_reported):
+            break
+        if now_s >= next_s:
             next_s = now_s + KILLED_EVERY_S
             victim = next(victims)
             victim.kill()
@@ -123,7 +184,9 @@ def play(server: str, broker: int, homes: list[Home], end_s: int) -> None:
                 f"{datetime.fromtimestamp(now_s, UTC):%H:%M} UTC, killed {victim.name}", flush=True
             )
         sleep(PAUSE_S)
+    village.reported.set()
     client.disconnect()
+    client.loop_stop()
 
 
 def totals(ledger: Path) -> dict[str, int]:
@@ -140,23 +203,19 @@ def totals(ledger: Path) -> dict[str, int]:
     return found
 
 
-def device_slots(ledger: Path, homes: list[Home]) -> dict[str, set[int]]:
-    """Return the slots that each home's program has reported, by their starts."""
-    first_s = {f"{home.name}.meter": home.first_slot_s() for home in homes}
-    found: dict[str, set[int]] = {name: set() for name in first_s}
-    store = LedgerStore.open(ledger, writable=False)
-    for row in store.all_transactions():
-        envelope = decode(Envelope, row.envelope)
-        if envelope.kind == Kind.READING and envelope.sender in found:
-            start_s = decode(ReportReading, envelope.public).slot_start_s
-            if start_s >= first_s[envelope.sender]:  # simulated meters reported the ones before
-                found[envelope.sender].add(start_s)
-    store.close()
-    return found
+def count_readings(ledger: Path, homes: list[Home], first_s: int) -> int:
+    """Count the slots from `first_s` on that the homes' programs have reported."""
+    meters, reported = {f"{home.name}.meter" for home in homes}, set()
+    with closing(LedgerStore.open(ledger, writable=False)) as store:
+        for _, raw in store.accepted_envelopes(0):
+            envelope = decode(Envelope, raw)
+            if envelope.kind == Kind.READING and envelope.sender in meters:
+                reported.add((envelope.sender, decode(ReportReading, envelope.public).slot_start_s))
+    return sum(start_s >= first_s for _, start_s in reported)
 
 
-def main(folder: Path, count: int, speed: int) -> None:
-    """Let the village trade for a day, then compare it with a run of the same day."""
+def write_village(folder: Path) -> Path:
+    """Write the scenario of the built-in village into a new folder."""
     folder.mkdir(parents=True)
     file = folder / "village.toml"
     built_in = Path(gridpact.__file__).parent / "data" / "scenarios" / "rural-day.toml"
@@ -165,27 +224,38 @@ def main(folder: Path, count: int, speed: int) -> None:
     head, _, rest = built_in.read_text("utf-8").partition("[carbon]")
     text = f"{head}[tariff]{rest.partition('[tariff]')[2]}"
     file.write_text(re.sub("late_permille = [0-9]+", "late_permille = 0", text), "utf-8")
+    return file
+
+
+def main(file: Path, count: int, speed: int) -> None:
+    """Let a scenario trade for its day, then compare it with a run of the same day."""
     scenario, (port, broker) = load_scenario(file), free_ports("127.0.0.1", 2)
-    server = f"http://127.0.0.1:{port}"
-    serve = [sys.executable, "-m", "gridpact", "serve", file, "--begin", "0", "--speed", speed]
+    folder, slot_s, place = file.parent, scenario.slot_length_s, Place(port=port)
+    village = Village(folder / "live", scenario, speed)
+    first_s = village.now_s + slot_s  # The programs connect during the first slot.
+    server = uvicorn.Server(
+        uvicorn.Config(build_app(village.site, place), port=port, log_level="warning")
+    )
     with ExitStack() as stack:
-        for command in (["mosquitto", "-p", broker], [*serve, "--port", port]):
-            process = stack.enter_context(subprocess.Popen([*map(str, command)]))
-            stack.callback(process.send_signal, signal.SIGINT)
-        while not trades(server):
+        command = ["mosquitto", "-p", str(broker)]
+        mosquitto = stack.enter_context(subprocess.Popen(command))
+        stack.callback(mosquitto.terminate)
+        thread = Thread(target=server.run)
+        thread.start()
+        stack.callback(thread.join)
+        stack.callback(setattr, server, "should_exit", True)
+        while not trades(place.address):
             sleep(PAUSE_S)
-        names = [member.participant_id for member in scenario.members[:count]]
-        homes = [Home(name, folder, server, broker) for name in names]
-        stack.callback(lambda: [home.kill() for home in homes])
-        begins = datetime.combine(scenario.first_day, datetime.min.time(), zone_of("Europe/Berlin"))
-        play(server, broker, homes, int(begins.timestamp()) + 86_400 + scenario.slot_length_s)
-    live = totals(folder / "village.live" / "before")
+        for member in scenario.members[:count]:
+            village.homes.append(Home(member.participant_id, folder, place.address, broker, slot_s))
+            stack.callback(village.homes[-1].kill)
+        play(village, broker)
+        while not village.ledger.exists():
+            sleep(PAUSE_S)
+    live = totals(village.ledger)
     batch = totals(gridpact.run(file, out=folder / "batch").ledger)
-    found, last_s = device_slots(folder / "village.live" / "before", homes), int(begins.timestamp())
-    last_s += 86_400 - scenario.slot_length_s
-    due = [(last_s - min(slots)) // scenario.slot_length_s + 1 for slots in found.values()]
-    sent = sum(map(len, found.values()))
-    missing = sum(due) - sent
+    sent = count_readings(village.ledger, village.homes, first_s)
+    missing = len(village.homes) * (village.end_s - first_s) // slot_s - sent
     print(f"{sent} readings of {count} real meters are on the ledger, {missing} are missing")
     other = [name for name, total in batch.items() if live.get(name) != total]
     print(
@@ -200,4 +270,5 @@ if __name__ == "__main__":
     words.add_argument("folder", type=Path)
     words.add_argument("homes", type=int)
     words.add_argument("--speed", type=int, default=60)
-    main(*vars(words.parse_args()).values())
+    arguments = words.parse_args()
+    main(write_village(arguments.folder), arguments.homes, arguments.speed)
