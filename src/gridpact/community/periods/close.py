@@ -254,6 +254,9 @@ def _draft_bills(
     proofs = dict(zip(keys, map(msgspec.json.encode, prove_states(store, keys)), strict=True))
     last = store.last_filled()
     code = code_of(last[1]) if last else ""
+    # Empty bills are the only record that a period is closed if an organiser charges no fees, or if
+    # members exchanged no energy. Without that record, its days would never end or be archived.
+    needs_empty_bills = office.settings.has_contracts or _has_only_unbilled_days(office, period)
     problems: list[Problem] = []
     for person in people:
         member, own_key = person.id, bill_key(person.id, period)
@@ -281,8 +284,7 @@ def _draft_bills(
             )
         documents = apply_payment_terms(documents, office.settings)
         # A bill is closed even without documents, as all its lines may be on another period's.
-        # Without fees, the organiser's empty bills are the only record that a month is closed.
-        marks_period = office.settings.has_contracts and account_key(member) in office.entries
+        marks_period = needs_empty_bills and account_key(member) in office.entries
         if documents or obsolete[member] or own_key in office.entries or marks_period:
             source_proofs = [proofs[bill_key(member, name)] for name in sources if sources[name]]
             yield ClosedBill(
@@ -295,6 +297,14 @@ def _draft_bills(
             problems += error.problems
     if problems:
         raise InputError(list(dict.fromkeys(problems)))
+
+
+def _has_only_unbilled_days(office: Office, period: str) -> bool:
+    """Return whether a period has settled days, but no member has a bill for it."""
+    days = days_between(*office.settings.days_of(period))
+    return any(settled_day(office, day) is not None for day in days) and not any(
+        key.startswith("bill/") and key.endswith(f"/{period}") for key in office.entries
+    )
 
 
 def end_days(office: Office, key: SigningKey, today: date) -> None:

@@ -3,10 +3,12 @@
 import shutil
 from collections import Counter
 from datetime import date
+from functools import cache
 from itertools import permutations
 
 import pytest
 from tests.support.archived_community import PERIOD, TABLE
+from tests.support.node_runs import advance, at
 from tests.support.trading_community import day, day_file, found, run
 from tests.support.trading_invoices import JANUARY, trade
 
@@ -26,33 +28,53 @@ STEPS = {
     ),
     "cancel": lambda folder: run("community", "cancel", folder, "2026-0001"),
 }
-FAST = ("move", "correct", "archive", "cancel")
+
+
+def skip_to(folder, number, hour):
+    """Let the duties catch up at an hour of a day, which takes few blocks to write and to audit."""
+    advance(folder, at(number, hour), away_until_s=at(number, hour))
 
 
 @pytest.fixture(scope="module")
 def invoiced(tmp_path_factory):
-    """A market that traded from 29 November to 1 December, and has invoiced November."""
+    """A market that ran from 29 November to 1 December, and has invoiced November.
+
+    Members trade on the morning of 30 November, and share energy in the other slots. December has
+    no seller, and so no bills unless November is corrected.
+    """
     parent = tmp_path_factory.mktemp("orders")
     terms = ("--term", "wait=1h", "--term", "correction_days=10", "--carbon", 200)
     table = TABLE.replace("Verbrauch;;", "Verbrauch;01.12.2026;")
     folder = found(parent, "auction", "--start", day(29), *terms, table=table).folder
-    trade(folder, 31, 6)
+    skip_to(folder, 30, 7)
+    trade(folder, 30, 10)
+    skip_to(folder, 31, 6)
     run("community", "move", folder, "--stop-trading")
     run("community", "import", folder, *(day_file(parent, day(n)) for n in (29, 30, 31)))
+    skip_to(folder, 32, 0)
     trade(folder, 33, 6)
     run("community", "close", folder, PERIOD)
     return folder
 
 
-@pytest.mark.parametrize(
-    "order",
-    [FAST, *(pytest.param(o, marks=pytest.mark.slow) for o in permutations(STEPS) if o != FAST)],
-    ids="-".join,
-)
-def test_every_day_is_billed_once(invoiced, tmp_path, order):
-    folder = shutil.copytree(invoiced, tmp_path / "c")
-    for name in order:
-        STEPS[name](folder)
+@pytest.fixture(scope="module")
+def after(invoiced, tmp_path_factory):
+    """A function that returns the folder after some steps. Orders share their common prefixes."""
+
+    @cache
+    def apply(steps):
+        if not steps:
+            return invoiced
+        folder = shutil.copytree(apply(steps[:-1]), tmp_path_factory.mktemp("step") / "c")
+        STEPS[steps[-1]](folder)
+        return folder
+
+    return apply
+
+
+@pytest.mark.parametrize("order", list(permutations(STEPS)), ids="-".join)
+def test_every_day_is_billed_once(after, tmp_path, order):
+    folder = after(order)
     key = unlock(folder / KEY)
     for period in (PERIOD, "2026-12"):
         close(Office.open(folder), period, key, JANUARY)
@@ -72,6 +94,7 @@ def test_every_day_is_billed_once(invoiced, tmp_path, order):
         live = [name for name, _ in store.entries() if PERIOD in name or name.startswith("slot")]
     # The records of a cancellation are no part of the period.
     assert [name for name in live if f"{PERIOD}." not in name] == [f"archive/{PERIOD}"]
+    assert office.open_days() == []
     restore_ledger(snapshot_ledger(folder / LEDGER)[0], tmp_path / "restored", where="snapshot")
     for ledger in (folder / LEDGER, tmp_path / "restored"):
         assert audit_ledger(ledger).violations == []
