@@ -94,9 +94,9 @@ class Misreport:
     """True gain after the misreport."""
 
     @property
-    def change(self) -> float:
-        """Relative change of the gain against a truthful bid."""
-        return self.gain / self.honest - 1
+    def change(self) -> float | None:
+        """Relative change of the gain against a truthful bid; None if that gains nothing."""
+        return self.gain / self.honest - 1 if self.honest else None
 
 
 def misreport(window: MicrogridWindow, number: int, permille: int) -> Misreport:

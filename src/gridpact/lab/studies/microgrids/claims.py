@@ -22,7 +22,12 @@ def _amounts(values: Sequence[float]) -> str:
 
 def _names(window: MicrogridWindow, bargain: Bargain, sign: int) -> str:
     named = zip(window.ids, bargain.net_sales_kwh, strict=True)
-    return ", ".join(name for name, kwh in named if sign * kwh > 0)
+    return ", ".join(name for name, kwh in named if sign * kwh > 0) or "none"
+
+
+def format_change(before: float, after: float) -> str:
+    """Format a relative change in percent, which is undefined if `before` is zero."""
+    return f"{100 * (after / before - 1):+.0f} %" if before else "n/a"
 
 
 def bargain_claims(
@@ -30,7 +35,7 @@ def bargain_claims(
 ) -> list[Claim]:
     """Compare the costs, gains and traded energy of a whole-day clearing with the paper's."""
     spread = max(green.gains) - min(green.gains)
-    more = green.traded_kwh / plain.traded_kwh - 1
+    more = format_change(plain.traded_kwh, green.traded_kwh)
     return [
         Claim(
             "costs without trade",
@@ -62,7 +67,7 @@ def bargain_claims(
             "traded energy with and without the green attribute",
             "more with it",
             f"{green.traded_kwh:,.0f} kWh, {plain.traded_kwh:,.0f} kWh",
-            f"{100 * more:+.0f} %; plans of equal cost can have different volumes",
+            f"{more}; plans of equal cost can have different volumes",
         ),
         Claim(
             "costs after trade without the green attribute",

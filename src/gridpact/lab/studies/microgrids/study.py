@@ -23,6 +23,7 @@ from gridpact.lab.studies.microgrids.bargain import (
 from gridpact.lab.studies.microgrids.claims import (
     CALIBRATED_MICRO,
     bargain_claims,
+    format_change,
     payment_claims,
     penalty_claims,
     perfect_claims,
@@ -87,7 +88,7 @@ class Payments:
     compensated: list[Compensation]
     """Compensation for undelivered energy, on the day of seed 0 with forecast errors."""
     delivery: list[DeliveryCost]
-    """Costs of the first buyer in the slot in which it buys the most."""
+    """Costs of the first buyer in the slot in which it buys the most; empty without purchases."""
     choice: Choice
 
 
@@ -111,7 +112,8 @@ def run_study(
     step()
     sellers = [number for number, kwh in enumerate(green.net_sales_kwh) if kwh > 0]
     buyers = [number for number, kwh in enumerate(green.net_sales_kwh) if kwh < 0]
-    paid = _payments(window, buyers[0])
+    buyer = buyers[0] if buyers else 0
+    paid = _payments(window, buyer)
     step()
     compared = compare(window, seeds, step)
     misreports = [
@@ -152,7 +154,7 @@ def run_study(
             price_plot(window, paid.rolling, *paid.outside),
             penalty_plot(compared),
             surplus_plot(paid.rolling),
-            delivery_plot(window.ids[buyers[0]], paid.delivery),
+            *([delivery_plot(window.ids[buyer], paid.delivery)] if paid.delivery else []),
         ],
         {"numbers": numbers},
         claims,
@@ -175,7 +177,7 @@ def _payments(window: MicrogridWindow, buyer: int) -> Payments:
         by_left=totals(day_transfers_nano(rolling)),
         outside=outside_tariffs(window, rolling),
         compensated=compute_compensation(window, rolling_day(window, STAND_IN, 0)),
-        delivery=delivery_costs(window, rolling, busiest, buyer),
+        delivery=delivery_costs(window, rolling, busiest, buyer) if any(bought_wh) else [],
         choice=widest_choice(window, rolling, buyer),
     )
 
@@ -244,7 +246,7 @@ def _manipulation_table(
             "gains without contributing",
         ),
         *(
-            (action, _money(before, 0), _money(after, 0), f"{100 * (after / before - 1):+.0f} %")
+            (action, _money(before, 0), _money(after, 0), format_change(before, after))
             for action, before, after in gains
         ),
         (
