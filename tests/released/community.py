@@ -1,4 +1,4 @@
-"""Record a community's folder: `python -m tests.released.community NAME`.
+"""Recorder of a sharing community, and the steps that all recorded communities have in common.
 
 The folder is written through commands and HTTP routes only. September 2024 is invoiced and partly
 paid, and the first days of October are settled.
@@ -7,13 +7,13 @@ paid, and the first days of October are settled.
 from __future__ import annotations
 
 import json
-import os
 import re
 import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+import time
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
@@ -21,6 +21,7 @@ from unittest.mock import patch
 from zoneinfo import ZoneInfo
 
 import httpx
+from tests.released.shifted import shift_clock
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.node.runtime.ports import free_ports
@@ -55,7 +56,15 @@ def run(folder: Path, *arguments: object) -> str:
 
 
 def run_office(folder: Path, command: str, *arguments: object) -> str:
-    return run(folder, "community", command, "sonnfeld", *arguments)
+    return run(folder, "community", *command.split(), "sonnfeld", *arguments)
+
+
+@contextmanager
+def at_time(local_time: str) -> Iterator[float]:
+    """Let the wall clock run from a time in Vienna; yield its offset in seconds."""
+    offset_s = datetime.fromisoformat(local_time).replace(tzinfo=VIENNA).timestamp() - time.time()
+    with shift_clock(offset_s):
+        yield offset_s
 
 
 def copy_private(source: Path, target: Path) -> Path:
@@ -92,9 +101,14 @@ def read_open_items(folder: Path) -> list[str]:
 
 
 def bill_october(folder: Path) -> dict[str, list[object]]:
-    """Close October and return each document's kind and line amounts in cents, by number."""
+    """Correct a day of September, and close October."""
     run_office(folder, "import", "corrected.csv", "october.csv")
     run_office(folder, "close", "2024-10", "--date", "2024-11-04")
+    return read_october(folder)
+
+
+def read_october(folder: Path) -> dict[str, list[object]]:
+    """Return the kind and the line amounts in cents of October's documents, by number."""
     issued = json.loads((folder / "sonnfeld/documents/2024-10/issued.json").read_bytes())
     return {
         document["number"]: [document["kind"], [line["net_cents"] for line in document["lines"]]]
@@ -124,35 +138,44 @@ def write_statement(path: Path, *rows: str) -> None:
     path.write_text("\n".join(["Buchungsdatum;Text;Betrag", *rows]) + "\n", "utf-8")
 
 
-def create_community(folder: Path) -> str:
-    """Create the community with its members and return the recovery code."""
-    output = run_office(folder, "init", "--name", "Sonnfeld")
+def create_community(folder: Path, *options: object, settings: str = "") -> str:
+    """Create a community with these further top-level settings; return its recovery code."""
+    output = run_office(folder, "init", "--name", "Sonnfeld", *options)
     path = folder / "sonnfeld/community.toml"
-    settings = path.read_text("utf-8").replace("delivered = 12", "delivered = 10")
+    settings += path.read_text("utf-8").replace("delivered = 12", "delivered = 10")
     for key, value in SENDER.items():
         settings = settings.replace(f'{key} = ""', f'{key} = "{value}"')
     path.write_text(settings, "utf-8")
-    (folder / "members.csv").write_text(MEMBERS.format(*POINTS), "utf-8")
-    run_office(folder, "members", "members.csv")
     return re.findall(r"recovery code: (.+)", output)[0]
+
+
+def admit_members(folder: Path, table: str = MEMBERS) -> None:
+    (folder / "members.csv").write_text(table.format(*POINTS), "utf-8")
+    run_office(folder, "members", "members.csv")
+
+
+def import_readings(folder: Path, first: date, days: int) -> None:
+    path = folder / "readings.csv"
+    write_readings(path, first, days)
+    run_office(folder, "import", path.name)
+    path.unlink()
 
 
 def bill_september(folder: Path) -> None:
     """Issue invoices, replace one, book a partial payment and write the SEPA files."""
-    readings, statement = folder / "september.csv", folder / "first-statement.csv"
-    write_readings(readings, date(2024, 9, 24), 10)
-    run_office(folder, "import", readings.name)
-    run_office(folder, "close", "2024-09", "--date", "2024-10-04")
-    # `cancel` and `pay` have no option for the date.
-    with patch("gridpact.community.clock.today", return_value=date(2024, 10, 5)):
+    with at_time("2024-10-04 10:00"):
+        import_readings(folder, date(2024, 9, 24), 10)
+        run_office(folder, "close", "2024-09")
+    with at_time("2024-10-05 10:00"):
         run_office(folder, "cancel", "2024-0004")
-    run_office(folder, "close", "2024-09", "--date", "2024-10-05")
-    write_statement(statement, "10.10.2024;2024-0004;2,00")
-    run_office(folder, "pay", statement.name)
-    with patch("gridpact.apps.cli.office.pay.datetime") as clock:
+        run_office(folder, "close", "2024-09")
+    write_statement(folder / "first-statement.csv", "10.10.2024;2024-0004;2,00")
+    # `pay` reads the time through `datetime`, which `at_time` does not reach.
+    with at_time("2024-10-11 12:00"), patch("gridpact.apps.cli.office.pay.datetime") as clock:
         clock.now.return_value = datetime(2024, 10, 11, 12, tzinfo=VIENNA)
+        run_office(folder, "pay", "first-statement.csv")
+        run_office(folder, "pay", "--for", "E1=2024-0004")
         run_office(folder, "pay")
-    readings.unlink()
 
 
 def create_accounts(folder: Path) -> None:
@@ -168,32 +191,29 @@ def create_accounts(folder: Path) -> None:
         client.post("/me/device").raise_for_status()
 
 
-def main(folder: Path) -> None:
-    os.environ["GRIDPACT_PASSPHRASE"] = PASSPHRASE
-    folder.mkdir(parents=True)
-    recovery_code = create_community(folder)
-    bill_september(folder)
-    create_accounts(folder)
-    write_readings(folder / "corrected.csv", date(2024, 9, 26), 1, extra_wh=400)
-    write_readings(folder / "october.csv", date(2024, 10, 4), 28)
+def write_expected(folder: Path, resume: Callable[[Path], object], **more: object) -> None:
+    """Write `expected.json`, with the documents that `resume` returns for a copy of the folder."""
     with tempfile.TemporaryDirectory() as scratch:
-        copy = copy_private(folder, Path(scratch) / "community")
+        copy = copy_private(folder, Path(scratch) / "copy")
         audit = json.loads(run(copy, "audit", "sonnfeld/ledger", "--json"))
         issued = (copy / "sonnfeld/documents/2024-09/issued.json").read_text("utf-8")
         expected = {
             "check_code": re.findall(r'"check_code": "([^"]+)"', issued)[0],
-            "recovery_code": recovery_code,
             "record_hash": audit["record_hash"],
             "market_state_root": audit["market_state_root"],
-            "open_items": read_open_items(copy),
-            "october": bill_october(copy),
+            **more,
+            "october": resume(copy),
         }
     (folder / "expected.json").write_text(json.dumps(expected, indent=1) + "\n")
-    for path in folder.rglob("*"):
-        if path.name.endswith(("lock", "-shm", "-wal")):
-            assert path.name.endswith("-shm") or not path.stat().st_size
-            path.unlink()
 
 
-if __name__ == "__main__":
-    main(Path(__file__).parent / sys.argv[1] / "community")
+def record(folder: Path) -> None:
+    with at_time("2024-09-20 10:00"):
+        recovery_code = create_community(folder)
+        admit_members(folder)
+    bill_september(folder)
+    create_accounts(folder)
+    write_readings(folder / "corrected.csv", date(2024, 9, 26), 1, extra_wh=400)
+    write_readings(folder / "october.csv", date(2024, 10, 4), 28)
+    open_items = read_open_items(folder)
+    write_expected(folder, bill_october, recovery_code=recovery_code, open_items=open_items)

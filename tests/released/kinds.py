@@ -59,6 +59,8 @@ def store_world(make_world: Callable[[], Bench], folder: Path) -> WrittenBench:
 
 def move_allowances(bench: Bench) -> None:
     """Cancel and transfer Dan's allowances, because the table's rows compete for Ann's."""
+    *_, (_, _, cancel_order) = dict(TABLE)["goods_cancel"]
+    bench.accept(cancel_order(bench))  # It names Ann's latest transaction, so it must be first.
     scheme, one_allowance = allowance_cases.OPEN, AllowancesPayload(1, "")
     transfer = TransferAllowances(scheme, "ann", 0)
     bench.accept(
@@ -119,4 +121,8 @@ LEDGERS = {
     "requests": World(WORLDS["request"]),
     "blocks": World(WORLDS["block_order"]),
     "participation": World(WORLDS["participation"]),
+    "lifecycle": World(WORLDS["meter_service"]),
+    "proposals": World(WORLDS["propose"]),
+    "erasure": World(WORLDS["request_erasure"]),
+    "supply": World(WORLDS["offer_share"]),
 }

@@ -1,4 +1,4 @@
-"""Record the folder of a live market: `python -m tests.released.live_market NAME`.
+"""Recorder of the folder of a live market.
 
 The market stops on its second day. `home-1` and `home-2` have price limits, and `home-0` has a
 device that reported one slot and missed the others.
@@ -9,7 +9,6 @@ from __future__ import annotations
 import hashlib
 import json
 import shutil
-import sys
 import tempfile
 from collections.abc import Awaitable, Callable
 from pathlib import Path
@@ -94,8 +93,7 @@ def resume_market(folder: Path, reading: list[str]) -> dict[str, Any]:
     return members
 
 
-def main(folder: Path) -> None:
-    folder.mkdir(parents=True)
+def record(folder: Path) -> None:
     write_scenario(folder, SCENARIO.replace("2024-03-09", "2024-03-08"))
     expected = {}
 
@@ -124,7 +122,3 @@ def main(folder: Path) -> None:
         members = resume_market(copy, expected["reading"])
     assert members["stopped"] == expected["stopped"]
     (folder / "expected.json").write_text(json.dumps(expected | members) + "\n")
-
-
-if __name__ == "__main__":
-    main(Path(__file__).parent / sys.argv[1] / "live")

@@ -1,4 +1,4 @@
-"""Record a meter's store: `python -m tests.released.meter NAME`.
+"""Recorder of a meter's store.
 
 It holds two days of readings with a gap and a replaced meter, prices and orders. The market has
 acknowledged the first day's readings, and the rest are pending.
@@ -7,7 +7,6 @@ acknowledged the first day's readings, and the rest are pending.
 from __future__ import annotations
 
 import shutil
-import sys
 import tempfile
 from contextlib import closing
 from pathlib import Path
@@ -68,8 +67,7 @@ def count_next_hour(store: MeterStore) -> list[Any]:
     return read_contents(store)["slots"][stored:]
 
 
-def main(folder: Path) -> None:
-    folder.mkdir(parents=True)
+def record(folder: Path) -> None:
     (folder / "meter.toml").write_text(SETTINGS)
     with open_store(folder) as store:
         feed_readings(store, range(600))
@@ -94,7 +92,3 @@ def main(folder: Path) -> None:
     ):
         expected = {"contents": read_contents(store), "next_hour": count_next_hour(store)}
     (folder / "expected.json").write_bytes(msgspec.json.encode(expected) + b"\n")
-
-
-if __name__ == "__main__":
-    main(Path(__file__).parent / sys.argv[1] / "meter")

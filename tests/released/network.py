@@ -1,4 +1,4 @@
-"""Record the folders of stopped validators: `python -m tests.released.network NAME`.
+"""Recorder of the folders of stopped validators.
 
 Each network has a `next.json` with signed orders for its next block. The keys are for tests only.
 """
@@ -6,7 +6,6 @@ Each network has a `next.json` with signed orders for its next block. The keys a
 from __future__ import annotations
 
 import asyncio
-import sys
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -36,21 +35,9 @@ async def decide(network: Devnet, *batches: Sequence[Signed]) -> int:
 
 
 def record(folder: Path, engine: str, validators: int) -> None:
-    """Write the folders of one network, without logs and lock files."""
+    """Write the folders of one network."""
     names = tuple(f"validator-{number + 1}" for number in range(validators))
     members = Workload(1, 3, validators=names)
     network = Devnet.create(folder, members.genesis, engine)
     asyncio.run(decide(network, *members.opening(SLOTS), members.orders(ORDERS)))
     (folder / "next.json").write_bytes(msgspec.json.encode(members.orders(ORDERS)))
-    for home in network.homes.values():
-        for path in (home / "validator.log", home / "signer" / "signer.log", home / "ledger/lock"):
-            path.unlink(missing_ok=True)
-
-
-def main(folder: Path) -> None:
-    record(folder / "three-validators", "raft", 3)
-    record(folder / "four-validators", "pbft", 4)
-
-
-if __name__ == "__main__":
-    main(Path(__file__).parent / sys.argv[1])

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
+import re
 
 import pytest
 from tests.released.community import (
@@ -19,13 +19,12 @@ from tests.released.community import (
     serve,
     write_statement,
 )
+from tests.released.recordings import list_recordings, name_recording
 
-RELEASES = ["583b1d35"]
 
-
-@pytest.fixture(params=RELEASES)
+@pytest.fixture(params=list_recordings("community"), ids=name_recording)
 def released(request):
-    return Path(__file__).parent / request.param / "community"
+    return request.param
 
 
 @pytest.fixture
@@ -74,8 +73,9 @@ def test_payments_and_sepa_batches_are_not_repeated(folder, expected):
 
 
 def test_bank_statement_settles_a_recorded_batch(released, folder, expected):
-    collection, _ = json.loads((released / "sonnfeld/payments/batches.json").read_bytes())
-    write_statement(folder / "statement.csv", f"21.10.2024;{collection['id']};8,93")
+    (collection,) = released.glob("sonnfeld/payments/*-collection.xml")
+    (batch_id,) = re.findall(r"<PmtInfId>(.+?)<", collection.read_text("utf-8"))
+    write_statement(folder / "statement.csv", f"21.10.2024;{batch_id};8,93")
     run_office(folder, "pay", "statement.csv")
     assert set(expected["open_items"]) - set(read_open_items(folder)) == {"2024-0001", "8.93"}
     audit(folder, expected)

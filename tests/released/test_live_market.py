@@ -4,20 +4,18 @@ from __future__ import annotations
 
 import json
 import shutil
-from pathlib import Path
 
 import pytest
 from tests.released.live_market import NEXT_READING_WH, resume_market
+from tests.released.recordings import list_recordings, name_recording
 
 from gridpact.core.model import Quality
 from gridpact.node import audit_ledger
 
-RELEASES = ["583b1d35"]
 
-
-@pytest.mark.parametrize("release", RELEASES)
-def test_market_resumes_with_its_limits_and_device(release, tmp_path):
-    folder = shutil.copytree(Path(__file__).parent / release / "live", tmp_path / "live")
+@pytest.mark.parametrize("released", list_recordings("live"), ids=name_recording)
+def test_market_resumes_with_its_limits_and_device(released, tmp_path):
+    folder = shutil.copytree(released, tmp_path / "live")
     expected = json.loads((folder / "expected.json").read_bytes())
     members = resume_market(folder, expected["reading"])
     assert members["stopped"] == expected["stopped"]

@@ -4,18 +4,16 @@ from __future__ import annotations
 
 import json
 import shutil
-from pathlib import Path
 
 import pytest
 from tests.released.meter import count_next_hour, open_store, read_contents
+from tests.released.recordings import list_recordings, name_recording
 from tests.unit.apps.cli.small_run import call
 
-RELEASES = ["583b1d35"]
 
-
-@pytest.fixture(params=RELEASES)
+@pytest.fixture(params=list_recordings("meter"), ids=name_recording)
 def folder(request, tmp_path):
-    return shutil.copytree(Path(__file__).parent / request.param / "meter", tmp_path / "meter")
+    return shutil.copytree(request.param, tmp_path / "meter")
 
 
 def test_store_returns_its_contents_and_counts_from_its_registers(folder):

@@ -72,21 +72,28 @@ def assert_sound(ledger: Path, stays: Stays) -> None:
 
 
 def test_there_are_ledgers() -> None:
-    assert {path.parent.name for path in FOLDERS} >= {"6c60bda", "583b1d35"}
+    assert {path.parent.name for path in FOLDERS} >= {"6c60bda", "583b1d35", "bed4719a"}
 
 
-def test_every_transaction_type_of_rules_5_is_recorded(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("release", "rules", "only_rejected"),
+    [
+        ("583b1d35", 5, {Kind.RAISE_RULES}),  # It has no later rules to raise to.
+        ("bed4719a", 6, set()),
+    ],
+)
+def test_every_transaction_type_is_recorded(
+    release: str, rules: int, only_rejected: set[Kind], tmp_path: Path
+) -> None:
     accepted, rejected = set(), set()
-    for path in HERE.glob("583b1d35/*/ledger/ledger.sqlite"):
+    for path in (HERE / release).rglob("ledger.sqlite"):
         with closing(sqlite3.connect(shutil.copy(path, tmp_path))) as database:
             for envelope, verdict in database.execute("SELECT envelope, verdict FROM transactions"):
                 kind = msgspec.msgpack.decode(envelope, type=Envelope).kind
                 (accepted if verdict == Verdict.ACCEPTED else rejected).add(kind)
     # This also fails if a later type does not name the version of the rules that introduces it.
-    released = {kind for kind in Kind if KINDS[kind].since <= 5}
-    # Rules 5 are the first with RAISE_RULES and the newest of this release, so it is rejected.
-    assert accepted == released - {Kind.RAISE_RULES}
-    assert Kind.RAISE_RULES in rejected
+    assert accepted == {kind for kind in Kind if KINDS[kind].since <= rules} - only_rejected
+    assert only_rejected <= rejected
 
 
 def test_it_audits_and_is_the_same_after_a_writer(ledger: Path, stays: Stays) -> None:

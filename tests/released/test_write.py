@@ -1,31 +1,16 @@
-"""The recorder of the next release works, and gives the same bytes to everybody."""
+"""The recorder of the next release still fits the code and the table of verdicts."""
 
 from __future__ import annotations
 
-import os
-import subprocess
-import sys
-from pathlib import Path
-
-import pytest
-
-ROOT = Path(__file__).parents[2]
+import msgspec
+from tests.released import kinds, record, write
+from tests.released.feeding import Stays
+from tests.released.test_released import assert_sound
 
 
-def written(folder: Path, seed: str) -> dict[str, bytes]:
-    """All files of a recording, by path; Python's sets are in another order with each seed."""
-    subprocess.run(
-        [sys.executable, "-m", "tests.released.write", str(folder)],
-        cwd=ROOT,
-        env={**os.environ, "PYTHONHASHSEED": seed},
-        check=True,
-    )
-    paths = [path for path in folder.rglob("*") if path.is_file()]
-    return {str(path.relative_to(folder)): path.read_bytes() for path in paths}
-
-
-@pytest.mark.slow
-def test_two_recordings_are_alike(tmp_path: Path) -> None:
-    one, other = written(tmp_path / "one", "1"), written(tmp_path / "other", "2")
-    assert one == other
-    assert len(one) > 12
+def test_recorded_ledger_audits_to_its_recorded_values(tmp_path):
+    chain = kinds.LEDGERS["proposals"]
+    write.record(tmp_path, chain.write, chain.resume, lambda _: (), ["party/operator"])
+    record.remove_temporary_files(tmp_path)
+    stays = msgspec.json.decode((tmp_path / "stays.json").read_bytes(), type=Stays)
+    assert_sound(tmp_path / "ledger", stays)

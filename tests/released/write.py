@@ -1,13 +1,11 @@
-"""Records ledgers as this version of the code writes them: `python -m tests.released.write NAME`.
+"""Recorder of ledgers, each with the values that must stay true of it.
 
-Each goes to `NAME/LEDGER` beside this file with what must stay true of it. Two runs give the same
-bytes: keys, salts, times and names are fixed.
+Two runs give the same bytes, because keys, salts, times and names are fixed.
 """
 
 from __future__ import annotations
 
 import shutil
-import sys
 import tempfile
 from collections import Counter
 from collections.abc import Callable, Iterable
@@ -97,8 +95,6 @@ def record(
     proved: Iterable[str],
 ) -> None:
     """Write one ledger with its proofs, a snapshot, `stays.json` and `next.json`."""
-    if folder.exists():
-        shutil.rmtree(folder)
     written = begin(folder / "ledger")
     store = written.store
     tip, rows = store.tip(), []
@@ -319,7 +315,3 @@ def main(folder: Path) -> None:
     )
     for name, chain in kinds.LEDGERS.items():
         record(folder / name, chain.write, chain.resume, lambda _: (), ["party/operator"])
-
-
-if __name__ == "__main__":
-    main(HERE / sys.argv[1])

@@ -1,0 +1,147 @@
+"""Recorder of a trading community on four PBFT validators and the real clock.
+
+September 2024 is invoiced by a sharing key, and trading starts on 30 October. Enacted proposals
+have changed the network fee and replaced a validator; one was rejected, and one is still open.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from datetime import date, datetime
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tests.released.community import (
+    VIENNA,
+    admit_members,
+    at_time,
+    create_community,
+    import_readings,
+    read_october,
+    run,
+    run_office,
+    write_expected,
+    write_readings,
+)
+from tests.support.running_community import Processes
+
+from gridpact.community.office import MARKET, Office
+from gridpact.community.periods.market_days import list_unbilled_days
+from gridpact.core.model import Phase
+from gridpact.ledger.rules.keys import slot_key
+from gridpact.ledger.rules.seats import SEATS
+from gridpact.node.rpc import door_path
+from gridpact.node.rpc.server import is_listening
+from gridpact.node.runtime.ports import free_ports
+from gridpact.operations.view import read_ledger
+
+OFFICE = "sonnfeld"
+SECOND, THIRD, REMOVED, NEWCOMER = (f"sonnfeld-validators/validator-{n}" for n in (2, 3, 4, 5))
+OPEN_PROPOSAL = 4
+LAST_DAY = date(2024, 10, 31)
+LAST_SLOT_S = int(datetime(2024, 10, 31, 23, tzinfo=VIENNA).timestamp())
+
+
+@contextmanager
+def run_nodes(folder: Path, local_time: str, *homes: str) -> Iterator[Processes]:
+    """Run the nodes of these folders, on a clock that this process shares."""
+    with (
+        at_time(local_time) as offset_s,
+        TemporaryDirectory() as logs,
+        closing(Processes(Path(logs))) as nodes,
+    ):
+        paths = [folder / home for home in homes]
+        for path in paths:
+            nodes.start(path.name, offset_s, "node", path, module="tests.released.shifted")
+        nodes.wait_until(lambda: all(is_listening(door_path(path)) for path in paths))
+        yield nodes
+        for path in paths:
+            nodes.stop(path.name)
+
+
+def choose_free_ports(folder: Path) -> None:
+    """Move every validator to a free port, because the ledger has those of the recording."""
+    files = {path: json.loads(path.read_bytes()) for path in folder.rglob("node.json")}
+    names = [settings["name"] for settings in files.values()]
+    ports = dict(zip(names, free_ports("127.0.0.1", len(names)), strict=True))
+    for path, settings in files.items():
+        for member in settings["members"]:
+            member["port"] = ports.get(member["name"], member["port"])
+        settings["addresses"] = {
+            name: f"127.0.0.1:{ports[name]}" for name in names if name != settings["name"]
+        }
+        path.write_text(json.dumps(settings))
+
+
+def read_states(folder: Path, home: str = OFFICE) -> dict[int, str]:
+    """Return the state of each proposal, by number."""
+    listed = json.loads(run(folder, "proposal", "list", home, "--json"))
+    return {proposal["number"]: proposal["state"] for proposal in listed["proposals"]}
+
+
+def vote(folder: Path, nodes: Processes, command: str, number: int, partner: str = THIRD) -> None:
+    """Let two partners vote on the office's proposal, and wait until that has decided it."""
+    for home in (SECOND, partner):
+        nodes.wait_until(lambda home=home: number in read_states(folder, home))
+        run(folder, "proposal", command, home, number)
+    outcome = "enacted" if command == "approve" else "rejected"
+    nodes.wait_until(lambda: read_states(folder)[number] == outcome)
+
+
+def has_newcomer_joined(folder: Path) -> bool:
+    with read_ledger(folder / OFFICE / "ledger") as view:
+        return "validator-5" in view.value(SEATS).list_active()
+
+
+def is_october_delivered(folder: Path) -> bool:
+    with read_ledger(folder / OFFICE / "ledger") as view:
+        slot = view.value(slot_key(MARKET, LAST_SLOT_S))
+        return slot is not None and slot.phase == Phase.DELIVERED
+
+
+def record(folder: Path) -> None:
+    market = ("--market", "auction", "--start", "2024-10-30", "--slot-minutes", 60)
+    settings = "sharing_from = 2024-09-24\n"
+    with at_time("2024-10-29 10:00"):
+        create_community(folder, *market, "--local-validators", 4, settings=settings)
+    (port,) = free_ports("127.0.0.1", 1)
+    candidate = ("--name", "validator-5", "--port", port, "--output", "candidate.json")
+    run(folder, "community", "candidate", NEWCOMER, *candidate)
+    run(folder, "community", "join", NEWCOMER, "--genesis", f"{OFFICE}/genesis.json")
+    with run_nodes(folder, "2024-10-29 12:05", OFFICE, SECOND, THIRD, NEWCOMER) as nodes:
+        admit_members(folder)
+        import_readings(folder, date(2024, 9, 24), 10)
+        run_office(folder, "close", "2024-09")
+        propose = ("proposal", "new", OFFICE)
+        run(folder, *propose, "--term", "network_fee=4", "--from", "2024-10-31")
+        vote(folder, nodes, "approve", 1)
+        run(folder, *propose, "--grant", "validator-3=operator")
+        vote(folder, nodes, "reject", 2)
+        run(folder, *propose, "--remove", "validator-4", "--admit", "candidate.json")
+        vote(folder, nodes, "approve", 3)
+        nodes.wait_until(lambda: has_newcomer_joined(folder))
+        run(folder, *propose, "--grant", "office=auditor")
+    shutil.rmtree(folder / REMOVED)
+    # A day becomes final only some time after its delivery was recorded.
+    with run_nodes(folder, "2024-11-01 10:05", OFFICE, SECOND, THIRD, NEWCOMER) as nodes:
+        nodes.wait_until(lambda: is_october_delivered(folder))
+    write_readings(folder / "october.csv", date(2024, 10, 4), 28)
+    write_expected(folder, resume)
+
+
+def resume(folder: Path) -> dict[str, list[object]]:
+    """Restart after three days, enact the open proposal and close October.
+
+    One founder stays away, so every block needs the vote of the validator that joined later.
+    """
+    choose_free_ports(folder)
+    with run_nodes(folder, "2024-11-04 10:05", OFFICE, SECOND, NEWCOMER) as nodes:
+        # Readings that arrive before the last day is final would race with its estimates.
+        nodes.wait_until(lambda: LAST_DAY in list_unbilled_days(Office.open(folder / OFFICE)))
+        vote(folder, nodes, "approve", OPEN_PROPOSAL, NEWCOMER)
+        run_office(folder, "import", "october.csv")
+        run_office(folder, "close", "2024-10")
+    return read_october(folder)

@@ -1,0 +1,60 @@
+"""Recorder of the Python names that the manual and the examples mention, or a package exports."""
+
+from __future__ import annotations
+
+import inspect
+import json
+import pkgutil
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+import gridpact
+
+ROOT = Path(__file__).parents[2]
+INTERNAL = ("gridpact.apps.cli", "gridpact.lab.")
+
+
+def list_mentioned() -> Iterator[str]:
+    pages = [path for path in ROOT.glob("docs/**/*.md") if path.parent.name != "adr"]
+    examples = [
+        path for kind in ("md", "py", "ipynb") for path in ROOT.glob(f"examples/**/*.{kind}")
+    ]
+    for path in (ROOT / "README.md", *pages, *examples):
+        text = path.read_text("utf-8")
+        if path.suffix == ".ipynb":
+            text = "\n".join("".join(cell["source"]) for cell in json.loads(text)["cells"])
+        for module, names in re.findall(r"from (gridpact[\w.]*) import (\([^)]*\)|[^\n`#]*)", text):
+            yield from (f"{module}.{name}" for name in re.findall(r"(\w+)(?: as \w+)?", names))
+        yield from re.findall(r"(?<![\w/.-])gridpact(?:\.[A-Za-z_]\w*)+", text)
+
+
+def list_exported() -> Iterator[str]:
+    modules = pkgutil.walk_packages(gridpact.__path__, "gridpact.")
+    for package in ("gridpact", *(module.name for module in modules if module.ispkg)):
+        if not package.startswith(INTERNAL):
+            exported = getattr(pkgutil.resolve_name(package), "__all__", ())
+            yield from (f"{package}.{name}" for name in exported)
+
+
+def describe(target: object) -> dict[str, object]:
+    """Return a name's entry in the form that `test_names.py` reads."""
+    entry: dict[str, object] = {}
+    with suppress(TypeError, ValueError):  # It is not callable, or has no signature.
+        entry["parameters"] = [
+            (name, parameter.kind != parameter.KEYWORD_ONLY, parameter.default is parameter.empty)
+            for name, parameter in inspect.signature(target).parameters.items()
+            if parameter.kind not in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD)
+        ]
+    if inspect.isclass(target) and target.__module__.startswith("gridpact"):
+        entry["members"] = [name for name in dir(target) if not name.startswith("_")]
+    return entry
+
+
+def record(folder: Path) -> None:
+    lines = []
+    for name in sorted({*list_mentioned(), *list_exported()}):
+        with suppress(ImportError, AttributeError):  # A file name such as gridpact.service.
+            lines.append(f'"{name}": {json.dumps(describe(pkgutil.resolve_name(name)))}')
+    (folder / "names.json").write_text("{\n" + ",\n".join(lines) + "\n}\n")

@@ -1,0 +1,104 @@
+"""Recorders of a trading community and an organiser's market.
+
+Both have the members of `community.py`, are written through commands only, and have September 2024
+invoiced.
+"""
+
+from __future__ import annotations
+
+import shutil
+from datetime import date
+from pathlib import Path
+
+from tests.released.community import (
+    admit_members,
+    at_time,
+    create_community,
+    import_readings,
+    read_october,
+    run_office,
+    write_expected,
+    write_readings,
+)
+
+TRADING_MEMBERS = """\
+Name;Zählpunkt;Richtung;von;bis;Straße;PLZ;Ort;Anlage (kWp)
+Ada Moser;{};Verbrauch;24.09.2024;03.10.2024;Weg 1;4020;Linz;
+Ben Kern;{};Verbrauch;24.09.2024;03.10.2024;Weg 2;4020;Linz;
+Ben Kern;{};Einspeisung;24.09.2024;03.10.2024;Weg 2;4020;Linz;7
+Cleo Größ;{};Verbrauch;24.09.2024;03.10.2024;Weg 3;4020;Linz;
+"""
+"""The members leave on 3 October, which makes the rest of the month cheap to run."""
+
+
+def record_trading(folder: Path) -> None:
+    """Record a sharing community that has moved to an auction, on a stepped clock.
+
+    September is invoiced and archived. The market stops in the night to 3 October, with open orders
+    and with trades that wait for their readings.
+    """
+    with at_time("2024-09-29 10:00"):
+        create_community(folder)
+        admit_members(folder, TRADING_MEMBERS)
+        import_readings(folder, date(2024, 9, 24), 5)
+        market = ("--market", "auction", "--start", "2024-09-30", "--slot-minutes", 60)
+        terms = ("--term", "wait=2d", "--term", "correction_days=1", "--carbon", 200)
+        run_office(folder, "move", *market, *terms, "--rehearsal", "stepped", "--copy", "moved")
+    shutil.rmtree(folder / "sonnfeld")
+    (folder / "moved").rename(folder / "sonnfeld")
+    run_office(folder, "instruct", "Ben Kern", "--set", "sell_above=12")
+    run_office(folder, "terms", "network_fee=4", "--from", "2024-10-02")
+    run_office(folder, "advance", "2024-10-01")
+    import_readings(folder, date(2024, 9, 29), 2)
+    run_office(folder, "advance", "2024-10-03")
+    run_office(folder, "close", "2024-09")
+    write_readings(folder / "october.csv", date(2024, 10, 1), 3)
+    write_expected(folder, resume_trading)
+
+
+def resume_trading(folder: Path) -> dict[str, list[object]]:
+    """Trade the members' last day, and close October."""
+    run_office(folder, "advance", "2024-10-04")
+    run_office(folder, "import", "october.csv")
+    run_office(folder, "advance", "2024-11-03")
+    run_office(folder, "close", "2024-10")
+    return read_october(folder)
+
+
+def record_contracts(folder: Path) -> None:
+    """Record an organiser's market in which Ben sells to Ada and Cleo.
+
+    Ada pays through the organiser, and her price falls in October. Cleo's contract ends then.
+    """
+
+    def contract(command: str, *arguments: object) -> None:
+        run_office(folder, f"contract {command}", *arguments)
+
+    with at_time("2024-09-20 10:00"):
+        create_community(folder, "--market", "contracts")
+        admit_members(folder)
+        offer = ("Ben Kern", "--first-day", "2024-09-24", "--notice-days", 7)
+        contract("offer", *offer, "--share", 40, "--price", 12, "--through-organiser")
+        contract("accept", "m2.1", "Ada Moser")
+        contract("offer", *offer, "--share", 25, "--price", 15, "--buyer", "Cleo Größ")
+        contract("accept", "m2.2", "Cleo Größ")
+    with at_time("2024-10-04 10:00"):
+        import_readings(folder, date(2024, 9, 24), 10)
+        run_office(folder, "close", "2024-09")
+        contract("price", "m2.1", "--price", 10.5, "--first-day", "2024-10-15")
+        contract("end", "m2.2", "Cleo Größ", "--last-day", "2024-10-20")
+        contract("offer", "Ben Kern", "--first-day", "2024-10-10", "--share", 10, "--price", 9)
+        contract("offer", "Ben Kern", "--first-day", "2024-10-10", "--share", 5, "--price", 20)
+        contract("withdraw", "m2.4")
+    write_readings(folder / "october.csv", date(2024, 10, 4), 28)
+    write_expected(folder, resume_contracts)
+
+
+def resume_contracts(folder: Path) -> dict[str, list[object]]:
+    """Accept the open offer, and close October."""
+    with at_time("2024-10-24 10:00"):
+        run_office(folder, "contract accept", "m2.3", "Cleo Größ")
+    with at_time("2024-11-04 10:00"):
+        run_office(folder, "import", "october.csv")
+        run_office(folder, "close", "2024-10")
+    return read_october(folder)

@@ -1,0 +1,66 @@
+"""Record a release's data: `python -m tests.released.record NAME [PART ...]`."""
+
+from __future__ import annotations
+
+import os
+import sqlite3
+import sys
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+from unittest.mock import patch
+
+from nacl.pwhash import argon2id
+from tests.released import (
+    community,
+    consortium,
+    live_market,
+    meter,
+    names,
+    network,
+    offices,
+    write,
+)
+
+from gridpact.node.signer import keyfile
+
+IN_RELEASE_FOLDER = {"ledgers": write.main, "names": names.record}
+IN_OWN_FOLDER = {
+    "community": community.record,
+    "trading": offices.record_trading,
+    "contracts": offices.record_contracts,
+    "consortium": consortium.record,
+    "live": live_market.record,
+    "meter": meter.record,
+    "three-validators": partial(network.record, engine="raft", validators=3),
+    "four-validators": partial(network.record, engine="pbft", validators=4),
+}
+
+
+def remove_temporary_files(folder: Path) -> None:
+    """Delete logs, locks and sockets, and move SQLite's write-ahead logs into their databases."""
+    for path in list(folder.rglob("*.sqlite-wal")):
+        with closing(sqlite3.connect(path.with_suffix(".sqlite"))) as database:
+            database.execute("PRAGMA wal_checkpoint")
+    for pattern in ("*.log", "*lock", "*.sock"):
+        for path in folder.rglob(pattern):
+            path.unlink()
+
+
+def main(release: Path, parts: list[str]) -> None:
+    os.environ[keyfile.PASSPHRASE] = community.PASSPHRASE
+    # A key file states its own cost, and the default one would dominate the tests' time.
+    cheap = keyfile.Effort(argon2id.OPSLIMIT_MIN, argon2id.MEMLIMIT_MIN)
+    release.mkdir(exist_ok=True)
+    with patch.object(keyfile, "Effort", return_value=cheap):
+        for part in parts or [*IN_RELEASE_FOLDER, *IN_OWN_FOLDER]:
+            if part in IN_RELEASE_FOLDER:
+                IN_RELEASE_FOLDER[part](release)
+            else:
+                (release / part).mkdir()
+                IN_OWN_FOLDER[part](release / part)
+    remove_temporary_files(release)
+
+
+if __name__ == "__main__":
+    main(Path(__file__).parent / sys.argv[1], sys.argv[2:])

@@ -1,0 +1,60 @@
+"""Trading communities, organisers' markets and consortia of releases bill their next month."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+from tests.released import consortium, offices
+from tests.released.community import PASSPHRASE, copy_private, run
+from tests.released.recordings import list_recordings, name_recording
+
+
+@pytest.fixture
+def expected(released):
+    return json.loads((released / "expected.json").read_bytes())
+
+
+@pytest.fixture
+def folder(released, tmp_path, monkeypatch):
+    monkeypatch.setenv("GRIDPACT_PASSPHRASE", PASSPHRASE)
+    return copy_private(released, tmp_path / "copy")
+
+
+def audit(folder, expected, home="sonnfeld"):
+    """Replay a folder's ledgers, which must still contain the release's last block."""
+    report = json.loads(run(folder, "audit", home, "--root", expected["record_hash"], "--json"))
+    assert report["ok"]
+    return report
+
+
+def check_september(folder, expected):
+    """Verify every document that the release issued, with the check code that it printed."""
+    documents = list(folder.glob("sonnfeld/documents/2024-09/*.pdf"))
+    assert documents
+    for path in documents:
+        run(folder, "verify", path, "--root", expected["check_code"])
+
+
+@pytest.mark.parametrize("released", list_recordings("trading"), ids=name_recording)
+def test_trading_community_bills_its_next_month(folder, expected):
+    check_september(folder, expected)
+    assert offices.resume_trading(folder) == expected["october"]
+    assert len(audit(folder, expected)["predecessors"]) == 1
+
+
+@pytest.mark.parametrize("released", list_recordings("contracts"), ids=name_recording)
+def test_organisers_market_bills_its_next_month(folder, expected):
+    check_september(folder, expected)
+    assert offices.resume_contracts(folder) == expected["october"]
+    audit(folder, expected)
+
+
+@pytest.mark.parametrize("released", list_recordings("consortium"), ids=name_recording)
+def test_consortium_restarts_votes_and_bills_its_next_month(folder, expected):
+    check_september(folder, expected)
+    assert consortium.resume(folder) == expected["october"]
+    states = consortium.read_states(folder)
+    assert states == {1: "enacted", 2: "rejected", 3: "enacted", 4: "enacted"}
+    for home in (consortium.OFFICE, consortium.NEWCOMER):
+        audit(folder, expected, home)
