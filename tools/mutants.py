@@ -75,8 +75,8 @@ TESTS = (
     "tests/unit/community/test_prices.py",
 )
 """The tests that run against mutants, besides the doctests of the mutated files."""
-WORDING = frozenset({"Message", "Problem", "gettext"})
-"""Calls whose arguments only word a message. Tests check results and codes, not wording."""
+WORDING = frozenset({"InputError", "Message", "Problem", "gettext", "in_browser"})
+"""Types and calls that only word a message. Tests check results and codes, not wording."""
 COVERAGE_FILE = Path("out/mutants/coverage.json")
 TARGET_PERCENT = 90
 LOOP_LIMIT_S = 30
@@ -118,28 +118,35 @@ def list_mutants(path: str) -> list[Mutant]:
     mutants, numbers = [], Counter[int]()
 
     def visit(node: cst.CSTNode, in_function: bool) -> None:
+        if isinstance(node, cst.Annotation) or is_wording(node):
+            return
         if isinstance(node, cst.FunctionDef):
             visit(node.body, in_function=True)
-        elif not isinstance(node, cst.Annotation) and not is_wording(node):
-            for node_type, _, operator in mutation_operators if in_function else ():
-                for replacement in operator(node) if isinstance(node, node_type) else ():
-                    line = positions[node].start.line
-                    numbers[line] += 1
-                    name = f"{path}:{line}:{numbers[line]}"
-                    mutants.append(Mutant(name, path, line, wrapper.module, node, replacement))
-            for child in node.children:
-                visit(child, in_function)
+            return
+        for node_type, _, operator in mutation_operators if in_function else ():
+            for replacement in operator(node) if isinstance(node, node_type) else ():
+                line = positions[node].start.line
+                numbers[line] += 1
+                name = f"{path}:{line}:{numbers[line]}"
+                mutants.append(Mutant(name, path, line, wrapper.module, node, replacement))
+        for child in node.children:
+            visit(child, in_function)
 
     visit(wrapper.module, in_function=False)
     return mutants
 
 
 def is_wording(node: cst.CSTNode) -> bool:
-    """Return whether a node builds a message or an exception."""
-    if not isinstance(node, cst.Call):
-        return isinstance(node, cst.Raise)
-    function = node.func.attr if isinstance(node.func, cst.Attribute) else node.func
-    return isinstance(function, cst.Name) and function.value in WORDING
+    """Return whether a node only builds a message or an exception."""
+    match node:
+        case (
+            cst.Call(func=cst.Name(value=name) | cst.Attribute(attr=cst.Name(value=name)))
+            | cst.FunctionDef(returns=cst.Annotation(annotation=cst.Name(value=name)))
+        ):
+            return name in WORDING
+        case cst.Assign(value=value):
+            return is_wording(value)
+    return isinstance(node, cst.Raise)
 
 
 def list_function_codes(code: CodeType) -> Iterator[CodeType]:
