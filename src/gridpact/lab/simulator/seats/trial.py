@@ -24,6 +24,8 @@ from gridpact.lab.simulator.subjects import MakeReplica, PbftSubject
 from gridpact.lab.simulator.trial import Outcome, Trial
 
 MEMBERSHIP = "members are the ledger's"
+COMMAND_POLLS_A_UNIT = 20
+"""Attempts to submit a command to a busy leader, at least, per minimum election timeout."""
 
 
 class SeatsSubject(PbftSubject):
@@ -124,10 +126,14 @@ class SeatsTrial(Trial):
         if self.clients.stopped or position + 1 == len(self.subject.script):
             return
         leader = world.leader()
-        if leader in self._running() and leader is not None:
+        # A leader rejects proposals while a block is in flight. The command must find the gaps
+        # between the clients' blocks, or busy clients would keep the membership from changing.
+        pause_us = self.plan.unit_us // COMMAND_POLLS_A_UNIT
+        if leader is not None and leader in self._running() and leader.replica.may_propose:
             self._attempts += 1
             world.step(leader, Propose(CHANGE_TOKENS, command(position, self._attempts)))
-        world.at(world.now_us + world.random.randrange(self.plan.unit_us), self._submit_command)
+            pause_us = self.plan.unit_us
+        world.at(world.now_us + 1 + world.random.randrange(pause_us), self._submit_command)
 
     def _forge(self, _: object) -> None:
         world = self.world
