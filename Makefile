@@ -7,30 +7,38 @@ ETHEREUM := .venv/ethereum
 ASSUME := .venv/assume
 INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 LOCKED := $(INSTALL) --constraint constraints.txt
-PYTEST := $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile
-# Quick tests of the core. Naming folders also saves the time to collect all the others.
-FAST := tests/golden $(addprefix tests/unit/,ledger/kernel ledger/rules ledger/settlement \
-  markets/auction markets/bilateral markets/requests markets/sharing community/database apps/meter)
+PYTEST := $(BIN)/python -m pytest --dist loadfile --no-loadscope-reorder --maxprocesses 4
 SEEDS ?= 0:200
 SEED ?= 1
 COUNT ?= 100
 SHIPPED := .venv/shipped
-.PHONY: demo test test-fast test-long test-studies lint check bench compare-speed fuzz mutants explore office kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
+.PHONY: demo test test-services test-rest test-others test-all test-long durations lint check bench compare-speed fuzz mutants explore office kill chaos sim golden pictures translations cometbft ethereum constraints release try-release clean
+
+# Without bytecode, every test worker and every validator would compile its modules again.
+unexport PYTHONDONTWRITEBYTECODE
 
 demo: .venv/.run          ## one trading day: ledger, settlement, report in out/demo
 	$(BIN)/gridpact run --out out/demo --replace $(ARGS)
-test: .venv/.test         ## the tests; ARGS="-k auction" for some
-	$(PYTEST) -m "not slow and not studies" $(ARGS)
-test-fast: .venv/.test    ## golden files, ledger, markets and a sample of the rest, in under a minute
-	$(PYTEST) -m "not slow and not studies" $(FAST) $(ARGS)
-test-long: .venv/.test    ## long searches, real networks, comparisons with other programs
-	GRIDPACT_FULL_SEARCH=1 $(PYTEST) -m "slow or search" $(ARGS)
-test-studies: .venv/.test ethereum ## whole studies, tutorials, the Ethereum contract
-	$(PYTEST) -m studies $(ARGS)
+test: .venv/.test         ## the quick tests, in minutes; ARGS="tests/unit/ledger" for a folder instead
+	$(PYTEST) -n auto --part quick $(ARGS)
+test-services: .venv/.test cometbft ## the tests with real processes and browsers
+	$(PYTEST) -n 2 --part services $(ARGS)
+# Services follow the wall clock, so they get the processor first. The rest runs while they wait.
+test-rest: .venv/.test cometbft ethereum ## the tests that are neither quick nor services
+	nice $(PYTEST) -n auto --part rest $(ARGS)
+test-others: .venv/.test cometbft ethereum ## all tests that `make test` leaves out
+	$(MAKE) --jobs 2 --keep-going --output-sync test-services test-rest
+test-all: test            ## every test, with a check that none was left out
+	$(MAKE) test-others
+	$(BIN)/python -m tests.support.suite count
+test-long: .venv/.test cometbft ## searches and soaks at their full size
+	GRIDPACT_FULL_SEARCH=1 $(PYTEST) -n auto -m "search or hypothesis" $(ARGS)
+durations: test-all       ## record what each test file costs, which decides what `make test` runs
+	$(BIN)/python -m tests.support.suite record
 lint: .venv/.check        ## format, lint, types
 	$(BIN)/ruff format --check && $(BIN)/ruff check
 	$(BIN)/mypy --strict src
-check: lint test test-long test-studies ## what must hold before a change lands
+check: lint test-all      ## what must hold before a change lands
 bench: .venv/.test        ## speed, with the naive baseline timed in the same run
 	$(BIN)/gridpact bench $(ARGS)
 compare-speed: .venv/.test $(ASSUME)/.made ## this checkout beside version 0.1 and beside ASSUME

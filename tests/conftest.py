@@ -14,24 +14,33 @@ from pathlib import Path
 
 import pytest
 import structlog
+from _pytest.doctest import DoctestModule
 from hypothesis import HealthCheck, settings
-
-# Elapsed time must not decide a test, so Hypothesis has no deadline and accepts slow generators.
-# A test run is the same for everybody; `make explore` draws other examples each time.
-UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.register_profile("gridpact", UNTIMED, derandomize=True)
-settings.register_profile("random", UNTIMED, derandomize=False)
-settings.load_profile("gridpact")
+from hypothesis.internal.conjecture import providers
 
 pytest.register_assert_rewrite("tests.support")
 
+from tests.support.searches import sized  # noqa: E402 - only after the registration
+
+# Elapsed time must not decide a test, so Hypothesis has no deadline and accepts slow generators.
+# A test run is the same for everybody; `make explore` draws other examples each time.
+UNTIMED = settings(
+    deadline=None, suppress_health_check=[HealthCheck.too_slow], max_examples=sized(40, 100)
+)
+settings.register_profile("gridpact", UNTIMED, derandomize=True)
+settings.register_profile("random", UNTIMED, derandomize=False)
+settings.load_profile("gridpact")
+# Hypothesis would mix the constants of every imported module into its examples. These would then
+# depend on the tests that ran before, and the command that repeats a failure might pass.
+providers.is_local_module_file = lambda _path: False
+
+# The workers already occupy every core, and idle threads of NumPy's libraries spin.
+os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+os.environ.setdefault("OMP_NUM_THREADS", "1")
+
+pytest_plugins = ["tests.support.suite_plugin"]
+
 SKIPS_FAIL = os.environ.get("GRIDPACT_REQUIRE_SERVICES") == "1"
-MARK_TEXTS = {
-    "slow": (b"mark.slow", b"support.searches"),
-    "slow or search": (b"mark.slow", b"support.searches"),
-    "studies": (b"mark.studies",),
-}
-"""For a selection with `-m`, the texts of which a file with such a test contains one."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -54,13 +63,15 @@ def pytest_collection() -> Generator[None, object, object]:
         gc.enable()
 
 
-def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """For the long tests, import only files that have such a test: the others take longer."""
-    texts = MARK_TEXTS.get(config.option.markexpr)
-    if texts and collection_path.suffix == ".py":
-        source = collection_path.read_bytes()
-        return not any(text in source for text in texts) or None
-    return None
+@pytest.hookimpl(wrapper=True)
+def pytest_collect_file(
+    file_path: Path,
+) -> Generator[None, list[pytest.Collector], list[pytest.Collector]]:
+    """Search a module for doctests only if its text has any, which saves importing it."""
+    collectors = yield
+    if collectors and b">>>" not in file_path.read_bytes():
+        return [c for c in collectors if not isinstance(c, DoctestModule)]
+    return collectors
 
 
 @pytest.fixture(autouse=True)

@@ -1,13 +1,15 @@
-"""Rules for the test suite itself: no test sleeps, and CI skips none."""
+"""Rules for the test suite itself: no test sleeps, each runs in one part, and CI skips none."""
 
 import ast
 import os
 import shutil
 import subprocess
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
+from tests.support import suite
 from tests.support.syntax import nodes_of
 
 TESTS = Path(__file__).resolve().parent
@@ -54,9 +56,44 @@ def test_ci_counts_a_skip_as_a_failure(tmp_path):
     (tmp_path / "test_two.py").write_text("import pytest\npytest.importorskip('no_such_module')\n")
     command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-q", str(tmp_path)]
     for required, closing in (("0", "1 passed, 2 skipped, 1 xfailed"), ("1", "1 error")):
-        environment = {**os.environ, "GRIDPACT_REQUIRE_SERVICES": required}
+        environment = {
+            **os.environ,
+            "GRIDPACT_REQUIRE_SERVICES": required,
+            "PYTHONPATH": str(TESTS.parent),
+        }
         result = subprocess.run(
             command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False
         )
         assert closing in result.stdout
         assert (result.returncode == 0) == (required == "0")
+        assert ("python -m pytest test_two.py" in result.stdout) == (required == "1")
+
+
+def test_the_quick_part_has_the_essential_and_the_cheapest_files():
+    seconds = {"tests/test_tutorials.py": 8, "tests/test_a.py": 1, "tests/test_b.py": 2}
+    seconds["tests/services/test_c.py"] = 0
+    durations = {file: suite.Duration(cost, 1) for file, cost in seconds.items()}
+    assert list(suite.assign_parts(durations, 10).values()) == [
+        "quick",
+        "quick",
+        "rest",
+        "services",
+    ]
+    assert list(suite.assign_parts(durations, 5).values()) == ["quick", "rest", "rest", "services"]
+
+
+def test_every_essential_pattern_names_a_file():
+    patterns = [pattern for group in suite.ESSENTIAL.values() for pattern in group]
+    assert [pattern for pattern in patterns if not any(TESTS.parent.glob(pattern))] == []
+
+
+@pytest.mark.parametrize("passed", [1, 2, 3])
+def test_the_count_fails_unless_each_collected_test_has_passed_once(tmp_path, monkeypatch, passed):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    Path("test_one.py").write_text("def test_a(): pass\ndef test_b(): pass\n")
+    for index, part in enumerate(suite.PARTS):
+        result = {"test_one.py": suite.Duration(0.1, int(index < passed))}
+        suite.write_durations(result, suite.RESULTS / f"{part}.txt")
+    with nullcontext() if passed == 2 else pytest.raises(SystemExit):
+        suite.check_counts()

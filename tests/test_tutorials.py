@@ -1,4 +1,4 @@
-"""Run each tutorial command by command; the browser steps are tested in `services/`."""
+"""Run the tutorials of a sharing and of a trading community, command by command."""
 
 from __future__ import annotations
 
@@ -6,48 +6,12 @@ import re
 from pathlib import Path
 
 import pytest
-from tests.support.node_runs import wait_until
-from tests.support.tutorials import BLOCK, DOCS, follow, runner, shell
-
-from gridpact.core.model import SlotState
-from gridpact.node.rpc import door_path
-from gridpact.node.rpc.server import is_listening
-from gridpact.node.runtime.ports import free_ports
-from gridpact.operations.view import read_ledger
+from tests.support.tutorials import follow, runner
 
 
 @pytest.mark.usefixtures("quick_keys")
 def test_first_steps_of_a_community(tmp_path: Path) -> None:
     follow("tutorials/first-invoices.md", tmp_path, runner(tmp_path))
-
-
-@pytest.mark.studies
-def test_first_steps_of_validators(tmp_path: Path) -> None:
-    with shell(tmp_path) as run:
-        follow("tutorials/first-validators.md", tmp_path, run)
-
-
-@pytest.mark.studies
-def test_first_steps_of_a_researcher(tmp_path: Path) -> None:
-    """With a package that is installed beside gridpact, so in processes that begin after that."""
-    with shell(tmp_path) as run:
-        follow("tutorials/first-market.md", tmp_path, run)
-
-
-@pytest.mark.studies
-def test_the_demo_day_prints_the_documented_figures(tmp_path):
-    page = (DOCS / "tutorials/demo-day.md").read_text(encoding="utf-8")
-    [excerpt] = [text for kind, _, text in BLOCK.findall(page) if kind == "text"]
-    with shell(tmp_path) as run:
-        output = " ".join(run("gridpact run --out out/demo").split())
-        assert [line for line in excerpt.splitlines() if " ".join(line.split()) not in output] == []
-        follow("tutorials/demo-day.md", tmp_path, run)
-
-
-@pytest.mark.studies
-def test_the_commands_of_the_readme(tmp_path):
-    with shell(tmp_path) as run:
-        follow("../README.md", tmp_path, run)
 
 
 @pytest.mark.usefixtures("quick_keys")
@@ -63,31 +27,3 @@ def test_first_steps_of_a_trading_community(tmp_path):
     follow("tutorials/first-trades.md", tmp_path, run_with_check_code)
     issued = (tmp_path / "sonnfeld/documents/2024-06/issued.json").read_text("utf-8")
     assert "Energy bought, from your orders" in issued
-
-
-@pytest.mark.slow
-@pytest.mark.service
-def test_first_steps_of_a_consortium(tmp_path):
-    ports, in_process = free_ports("127.0.0.1", 5), runner(tmp_path)
-
-    def list_trading_slots():
-        with read_ledger(tmp_path / "coop/ledger") as view:
-            return {key for key, slot in view.scan("slot/", SlotState).items() if slot.trades}
-
-    with shell(tmp_path) as in_shell:
-
-        def run(command):
-            command = re.sub(r"(?<=--port )710(\d)", lambda m: str(ports[int(m[1]) - 1]), command)
-            if command.startswith("gridpact community members"):
-                wait_until(lambda: is_listening(door_path(tmp_path / "sonnfeld")))
-            if command.startswith("gridpact") and not command.endswith("&"):
-                return in_process(command)
-            return in_shell(f"{command} || true" if command.startswith("grep") else command)
-
-        follow("tutorials/first-consortium.md", tmp_path, run, repeated=("grep", "tail"))
-        wait_until(lambda: "validator stopped" in (tmp_path / "town.log").read_text())
-        assert not any(is_listening(door_path(tmp_path / name)) for name in ("town", "bank"))
-        # One slot may have cleared before the town stopped, and reached this ledger only later.
-        before = list_trading_slots()
-        wait_until(lambda: len(list_trading_slots() - before) >= 3, pause_s=1)
-    assert "ok" in in_process("gridpact audit coop/ledger")

@@ -13,7 +13,6 @@ from tests.unit.apps.cli.small_run import write_scenario
 EXAMPLE = Path(__file__).parents[2] / "examples" / "village_with_meters.py"
 
 
-@pytest.mark.service
 def test_bills_equal_the_batch_run_if_a_day_passes_while_a_meter_starts(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", "/usr/sbin:/usr/local/sbin", prepend=os.pathsep)
     if shutil.which("mosquitto") is None:

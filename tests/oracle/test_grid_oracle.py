@@ -31,7 +31,7 @@ with warnings.catch_warnings():
     pandapower = pytest.importorskip("pandapower")
     networks = pytest.importorskip("pandapower.networks")
 
-pytestmark = [pytest.mark.filterwarnings("ignore"), pytest.mark.slow]
+pytestmark = pytest.mark.filterwarnings("ignore")
 
 VOLTAGE_PU = 1e-9
 """Voltage tolerance; the project promises 1e-6, and the largest observed error is 6.3e-11."""
@@ -59,7 +59,10 @@ NAMES = (
 
 
 def solve(net: Any) -> None:
-    pandapower.runpp(net, calculate_voltage_angles=True, tolerance_mva=1e-10, max_iteration=30)
+    # On networks this small, compiling takes far longer than it saves.
+    pandapower.runpp(
+        net, calculate_voltage_angles=True, tolerance_mva=1e-10, max_iteration=30, numba=False
+    )
 
 
 def built_in_network(scenario: Scenario) -> Network:

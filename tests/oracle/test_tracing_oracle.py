@@ -23,7 +23,7 @@ with warnings.catch_warnings():
     pandapower = pytest.importorskip("pandapower")
     networks = pytest.importorskip("pandapower.networks")
 
-pytestmark = [pytest.mark.filterwarnings("ignore"), pytest.mark.slow]
+pytestmark = pytest.mark.filterwarnings("ignore")
 
 LOSSES_MW = {
     "case9": 4.954702,
@@ -71,7 +71,7 @@ def solved_file(net: Any, path: Path) -> Path:
 
 
 def solve(net: Any) -> None:
-    pandapower.runpp(net, tolerance_mva=1e-11, max_iteration=30)
+    pandapower.runpp(net, tolerance_mva=1e-11, max_iteration=30, numba=False)
 
 
 def assert_traced(flow: SolvedFlow, t_per_mwh: np.ndarray, losses_mw: float | None) -> None:

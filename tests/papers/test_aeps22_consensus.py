@@ -260,7 +260,6 @@ def test_fewer_messages_save_hardly_any_time(market: Market, right: Result) -> N
     assert hardened == pytest.approx(paper + 90, abs=2)
 
 
-@pytest.mark.slow
 def test_the_command_writes_a_page_its_plots_and_the_numbers(tmp_path: Path) -> None:
     result = CliRunner().invoke(app, ["study", "byzantine", "--out", str(tmp_path)])
     assert result.exit_code == 0, result.output

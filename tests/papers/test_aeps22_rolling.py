@@ -13,6 +13,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from tests.support.searches import cases
 from typer.testing import CliRunner
 
 from gridpact.apps.cli import app
@@ -118,7 +119,6 @@ def test_perfect_forecasts_make_rolling_and_unified_cost_the_same() -> None:
     )
 
 
-@pytest.mark.slow
 def test_rolling_cuts_penalties_in_nine_of_ten_seeds() -> None:
     """Uses the documented forecast errors: 5 %, plus 0.9 % for each hour of lead time."""
     pairs = [
@@ -133,7 +133,7 @@ def test_rolling_cuts_penalties_in_nine_of_ten_seeds() -> None:
     assert 0.10 < cut < 0.25
 
 
-@pytest.mark.parametrize("count", [3, pytest.param(SEEDS, marks=pytest.mark.slow)])
+@cases("count", [3], [SEEDS])
 def test_only_sellers_pay_and_both_save(count: int) -> None:
     again = [dollars(rolling(STAND_IN, seed).penalties_nano) for seed in range(count)]
     once = [dollars(run_unified_day(STAND_IN, seed).penalties_nano) for seed in range(count)]

@@ -95,7 +95,6 @@ def test_the_command_rejects_the_seeds_option() -> None:
     assert call("study", "papers", "--seeds", 3).code == 2
 
 
-@pytest.mark.studies
 def test_all_claims_are_answered_as_documented(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -56,8 +56,6 @@ from gridpact.lab.studies.tracing.attacks import (
 )
 from gridpact.lab.studies.tracing.study import four_nodes
 
-pytestmark = pytest.mark.slow
-
 FLOWS = Path(__file__).parent / "flows"
 CASES = ("case33bw", "case118")
 FAMILIES = (diagonal_mask, sparse_mask, dense_mask)

@@ -40,8 +40,6 @@ from gridpact.lab.studies.ethereum.evm_client import (
     setup_calls,
 )
 
-pytestmark = [pytest.mark.service, pytest.mark.studies]
-
 SUNNY = 160
 """A day of the year."""
 SLOT = FROM_S + SECONDS_PER_HOUR

@@ -73,8 +73,6 @@ from gridpact.lab.studies.consensus.savings import (
 from gridpact.lab.studies.consensus.savings import PAPER as BY_SCORE
 from gridpact.lab.studies.replicas import US_PER_MS, begin, record_decisions, world_of
 
-pytestmark = pytest.mark.studies
-
 POINT = 0.01
 """One hundredth of plain Raft's time."""
 
@@ -150,7 +148,6 @@ def test_equal_delays_save_nothing() -> None:
     assert {mean.mean for mean in savings(EQUAL_US, 3).values()} == {0.0}
 
 
-@pytest.mark.studies
 def test_weights_save_about_nine_percent(near: dict[str, Mean]) -> None:
     """About 9 % in the paper, 9.3 % (N); here 9.1 % with a standard error of 0.9, 40 seeds.
 
@@ -160,14 +157,12 @@ def test_weights_save_about_nine_percent(near: dict[str, Mean]) -> None:
     assert abs(near[BY_SCORE].mean - 0.093) < near[BY_SCORE].error
 
 
-@pytest.mark.studies
 def test_wider_delays_save_more(wide: dict[str, Mean]) -> None:
     """13.6 % (N); here 13.8 % with a standard error of 1.3, 40 seeds."""
     assert wide[BY_SCORE].mean == pytest.approx(0.138, abs=0.1 * POINT)
     assert abs(wide[BY_SCORE].mean - 0.136) < wide[BY_SCORE].error
 
 
-@pytest.mark.studies
 def test_counting_thirteen_saves_nearly_as_much(
     near: dict[str, Mean], wide: dict[str, Mean]
 ) -> None:
@@ -181,7 +176,6 @@ def test_counting_thirteen_saves_nearly_as_much(
     assert abs(wide[FLEXIBLE].mean - 0.133) < 2 * wide[FLEXIBLE].error
 
 
-@pytest.mark.studies
 def test_most_of_the_saving_comes_from_the_participation_score(near: dict[str, Mean]) -> None:
     """Ours: 2.2 % of 9.1 % are left without it; bounded weights that change by epoch save 4.0 %
     (9 of 30 may crash) and 2.6 % (13 may).
@@ -194,7 +188,6 @@ def test_most_of_the_saving_comes_from_the_participation_score(near: dict[str, M
 # Cases in which weights increase latency
 
 
-@pytest.mark.studies
 def test_heavy_members_far_away_are_slower() -> None:
     """-11 % (N) without the participation term; here -7.6 % with leader 1, -9.0 % with leader 13,
     40 seeds. With the term it stays a saving.
@@ -207,7 +200,6 @@ def test_heavy_members_far_away_are_slower() -> None:
     assert light.without_part.mean == pytest.approx(-0.090, abs=0.1 * POINT)
 
 
-@pytest.mark.studies
 def test_savings_fall_as_heavy_members_move_away() -> None:
     """Ours: 10 seeds at five correlations."""
     points = [correlation_point(wanted, 10) for wanted in (-1.0, -0.5, 0.0, 0.5, 1.0)]
@@ -320,7 +312,6 @@ def test_a_leader_can_steer_participation_scores_to_its_allies() -> None:
     assert honest < 10
 
 
-@pytest.mark.studies
 def test_the_command_writes_a_page_its_plots_and_the_numbers(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

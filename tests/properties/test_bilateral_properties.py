@@ -142,7 +142,6 @@ def test_another_order_ends_with_the_same_root(seed: int) -> None:
     assert len(roots) == 1
 
 
-@pytest.mark.slow
 def test_no_money_appears_or_vanishes_in_200_rounds() -> None:
     """After each block the bench checks the sum of all accounts, and escrow against debts."""
     chance = Random(200)

@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.support.microgrid_strategies import duals, rough_plans, windows
+from tests.support.searches import sized
 
 from gridpact.core.model.microgrids import Column
 from gridpact.lab.studies.microgrids.windows import random_bids, solve_window
@@ -97,7 +98,7 @@ def test_a_changed_cell_is_a_fault_as_the_plain_rules_say(data: st.DataObject) -
     assert not good
 
 
-@settings(max_examples=200)
+@settings(max_examples=sized(100, 200))
 @given(st.data())
 def test_dispatch_is_the_best_of_all_uses(data: st.DataObject) -> None:
     small = st.integers(0, 4)

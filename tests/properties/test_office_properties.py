@@ -5,6 +5,7 @@ from collections import Counter
 import msgspec
 import pytest
 from tests.properties.office_driver import run_sequence
+from tests.support.searches import cases
 
 from gridpact.community.banking.duplicates import Duplicate, Likeness
 from gridpact.community.membership.directory import read_people
@@ -12,9 +13,7 @@ from gridpact.community.readings.holders import plan_moves
 
 
 # Seed 566 corrects a reading on a day for which the metering point gets a holder only later.
-@pytest.mark.parametrize(
-    "seed", [*range(5), 566, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(5, 12))]
-)
+@cases("seed", [*range(5), 566], range(5, 12))
 def test_money_and_energy_agree_with_the_model(seed):
     run_sequence(seed, Counter(), render=seed == 0)
 

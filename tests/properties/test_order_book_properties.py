@@ -26,7 +26,7 @@ from tests.support.order_books import (
     select_rows,
     ties,
 )
-from tests.support.searches import examples
+from tests.support.searches import cases, examples
 
 from gridpact.core.jit import force_path
 from gridpact.core.model import TieRule
@@ -177,12 +177,10 @@ def test_every_book(market: str, book: Book, tie: TieRule) -> None:
 @pytest.mark.parametrize(
     ("levels", "energy_max"), [(1, 9), (1, QUANTITY_MAX), (3, 5_000), (2_000, 5_000)]
 )
-@pytest.mark.parametrize(
+@cases(
     ("market", "size"),
-    [
-        *((market, 400 if market in QUADRATIC else 2_000) for market in MATCH),
-        *(pytest.param(market, 2_000, marks=pytest.mark.slow) for market in QUADRATIC),
-    ],
+    [(market, 400 if market in QUADRATIC else 2_000) for market in MATCH],
+    [(market, 2_000) for market in QUADRATIC],
 )
 def test_large_books(market: str, size: int, levels: int, energy_max: int, tie: TieRule) -> None:
     """Sizes at which sorting and selecting need several digits and passes."""

@@ -3,7 +3,6 @@
 from functools import cache
 from random import Random
 
-import pytest
 from msgspec import inspect
 from msgspec.structs import replace
 from tests.support.bargain_harness import RULES as BARGAIN_RULES
@@ -19,6 +18,7 @@ from tests.support.ledger_harness import (
     TARIFF,
     WAY,
 )
+from tests.support.searches import seeds
 from tests.support.timetables import TERMS, TIMETABLE, TimedBench
 
 from gridpact.core.codec import CodecError, decode, encode
@@ -200,9 +200,7 @@ class RandomBench(TimedBench):
 describe = cache(inspect.type_info)
 
 
-@pytest.mark.parametrize(
-    "seed", [*range(24), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(24, 240))]
-)
+@seeds(24, 240)
 def test_execution_never_raises_and_keeps_the_balances(seed):
     bench = RandomBench(seed)
     for member in MEMBERS:

@@ -8,6 +8,7 @@ from random import Random
 import numpy as np
 import polars as pl
 import pytest
+from tests.support import searches
 
 from gridpact.core.model import (
     AccountMode,
@@ -140,12 +141,10 @@ CASES |= {
 }
 
 
-@pytest.mark.parametrize(
+@searches.cases(
     ("seeds", "slot_lengths_s"),
-    [
-        pytest.param(range(12), (3 * 3600, 4 * 3600), id="quick"),
-        pytest.param(range(12, 36), (3600, 7200, 86_400), id="many", marks=pytest.mark.slow),
-    ],
+    [(range(12), (3 * 3600, 4 * 3600))],
+    [(range(12, 36), (3600, 7200, 86_400))],
 )
 def test_every_bill_and_figure_equals_that_of_the_engine_memory(seeds, slot_lengths_s, tmp_path):
     cases = Counter()
@@ -175,6 +174,5 @@ def test_both_paths_accept_an_order_up_to_the_same_funds(account, orders, tmp_pa
     assert run_study(scenario).slots["orders"].sum() == orders
 
 
-@pytest.mark.slow
 def test_the_built_in_village_is_covered_as_it_is(tmp_path):
     assert compare_paths(VILLAGE, tmp_path)["metered correction"]

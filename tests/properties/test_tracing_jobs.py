@@ -20,6 +20,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.support.ledger_harness import LENGTH_S, OPERATOR, UNIT, Signed, engine_of, verify_once
+from tests.support.searches import sized
 from tests.support.trace_harness import DSO, PROVIDERS, STATIONS, TraceBench
 from tests.unit.ledger.rules.test_tracing_jobs import assert_as_the_machine
 
@@ -271,7 +272,7 @@ def test_senders_commute_inside_a_phase(seed: int) -> None:
 letters = st.text("RRUVW-", min_size=2, max_size=2)
 
 
-@settings(max_examples=100)
+@settings(max_examples=sized(50, 100))
 @given(
     st.lists(letters, min_size=1, max_size=5),
     st.sampled_from("RRR-"),

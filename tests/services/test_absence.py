@@ -7,7 +7,6 @@ import shutil
 from contextlib import closing
 from datetime import date
 
-import pytest
 from tests.services.test_erasure import list_confirmed
 from tests.services.test_seats import Consortium
 from tests.support.community_folder import day_file, new_office, take
@@ -23,8 +22,6 @@ from gridpact.ledger.rules.keys import party_key
 from gridpact.node.rpc import door_path
 from gridpact.node.rpc.server import is_listening
 from gridpact.node.signer.keyfile import unlock
-
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 
 def found_sharing(parent):

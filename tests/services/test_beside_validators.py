@@ -22,8 +22,6 @@ from gridpact.lab.workload import Workload
 from gridpact.node import LedgerStore
 from gridpact.node.devnet import Devnet
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
-
 
 @pytest.fixture
 def members() -> Workload:

@@ -7,13 +7,10 @@ from dataclasses import replace
 from datetime import date
 from pathlib import Path
 
-import pytest
 from tests.unit.simulation.runner.small_day import traced
 
 from gridpact.node import audit_ledger
 from gridpact.simulation.runner import run_scenario
-
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 
 def test_a_validator_with_wrong_carbon_results_loses_its_seat(tmp_path: Path) -> None:

@@ -7,7 +7,6 @@ import re
 from contextlib import closing
 from pathlib import Path
 
-import pytest
 from tests.support.waiting import HANG_S
 from tests.unit.apps.cli.small_run import SCENARIO, call, write_scenario
 from tests.unit.simulation.outsourcing.test_jobs import share_of
@@ -17,8 +16,6 @@ from gridpact.lab.load import SEED, workload_of
 from gridpact.lab.workload import send
 from gridpact.node import LedgerStore, audit_ledger
 from gridpact.node.verification.anchoring import compare_anchors
-
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 PHYSICS = """
 [network]

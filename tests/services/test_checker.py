@@ -43,8 +43,6 @@ from gridpact.node.signer.keyfile import unlock
 from gridpact.node.verification.prover import prove_states
 from gridpact.operations.view import read_ledger
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
-
 PERIOD, SEED = "2026-11", 17
 
 

@@ -51,11 +51,7 @@ from gridpact.simulation.runner.genesis import genesis_of
 from gridpact.simulation.runner.trader import DayTrader
 from gridpact.simulation.scenario import load_profiles, load_scenario
 
-pytestmark = [
-    pytest.mark.service,
-    pytest.mark.slow,
-    pytest.mark.usefixtures("cometbft"),
-]
+pytestmark = pytest.mark.usefixtures("cometbft")
 
 TIMING = Timing(commit_ms=100, propose_ms=1000)
 SLOT_LENGTH_S = 4 * 3600

@@ -34,7 +34,7 @@ from gridpact.node.rpc import RemoteEngine, door_path
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
 
-pytestmark = [pytest.mark.service, pytest.mark.slow, pytest.mark.usefixtures("cometbft")]
+pytestmark = pytest.mark.usefixtures("cometbft")
 FOUNDERS = ["north", "east", "south", "west"]
 HOST = "127.0.0.1"
 

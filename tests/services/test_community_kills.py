@@ -141,7 +141,6 @@ def stages(tmp_path_factory: pytest.TempPathFactory) -> list[tuple[Path, list[st
     return snapshots
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(COMMANDS)), ids=COMMANDS)
 def test_rerunning_a_killed_command_loses_and_duplicates_nothing(
     stages: list[tuple[Path, list[str]]], number: int
@@ -182,7 +181,6 @@ def run_until_rename(arguments: list[str], renames: int) -> None:
     run(arguments)
 
 
-@pytest.mark.slow
 def test_the_inbox_loses_and_doubles_nothing_when_killed_between_its_steps(stages) -> None:
     (before, _), (after, _) = stages[1:3]
     for renames in count():
@@ -209,7 +207,6 @@ def run_with_size_limit(arguments: list[str], room_bytes: int) -> None:
         run(arguments)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "room_bytes"), [("import", 4_000), ("close", 0), ("close", 10_000), ("close", 30_000)]
 )

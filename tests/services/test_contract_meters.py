@@ -5,7 +5,6 @@ The clock is stepped, and it stands still while the meters act, so their speed d
 
 from contextlib import ExitStack, contextmanager
 
-import pytest
 from tests.services.test_trading_meter import is_serving, start
 from tests.support import contract_days
 from tests.support.contract_days import DAY, close_day, found_market, instruct, list_accepted
@@ -15,7 +14,6 @@ from tests.support.trading_community import day, run
 from gridpact.ledger.rules.transactions import Kind
 from gridpact.node.runtime.ports import free_ports
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 SETTINGS = """
 device = "device.toml"
 slot_minutes = 60

@@ -6,15 +6,12 @@ import asyncio
 import json
 from pathlib import Path
 
-import pytest
 from tests.released.network import ORDERS, SLOTS, decide
 from tests.unit.apps.cli.small_run import call, write_scenario
 
 from gridpact.lab.workload import Workload
 from gridpact.node import audit_ledger
 from gridpact.node.devnet import Devnet
-
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 
 def test_a_decision_is_verified_offline_and_a_forged_one_refused(tmp_path: Path) -> None:

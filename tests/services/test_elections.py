@@ -15,8 +15,6 @@ from gridpact.ledger.rules.keys import VOTING, VotingWeights
 from gridpact.node import EnginePort, audit_ledger
 from gridpact.node.devnet import Devnet
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
-
 FOLLOWER, *DELEGATES = "val-1", "val-2", "val-3", "val-4", "val-5"
 TOMORROW = 96
 """First slot of the second day."""

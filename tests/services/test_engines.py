@@ -9,16 +9,14 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-import pytest
-from tests.unit.apps.cli.small_run import call, write_scenario
+from tests.support.searches import search, sized
+from tests.unit.apps.cli.small_run import SCENARIO, call, write_scenario
 
 from gridpact.consensus.engines import NETWORK_ENGINES, VALIDATORS
 from gridpact.core.errors import InputError
 from gridpact.lab.faults.history import read_chain
 from gridpact.node import audit_ledger
 from gridpact.node.cometbft import find_program
-
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 
 def _available_engines() -> list[str]:
@@ -32,8 +30,11 @@ def _available_engines() -> list[str]:
     return engines
 
 
+@search
 def test_a_day_has_the_same_market_root_on_every_engine(tmp_path: Path) -> None:
-    scenario = write_scenario(tmp_path)
+    # The time is spent in rounds of consensus, whose number follows the slots.
+    text = SCENARIO.replace("slot_length_s = 3600", f"slot_length_s = {sized(6, 1) * 3600}")
+    scenario = write_scenario(tmp_path, text)
     roots, records, chains = {}, {}, set()
     for engine in _available_engines():
         out = tmp_path / engine

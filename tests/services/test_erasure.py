@@ -30,7 +30,6 @@ from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 DAY, PERIOD = date(2026, 6, 30), "2026-06"
 SPEED, OPENING_S, GATE_S = 1500, 55, 8
 """Market seconds per second, and real time for the start of all processes and for orders."""

@@ -10,8 +10,6 @@ import pytest
 
 from gridpact.lab.faults.rounds import FaultReport, FaultRequest, fault_rounds
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
-
 MUTANT_ROUNDS_MAX = 40
 """Rounds within which a mutant must be caught; usually one, more on a slow machine."""
 HERE = Path(__file__).parent

@@ -4,11 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from playwright.sync_api import Browser
 from tests.unit.apps.cli.small_run import call
-
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 
 def test_pages_are_searched_with_the_keyboard_alone(tmp_path: Path, browser: Browser) -> None:

@@ -20,7 +20,6 @@ from gridpact.community.office import KEY, Office
 from gridpact.community.periods.issue_log import read_bills
 from gridpact.node.signer.keyfile import unlock
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 PAGE = "tutorials/first-steps-for-members.md"
 
 

@@ -23,7 +23,6 @@ from gridpact.apps.meter.store import MeterStore
 from gridpact.core.model import Verdict
 from gridpact.node.runtime.ports import free_ports
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 SPEED = 600
 """The program follows the market's time, so a slot lasts 1.5 s."""
 SLOTS = 200

@@ -3,7 +3,6 @@
 The clock is stepped, and it stands still while the meters act, so their speed decides nothing.
 """
 
-import pytest
 from tests.services.test_contract_meters import hand_over_keys, run_meters
 from tests.support.contract_days import DAY, close_day, found_market, list_accepted, to_cents
 from tests.support.node_runs import wait_until
@@ -11,8 +10,6 @@ from tests.support.solver_days import compute_microgrid_line, promise_sun, read_
 from tests.support.trading_community import day
 
 from gridpact.ledger.rules.transactions import Kind
-
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 
 def test_meters_bid_slot_after_slot_and_read_their_schedules(tmp_path):

@@ -4,7 +4,6 @@ import json
 from contextlib import closing
 from datetime import date
 
-import pytest
 from tests.released.community import PASSPHRASE, copy_private, run
 from tests.support.moved_october import EXPECTED, RELEASED, check_october
 from tests.support.running_community import Processes
@@ -18,7 +17,6 @@ from gridpact.node.rpc.server import is_listening
 FIRST_DAY, LAST_DAY = date(2024, 10, 30), date(2024, 10, 31)
 
 
-@pytest.mark.slow
 def test_a_released_community_bills_its_next_month_on_validators(tmp_path, monkeypatch):
     monkeypatch.setenv("GRIDPACT_PASSPHRASE", PASSPHRASE)
     parent = copy_private(RELEASED, tmp_path / "c")

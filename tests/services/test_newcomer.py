@@ -16,8 +16,6 @@ from gridpact.node import audit_ledger
 from gridpact.node.devnet import Devnet
 from gridpact.node.runtime.ports import free_ports
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
-
 
 async def commit_batches(network: Devnet, *batches: list[Signed]) -> int:
     """Commit these batches through the first two validators, and return the height."""

@@ -15,7 +15,6 @@ from tests.support.waiting import HANG_S
 from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.sites import open_site
 
-pytestmark = pytest.mark.service
 NOON_S = int(datetime(2027, 1, 5, 12, tzinfo=UTC).timestamp())
 
 

@@ -17,7 +17,6 @@ from gridpact.apps.web.demo.scenario_site import live_site
 from gridpact.apps.web.sites import open_site
 from gridpact.community.periods.close import close
 
-pytestmark = pytest.mark.service
 HOUR_S = 3600
 
 

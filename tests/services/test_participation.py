@@ -13,8 +13,6 @@ from tests.support.participation_day import DAYS, HOMES, expected_scores, scenar
 from gridpact.node import audit_ledger
 from gridpact.simulation.runner.run import run_scenario
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
-
 
 @pytest.mark.parametrize("voting", ["fixed", "scores"])
 def test_a_run_credits_those_whom_the_leader_waited_for(tmp_path: Path, voting: str) -> None:

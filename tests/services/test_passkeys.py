@@ -13,7 +13,6 @@ from gridpact.apps.web.accounts import Role
 from gridpact.apps.web.passkeys.store import list_passkeys
 from gridpact.apps.web.sites import open_site
 
-pytestmark = pytest.mark.service
 DEVICE = {
     "protocol": "ctap2",
     "transport": "internal",

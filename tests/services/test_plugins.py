@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 from tests.unit.apps.cli.small_run import write_scenario
 
-pytestmark = pytest.mark.slow
 EXAMPLE = Path(__file__).resolve().parents[2] / "examples" / "plugins"
 ORDERS = """\
 order_id,participant,slot,side,price_micro_per_kwh,energy_wh

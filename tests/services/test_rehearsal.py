@@ -20,8 +20,6 @@ from gridpact.lab.faults.rehearsal.namespaces import Switch
 from gridpact.lab.faults.rehearsal.receipts import read_receipts
 from gridpact.lab.faults.rehearsal.schedule import FAULTS
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
-
 
 @pytest.fixture
 def switch():

@@ -16,8 +16,6 @@ from gridpact.node.devnet import Devnet
 from gridpact.node.replica import read_settings, write_settings
 from gridpact.node.runtime.ports import free_ports
 
-pytestmark = pytest.mark.slow
-
 NETWORKS = sorted((Path(__file__).parents[1] / "released").glob("*/*-validators"))
 
 
@@ -50,7 +48,6 @@ def test_there_are_networks() -> None:
     assert engines >= {"raft", "pbft"}
 
 
-@pytest.mark.service
 @pytest.mark.parametrize("loses_ledger", [False, True])
 @pytest.mark.parametrize("released", NETWORKS, ids=lambda path: f"{path.parent.name}/{path.name}")
 def test_a_released_network_restarts_and_commits(

@@ -8,7 +8,6 @@ import sys
 from contextlib import closing
 from pathlib import Path
 
-import pytest
 from tests.support.running_community import Processes
 from tests.support.trading_community import init, run
 from tests.support.waiting import HANG_S
@@ -17,7 +16,6 @@ import gridpact
 from gridpact.community.trading.validators import locate_local_validators
 from gridpact.ledger.rules.interfaces import RULES_VERSION
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 NEXT = RULES_VERSION + 1
 
 

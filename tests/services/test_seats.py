@@ -17,7 +17,6 @@ from gridpact.ledger.rules.terms import TermsHistory, terms_key
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 ROLES = ("operator", "price-authority", "metering-operator")
 
 

@@ -26,11 +26,7 @@ from gridpact.node.signer import SignerGoneError, allow, show
 from gridpact.node.signer.cometbft_signer import CometbftPosition
 from gridpact.node.signer.keyfile import PASSPHRASE
 
-pytestmark = [
-    pytest.mark.service,
-    pytest.mark.slow,
-    pytest.mark.usefixtures("cometbft"),
-]
+pytestmark = pytest.mark.usefixtures("cometbft")
 
 TIMING = Timing(commit_ms=50, propose_ms=300)
 SILENCE_S = 3.0

@@ -3,7 +3,6 @@
 from contextlib import closing
 from datetime import date
 
-import pytest
 from tests.support.node_runs import read_phase, read_value
 from tests.support.running_community import Processes
 from tests.support.trading_community import admit, init
@@ -22,7 +21,6 @@ from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
 from gridpact.simulation.runner import run_scenario
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 DAY = date(2026, 6, 30)
 
 

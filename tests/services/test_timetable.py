@@ -12,8 +12,6 @@ from tests.support.waiting import HANG_S
 from gridpact.node import audit_ledger
 from gridpact.node.devnet import Devnet
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
-
 VALIDATORS = ("val-1", "val-2", "val-3", "val-4")
 
 

@@ -6,7 +6,6 @@ import asyncio
 import json
 from pathlib import Path
 
-import pytest
 from tests.support.waiting import HANG_S
 from typer.testing import CliRunner
 
@@ -21,8 +20,6 @@ from gridpact.ledger.kernel.blocks import record_hash
 from gridpact.node import LedgerStore
 from gridpact.node.devnet import Devnet
 from gridpact.node.replica.blocks import Block
-
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 
 ORDERS = 4_000
 KILL_AT = 3

@@ -9,7 +9,6 @@ import sys
 import threading
 from contextlib import ExitStack, closing, contextmanager
 
-import pytest
 from tests.support.node_runs import count_verdicts, read_billed, wait_until
 from tests.support.trading_community import found, run
 
@@ -20,7 +19,6 @@ from gridpact.core.model import SlotOrders, Verdict
 from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.view import read_ledger
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 SETTINGS = """
 device = "device.toml"
 slot_minutes = 1

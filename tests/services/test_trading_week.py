@@ -16,6 +16,7 @@ from tests.support.community_folder import ADA, BEN, SUN
 from tests.support.contract_days import list_accepted
 from tests.support.node_runs import HOUR_S, count_verdicts, read_phase, read_value
 from tests.support.running_community import Processes, count_energy, set_up_meter
+from tests.support.searches import cases
 from tests.support.trading_community import admit, init, run
 
 from gridpact.apps.meter.registers import Limits
@@ -34,7 +35,6 @@ from gridpact.node.runtime.ports import free_ports
 from gridpact.operations.tariffs import compute_day_bounds_s
 from gridpact.operations.view import read_ledger
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 LAST_DAY, PERIOD = date(2026, 6, 30), "2026-06"
 OPENING_S, GATE_S, WAIT_S = 65, 12, 45
 """Real time for the start of all processes, for a standby's takeover, and for late readings."""
@@ -139,7 +139,7 @@ def processes(tmp_path):
         yield started
 
 
-@pytest.mark.parametrize(("engine", "days"), [("pbft", 7), ("cometbft", 1), ("weighted-raft", 1)])
+@cases(("engine", "days"), [("weighted-raft", 1)], [("pbft", 7), ("cometbft", 1)])
 def test_members_trade_through_kills_and_get_invoices(tmp_path, processes, request, engine, days):
     if engine == "cometbft":
         request.getfixturevalue("cometbft")

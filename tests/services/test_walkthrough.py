@@ -34,7 +34,6 @@ from tests.support.keyboard_user import KeyboardUser
 from tests.support.waiting import HANG_S
 from tests.unit.community.periods.test_mail import MailServer
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
 PASSWORD, PASSPHRASE = "sonnenblume 17", "a long passphrase"
 MAY, JUNE = date(2026, 5, 1), date(2026, 6, 1)
 MINUS = "\N{MINUS SIGN}"

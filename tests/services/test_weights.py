@@ -22,8 +22,6 @@ from gridpact.simulation.runner.run import run_scenario
 from gridpact.simulation.runner.trader import DayTrader
 from gridpact.simulation.scenario import load_profiles, load_scenario
 
-pytestmark = [pytest.mark.service, pytest.mark.slow]
-
 DAYS, SLOTS_A_DAY = 4, 24
 BACK_AT = 8
 """Slot of the next day at which a killed validator is started again."""

@@ -19,6 +19,7 @@ from pathlib import Path
 from random import Random
 
 import pytest
+from tests.support.searches import search, sized
 
 from gridpact.core.errors import InputError, StoreError
 from gridpact.core.model import OPERATOR, Phase, Side, Verdict
@@ -46,11 +47,11 @@ from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
 from gridpact.node.engine.signature_worker import verify_signature
 from gridpact.node.verification.audit import AuditReport
 
-pytestmark = pytest.mark.slow
+pytestmark = search
 
-FLIPS = 408
+FLIPS = sized(96, 408)
 """Number of random single-bit flips in rows; each costs one audit."""
-BYTE_FLIPS, VALUE_FLIPS = 120, 160
+BYTE_FLIPS, VALUE_FLIPS = sized((40, 60), (120, 160))
 GENESIS_FLIPS = 150
 
 KEYS = {

@@ -24,8 +24,6 @@ from gridpact.ledger.kernel.blocks import Receipt
 from gridpact.node import EmbeddedEngine, LedgerStore, audit_ledger
 from gridpact.node.engine.verifier import VerifierProcess
 
-pytestmark = pytest.mark.slow
-
 ROUNDS = 20
 DETECTION_ROUNDS = 4
 """Number of rounds within which a writer that acknowledges too early must be detected."""

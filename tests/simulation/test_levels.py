@@ -10,8 +10,6 @@ from gridpact.lab.simulator.levels import BROKEN_LEVELS
 from gridpact.lab.simulator.levels.child_chains import slave_run
 from gridpact.lab.simulator.schedule import BEARS_LIARS, CHAINS_NAME
 
-pytestmark = pytest.mark.slow
-
 REQUEST = Request(CHAINS_NAME, Profile.HARDENED)
 
 

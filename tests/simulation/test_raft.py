@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 import pytest
+from tests.support.searches import search, sized
 
 from gridpact.consensus.quorum import CountedQuorum
 from gridpact.consensus.raft import Profile, Rules
@@ -30,10 +31,8 @@ from gridpact.lab.simulator.faults import Action
 from gridpact.lab.simulator.mutants import BROKEN, BrokenTwin
 from gridpact.lab.simulator.network import NetworkPlan
 
-pytestmark = pytest.mark.slow
-
 HARDENED = Profile.HARDENED
-SEEDS = 40
+SEEDS = sized(12, 40)
 REGRESSION_SEEDS = [
     ("raft", 115, "a KeyError on the reply with which a member left"),
     ("weighted-raft", 5, "the same"),
@@ -47,10 +46,11 @@ REGRESSION_SEEDS = [
 ]
 
 
+@search
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_safety_and_liveness_hold(protocol: str) -> None:
     is_like_pbft = protocol.endswith("dpos") or protocol == "improved-pbft"
-    seeds = SEEDS // 4 if is_like_pbft else SEEDS
+    seeds = 10 if is_like_pbft else SEEDS
     outcomes = [run_plan(plan_of(protocol, HARDENED, seed)) for seed in range(seeds)]
     assert [(result.seed, result.rule, result.words) for result in outcomes if result.rule] == []
     # SDBFT waits for each block, and DPoS for the next proposer.

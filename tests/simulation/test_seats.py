@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from tests.support.searches import search, sized
 
 from gridpact.consensus.raft import Profile
 from gridpact.lab.simulator import Request, simulate
@@ -19,12 +20,14 @@ def test_validators_join_and_leave_without_a_violation() -> None:
     assert max(result.removals for result in outcomes) == 4  # as many as there were founders
 
 
-@pytest.mark.slow
+@search
 @pytest.mark.parametrize("twins", [False, True])
 def test_campaign_finds_nothing(twins: bool) -> None:
-    report = simulate(Request(SEATS_NAME, Profile.HARDENED, twins=twins), 4, 104, workers=0)
+    count = sized(8, 100)
+    request = Request(SEATS_NAME, Profile.HARDENED, twins=twins)
+    report = simulate(request, 4, 4 + count, workers=0)
     assert report.violations == report.liveness_failures == report.outside_model == []
-    assert report.seeds_with_both > 75
+    assert report.seeds_with_both > 0.75 * count
 
 
 @pytest.mark.parametrize("name", BROKEN_SEATS)

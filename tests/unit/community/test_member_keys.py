@@ -1,6 +1,5 @@
 """The office replaces the keys of a trading community's members."""
 
-import pytest
 from tests.support.node_runs import advance, at, read_value, wait_until
 from tests.support.trading_community import admit, found, init, run
 from tests.unit.apps.cli.small_run import call
@@ -37,7 +36,6 @@ def test_key_in_custody_changes_at_once_and_an_own_key_after_seven_days(tmp_path
     assert read_key() == NEW
 
 
-@pytest.mark.slow
 def test_a_fellow_validator_approves_the_replacement_of_a_lost_key(tmp_path):
     folder = init(
         tmp_path, "auction", "--rehearsal", 1, "--local-validators", 3, "--engine", "raft"

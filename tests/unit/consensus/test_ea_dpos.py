@@ -233,7 +233,6 @@ def test_a_leader_rejects_requests_while_it_waits_for_the_accuracy() -> None:
     assert committee_of(world).merits["a"] == Merit(FIRST_CREDIT + REWARD, 1)
 
 
-@pytest.mark.slow
 def test_the_study_removes_only_an_inaccurate_member() -> None:
     assert simulate_elections(1, is_wrong=True) == Standing(5, is_elected=False)
     assert simulate_elections(1, is_wrong=False).is_elected

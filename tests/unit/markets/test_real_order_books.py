@@ -12,7 +12,6 @@ from gridpact.core.registry import order_books
 from gridpact.ledger.days.trading import TradedDay, traded_key
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("market", order_books())
 def test_members_without_instructions_trade_and_get_invoices(tmp_path, market):
     folder = found_market(tmp_path, market)

@@ -101,8 +101,6 @@ def test_a_proposal_awaits_each_seat_until_it_votes_or_the_proposal_expires(tmp_
     assert list_awaited(governance.WEEK_S) == []
 
 
-@pytest.mark.slow  # CI allows no skip, and does not install Prometheus
-@pytest.mark.service
 @pytest.mark.skipif(shutil.which("promtool") is None, reason="needs promtool of Prometheus")
 def test_promtool_accepts_the_printed_rules_and_their_cases(tmp_path):
     (tmp_path / "alerts.yml").write_text(call("alerts").out)

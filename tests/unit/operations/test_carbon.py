@@ -60,10 +60,7 @@ def read_issued(folder, number):
     return sums.sources[0].generated_wh, sums.sources[0].issued
 
 
-@pytest.mark.parametrize(
-    "market",
-    ["auction", pytest.param("microgrid", marks=pytest.mark.slow)],
-)
+@pytest.mark.parametrize("market", ["auction", "microgrid"])
 def test_day_with_late_readings_gets_carbon_and_certificates(tmp_path, market):
     folder = found(tmp_path, market, *OPTIONS).folder
     import_late(folder, sun=1.0)

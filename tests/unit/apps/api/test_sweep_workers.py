@@ -18,8 +18,6 @@ import gridpact
 from gridpact.apps.api.sweep_table import FILE
 from gridpact.core.errors import GridpactError, InputError
 
-pytestmark = pytest.mark.studies
-
 # A second gate keeps the runs off the array path, on which they would end before a kill.
 GATES = {"market.gates": [2]}
 GRID = {**GATES, "market.mechanism": ["auction", "uniform"], "seed": range(1, 9)}

@@ -147,7 +147,6 @@ def test_the_demo_sends_no_mail_and_makes_no_backup(folder, tmp_path):
     assert not (tmp_path / "backups").exists()
 
 
-@pytest.mark.slow
 def test_a_guests_limit_trades_and_is_invoiced_after_the_history(founded):
     node, _ = founded
     folder = node.folder

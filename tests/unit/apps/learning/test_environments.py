@@ -77,18 +77,13 @@ ADAPTIVE = replace(VILLAGE.members[0].agent, quoting=Quoting.ADAPTIVE)
 VARIANTS = {
     "auction": VILLAGE,
     "low balances and late readings": replace(POOR, metering=MeteringPolicy(late_permille=300)),
-}
-SLOW_VARIANTS = {
     "firm": replace(VILLAGE, settlement=Settlement.FIRM, fee_payer=FeePayer.SHARED),
     "adaptive neighbours": change_members(VILLAGE, agent=ADAPTIVE),
     "lots": replace(VILLAGE, mechanism="listing", members=VILLAGE.members[::-1]),
     "muda": replace(VILLAGE, mechanism="muda"),
     "pay as bid": replace(VILLAGE, mechanism="pay-as-bid"),
 }
-CASES = [
-    pytest.param(scenario, id=name, marks=[pytest.mark.slow] if name in SLOW_VARIANTS else [])
-    for name, scenario in (VARIANTS | SLOW_VARIANTS).items()
-]
+CASES = [pytest.param(scenario, id=name) for name, scenario in VARIANTS.items()]
 
 
 @pytest.mark.parametrize("scenario", CASES)
@@ -104,7 +99,7 @@ def test_rewards_add_up_to_the_bills_on_an_audited_ledger(scenario):
 
 @pytest.mark.parametrize("name", ["low balances and late readings", "firm"])
 def test_an_episode_that_leaves_the_arrays_earns_the_same(name, monkeypatch):
-    scenario = replace((VARIANTS | SLOW_VARIANTS)[name], slot_length_s=3 * 3600)
+    scenario = replace(VARIANTS[name], slot_length_s=3 * 3600)
     env = gridpact.parallel_env(scenario, days=[1, 2], episode_days=2)
     totals = play(env)
     assert env.engine == "arrays"
@@ -116,7 +111,6 @@ def test_an_episode_that_leaves_the_arrays_earns_the_same(name, monkeypatch):
     assert env.engine == "rules: the amounts of money could exceed 64 bits"
 
 
-@pytest.mark.slow
 def test_rewards_add_up_to_the_bills_when_lines_are_congested():
     scenario = replace(builtin_scenario(), slot_length_s=3600, carbon=None)
     limits = replace(scenario.network.limits, loading_max_percent=8)

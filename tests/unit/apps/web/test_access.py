@@ -21,6 +21,7 @@ from lxml import html
 from structlog.testing import capture_logs
 from tests.support import contract_market, sepa_office, trading_invoices
 from tests.support.community_folder import KEY, day_file, unlock
+from tests.support.searches import cases
 from tests.support.waiting import HANG_S
 
 from gridpact.apps.web.accounts import Role
@@ -442,21 +443,17 @@ def test_other_hosts_are_rejected(server, host):
 
 
 def test_permitted_requests_cause_no_server_error(server):
-    # A market has almost the same routes, and is left to the slow test.
-    if server.site is None or not server.site.folder.has_market:
-        check_permitted_requests(server, is_thorough=False)
+    check_permitted_requests(server, is_thorough=False)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("kind", "STVWC")
+@cases("kind", "W", "STVC")
 def test_all_kinds_of_requests_cause_no_server_error(kind, request, tmp_path):
     with serve(kind, request, tmp_path, is_thorough=True) as server:
         check_denied_requests(server)
         check_permitted_requests(server, is_thorough=True)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("kind", "STVWC")
+@cases("kind", "TW", "SVC")
 def test_many_malformed_requests_cause_no_server_error(kind, request, tmp_path):
     rng = Random(1)
     with serve(kind, request, tmp_path, is_thorough=True) as server:

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import pytest
-
 from gridpact.apps.web.bench import bench_web
 
 
-@pytest.mark.slow
 def test_the_benchmark_requests_member_pages() -> None:
     figures = bench_web(days=1, members=4, visits=3)["4 members x 1 days"]
     assert figures["requests"] == 4 * 3

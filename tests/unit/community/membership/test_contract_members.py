@@ -80,9 +80,7 @@ def test_a_party_sees_its_contracts_and_is_not_erased_while_they_run(market, mon
     assert not any(member.is_forgotten for member in read_people(market.folder))
 
 
-@pytest.mark.parametrize(
-    ("erased", "other"), [pytest.param("Ada", "Rosa", marks=pytest.mark.slow), ("Rosa", "Ada")]
-)
+@pytest.mark.parametrize(("erased", "other"), [("Ada", "Rosa"), ("Rosa", "Ada")])
 def test_after_an_erasure_the_audit_passes_and_the_invoice_verifies(
     tmp_path, monkeypatch, erased, other
 ):

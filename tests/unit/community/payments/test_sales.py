@@ -274,7 +274,6 @@ def test_only_the_seller_marks_the_open_amount_of_a_direct_invoice(market):
     assert read_direct_items(market) == before
 
 
-@pytest.mark.slow
 def test_erasing_a_buyer_leaves_its_sellers_balances(market):
     pay_cash(market, BEN_TO_SOL, 192)
     header, *rows = TABLE.splitlines()
@@ -347,7 +346,6 @@ def test_the_command_prints_and_writes_the_statements(market, tmp_path):
     assert "neither a month" in sales("2026-1").err
 
 
-@pytest.mark.slow
 def test_the_years_books_have_each_sellers_statement(market, tmp_path):
     for _ in range(2):  # The second export replaces the first.
         assert call("community", "books", market.folder, 2026, "--out", tmp_path / "b").code == 0

@@ -238,7 +238,6 @@ def test_the_market_goes_on_and_rejects_readings_of_archived_days(folder):
     assert not [key for key in keys if key.endswith("2026-11-30")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("market", ["continuous", "bilateral", "requests", "blocks", "microgrid"])
 def test_no_market_leaves_entries_of_archived_slots(tmp_path, market):
     _, folder = archive_november(tmp_path, market)
@@ -247,7 +246,6 @@ def test_no_market_leaves_entries_of_archived_slots(tmp_path, market):
     assert audit_ledger(folder / LEDGER).violations == []
 
 
-@pytest.mark.slow
 def test_days_stay_live_until_their_certificates_have_expired(tmp_path, monkeypatch):
     monkeypatch.setitem(SCHEMES, "granular", replace(SCHEMES["granular"], valid_days=5))
     _, folder = archive_november(tmp_path, "auction", "--certificates", "granular")

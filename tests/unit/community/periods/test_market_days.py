@@ -10,6 +10,7 @@ from facturx import get_xml_from_pdf
 from polars import read_csv, read_excel
 from pypdf import PdfReader
 from tests.support.document_rules import broken_rules
+from tests.support.searches import cases
 from tests.support.sepa_office import book_entries
 from tests.support.trading_community import run
 from tests.support.trading_invoices import (
@@ -185,7 +186,7 @@ def test_penalties_have_their_own_document_without_vat(tmp_path):
     assert [(row.credit, row.cents) for row in postings] == [("other_income", penalties.net_cents)]
 
 
-@pytest.mark.parametrize("seed", [1, *(pytest.param(n, marks=pytest.mark.slow) for n in (2, 3))])
+@cases("seed", [1], [2, 3])
 def test_the_invoices_of_a_member_add_up_to_its_ledger_bills(folder, seed):
     rng = Random(seed)
 

@@ -7,6 +7,7 @@ from datetime import date, datetime
 import pytest
 from tests.support import trading_community
 from tests.support.community_folder import ADA, BEN, FIRST, SUN, day_file, new_office, take
+from tests.support.searches import cases
 from tests.support.trading_community import day, run
 from tests.unit.apps.cli.small_run import call
 from tests.unit.community.trading.test_validators import apply
@@ -124,7 +125,7 @@ def test_an_audit_finds_balances_that_differ_from_the_old_ledger(folder, monkeyp
     assert "differ from its final state" in violation
 
 
-@pytest.mark.parametrize("is_archived", [pytest.param(False, marks=pytest.mark.slow), True])
+@pytest.mark.parametrize("is_archived", [False, True])
 def test_earlier_days_stay_in_the_history_and_erasure_reaches_both_ledgers(
     folder, tmp_path, is_archived
 ):
@@ -162,7 +163,7 @@ def test_earlier_days_stay_in_the_history_and_erasure_reaches_both_ledgers(
         assert read_history()[0] == before[0]
 
 
-@pytest.mark.parametrize("every", [13, pytest.param(1, marks=pytest.mark.slow)])
+@cases("every", [13], [1])
 def test_a_move_that_is_killed_anywhere_works_or_is_completed(folder, tmp_path, monkeypatch, every):
     """Each copy is the folder as a kill just before one of its changes would leave it."""
     balances, copies, calls = read_balances(folder), [], []
@@ -195,7 +196,6 @@ def test_a_move_that_is_killed_anywhere_works_or_is_completed(folder, tmp_path, 
         assert audit_ledger(copy / LEDGER).violations == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("market", [name for name in MARKETS if name != "sharing"])
 def test_a_market_is_left_once_its_slots_are_final(tmp_path, market):
     options = ("--term", "wait=1h", "--term", "retail=30", "--carbon", "200")

@@ -181,7 +181,7 @@ def test_a_microgrid_admits_no_more_members_than_one_clearing_holds(tmp_path):
     admit(folder, "\n".join([header, *rows[:13]]))
 
 
-@pytest.mark.parametrize("sent", [1, *(pytest.param(n, marks=pytest.mark.slow) for n in (2, 3, 4))])
+@pytest.mark.parametrize("sent", [1, 2, 3, 4])
 def test_an_interrupted_admission_is_completed_by_repeating_it(folder, monkeypatch, sent):
     def send_some(ledger, written):
         send(ledger, written[:sent])

@@ -40,8 +40,8 @@ def invoice(folder, period):
     [
         (date(2027, 10, 31), 25, 60, 15),
         (date(2030, 3, 31), 23, 30, 60),
-        pytest.param(date(2027, 10, 31), 25, 15, 60, marks=pytest.mark.slow),
-        pytest.param(date(2030, 3, 31), 23, 60, 15, marks=pytest.mark.slow),
+        (date(2027, 10, 31), 25, 15, 60),
+        (date(2030, 3, 31), 23, 60, 15),
     ],
 )
 def test_a_clock_change_is_invoiced_from_files_in_another_interval(

@@ -7,7 +7,6 @@ import pytest
 from gridpact.lab.benches.agents import bench_agents
 
 
-@pytest.mark.slow
 def test_figures_per_way_of_planning() -> None:
     figures = bench_agents(homes=4, history_days=21, forecast_days=2)
     assert list(figures) == ["self_consumption", "arbitrage", "optimised", "forecast", "quotes"]

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import pytest
-
 from gridpact.lab.benches.community import bench_community
 
 
-@pytest.mark.slow
 def test_a_day_of_the_village() -> None:
     figures = bench_community(days=1)["99 homes x 1 days"]
     assert 0 < figures["import_of_a_day_s"] <= figures["import_s"] < figures["all_commands_s"]

@@ -5,7 +5,6 @@ import pytest
 from gridpact.lab.benches.outsourcing import bench_outsourcing
 
 
-@pytest.mark.slow
 def test_figures_of_a_small_network() -> None:
     """Matrix entries and message sizes are deterministic; times only need to be present."""
     results = bench_outsourcing((40,))

@@ -1,7 +1,5 @@
 """The study benchmark runs its cases on arrays, each in a process of its own."""
 
-import pytest
-
 from gridpact.lab.benches.study import CASES, Case, bench_study, build_scenario
 from gridpact.simulation.study import list_uncovered
 
@@ -13,7 +11,6 @@ def test_arrays_cover_the_larger_cases():
         assert (scenario.days, list_uncovered(scenario)) == (case.days, [])
 
 
-@pytest.mark.slow
 def test_a_case_reports_its_time_memory_and_baseline(capfd):
     figures = bench_study([Case(5, 1, has_baseline=True)])["5 members x 1 days"]
     assert figures["slots"] == 96

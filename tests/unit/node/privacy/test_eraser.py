@@ -193,7 +193,6 @@ class TracedNetwork(Network):
         await until(lambda: all(read_erased(self.homes[name] / LEDGER) for name in names))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", REPLICA_ENGINES)
 def test_every_engine_purges_its_log_although_a_validator_misses_the_checkpoint(
     tmp_path, monkeypatch, engine

@@ -37,8 +37,6 @@ from gridpact.node.verification.anchoring import next_anchors
 from gridpact.node.verification.audit import audit_ledger
 from gridpact.simulation.outsourcing.parent_chain import registration_of
 
-pytestmark = pytest.mark.slow
-
 FOUNDERS = ["f1", "f2", "f3", "f4"]
 NEWCOMERS = ["n1", "n2", "n3", "n4"]
 

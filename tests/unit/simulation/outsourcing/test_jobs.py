@@ -117,7 +117,6 @@ def test_silent_provider_is_replaced_after_the_deadline(tmp_path: Path) -> None:
     assert_carbon(done)
 
 
-@pytest.mark.slow
 def test_the_data_centre_decides_between_liars(tmp_path: Path) -> None:
     done = run(tmp_path, "zeros", "scaled", "single")
     assert done.gained_nano == {
@@ -127,7 +126,6 @@ def test_the_data_centre_decides_between_liars(tmp_path: Path) -> None:
     assert_carbon(done)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("behaviour", ["refuses", "crash"])
 def test_provider_that_declines_or_crashes_records_no_result(
     behaviour: str, tmp_path: Path
@@ -137,7 +135,6 @@ def test_provider_that_declines_or_crashes_records_no_result(
     assert not done.standings
 
 
-@pytest.mark.slow
 def test_residual_mode(tmp_path: Path) -> None:
     done = run(tmp_path, "single", "honest", mode=TraceMode.RESIDUAL)
     assert done.right == (False, True)

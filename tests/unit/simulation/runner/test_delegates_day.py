@@ -86,8 +86,6 @@ def test_a_score_is_exported_audited_and_erased(
     assert call("audit", ledger).code == 0
 
 
-@pytest.mark.service
-@pytest.mark.slow
 def test_only_a_days_delegates_sign_its_blocks(run: tuple[RunResult, Path], tmp_path: Path) -> None:
     result = run_days(tmp_path, "score-dpos")
     assert result.scores == run[0].scores

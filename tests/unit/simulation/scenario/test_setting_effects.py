@@ -8,6 +8,7 @@ from functools import cache
 from pathlib import Path
 
 import pytest
+from tests.support.searches import cases
 from tests.unit.apps.cli.small_run import SCENARIO, call, write_scenario
 from tests.unit.simulation.scenario.setting_probes import (
     ALLOWANCES,
@@ -46,15 +47,6 @@ from gridpact.simulation.scenario.setting_effects import (
 )
 
 Run = Callable[[str, Keys], RunResult]
-SAMPLE = {
-    ("auction", "network.routing"),
-    ("sharing", "network.routing"),
-    ("auction", "market.voting"),
-    ("sharing", "market.voting"),
-    ("auction", "market.fee_payer"),
-    ("sharing", "market.fee_payer"),
-}
-"""Markets and keys whose first probe is not marked as slow."""
 FIRST_PROBES = {probe.key: probe for probe in reversed(PROBES)}
 
 
@@ -78,21 +70,17 @@ def list_warned_keys(warnings: list[str]) -> set[str]:
     return {warning.split()[0] for warning in warnings}
 
 
-@pytest.mark.parametrize(
-    ("market", "probe"),
-    [
-        pytest.param(
-            market,
-            probe,
-            id=f"{market}-{probe.key}-{number}",
-            marks=[]
-            if (market, probe.key) in SAMPLE and FIRST_PROBES[probe.key] is probe
-            else pytest.mark.slow,
-        )
-        for market in MARKETS
+def list_cases(*, is_sample: bool) -> list[object]:
+    """Return each probe with one market in turn, or else with all other markets."""
+    return [
+        pytest.param(market, probe, id=f"{market}-{probe.key}-{number}")
+        for index, market in enumerate(MARKETS)
         for number, probe in enumerate(PROBES)
-    ],
-)
+        if (number % len(MARKETS) == index) == is_sample
+    ]
+
+
+@cases(("market", "probe"), list_cases(is_sample=True), list_cases(is_sample=False))
 def test_a_setting_changes_the_result_exactly_if_it_has_no_warning(
     run: Run, market: str, probe: Probe
 ) -> None:

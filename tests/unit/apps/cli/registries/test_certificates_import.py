@@ -66,7 +66,6 @@ def test_export_import_and_compare_agree(run: Path, form: str) -> None:
     assert call("audit", run).code == 0
 
 
-@pytest.mark.slow
 def test_in_a_real_market_any_issuer_signs(tmp_path: Path) -> None:
     folder = start(tmp_path, "auction", "--certificates", "granular")
     trade(folder, 30, 12)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from tests.unit.apps.cli.small_run import SCENARIO, call, call_apart, write_scenario
 
 
@@ -35,7 +34,6 @@ def test_a_folder_with_other_files_stays_as_it_is(tmp_path: Path) -> None:
     assert {path: path.read_bytes() for path in tmp_path.iterdir()} == before
 
 
-@pytest.mark.slow
 def test_every_market_in_processes_of_their_own(tmp_path: Path) -> None:
     scenario, out = write_scenario(tmp_path), tmp_path / "out"
     done = call_apart("compare", "markets", scenario, "--out", out, "--json")

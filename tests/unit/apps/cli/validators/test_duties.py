@@ -147,7 +147,6 @@ def test_metrics_need_an_address_and_a_validator(tmp_path, monkeypatch, address)
     ) in outcome.err
 
 
-@pytest.mark.slow
 def test_serve_runs_the_duties_and_reports_its_health(tmp_path):
     folder, [port] = init(tmp_path, "auction", "--rehearsal", 60), free_ports("127.0.0.1", 1)
     admit(folder)
@@ -163,10 +162,7 @@ def test_serve_runs_the_duties_and_reports_its_health(tmp_path):
     assert not door_path(folder).exists()
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "engine", ["pbft", "raft", pytest.param("cometbft", marks=pytest.mark.service)]
-)
+@pytest.mark.parametrize("engine", ["pbft", "raft", "cometbft"])
 def test_a_standby_takes_over_from_a_killed_operator(tmp_path, engine):
     options = ("--local-validators", 4, "--engine", engine, "--term", "wait=1h")
     folder = init(tmp_path, "auction", "--rehearsal", 3600, *options)

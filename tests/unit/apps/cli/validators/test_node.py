@@ -81,7 +81,6 @@ def test_devnet_says_why_no_validator_is_left(network: Devnet) -> None:
     assert "genesis.json" in done.err
 
 
-@pytest.mark.slow
 def test_devnet_runs_a_network_which_goes_on_another_time(tmp_path: Path) -> None:
     command = ("devnet", "--out", tmp_path / "net", "--validators", 1, "--seconds", 1, "--json")
     first, second = call(*command, "--trace"), call(*command, "--trace")
@@ -96,7 +95,6 @@ def test_devnet_runs_a_network_which_goes_on_another_time(tmp_path: Path) -> Non
     assert read_settings(home).own.public_key != own.public_key
 
 
-@pytest.mark.slow
 def test_a_devnet_that_is_killed_politely_stops_its_validators(network: Devnet) -> None:
     home = network.homes["validator-1"]
     command = "from gridpact.apps.cli import main; main()"
@@ -112,7 +110,6 @@ def test_a_devnet_that_is_killed_politely_stops_its_validators(network: Devnet) 
     assert json.loads(last)["event"] == "validator stopped"
 
 
-@pytest.mark.slow
 def test_load_says_how_fast_orders_became_durable(network: Devnet) -> None:
     network.start()
     try:

@@ -3,7 +3,6 @@
 from datetime import date, datetime, timedelta
 
 import numpy as np
-import pytest
 
 from gridpact.apps.demo.founding import found_village
 from gridpact.apps.demo.history import write_history
@@ -24,7 +23,6 @@ def measure_hours(history, day):
     }
 
 
-@pytest.mark.slow
 def test_the_forecast_beats_the_same_hour_yesterday(tmp_path, open_folder):
     path = found_village(tmp_path / "village", 0, 5).folder
     write_history(path)

@@ -269,7 +269,6 @@ def test_the_history_follows_the_contracts(served):
     assert "wash" not in read(served, CYD, "/me")
 
 
-@pytest.mark.slow
 def test_the_history_of_ended_days_has_the_sellers_sales(served, folder):
     office, key, day = Office.open(folder), unlock(folder / KEY), date(2026, 11, 2)
     market.import_days(office, TODAY, 21)

@@ -40,7 +40,6 @@ def read_stored(folder, index):
     return read_instructions(Office.open(folder), read_people(folder)[index])
 
 
-@pytest.mark.slow
 def test_a_limit_replaces_the_open_orders_and_trades(own):
     before = read_stored(own, 1)
     with browse(own, "m2") as client:
@@ -116,7 +115,6 @@ def test_a_demo_guest_gets_a_device_but_no_password_or_passkey(own):
         assert not any(map(site.accounts.has_password, site.accounts.list_all()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("market", ["bilateral", "requests", "blocks", "microgrid", "continuous"])
 def test_every_market_shows_its_trades_and_takes_its_own_form(tmp_path, market):
     folder = start(tmp_path, market)

@@ -6,7 +6,6 @@ import re
 from datetime import date
 
 import msgspec
-import pytest
 from tests.support.community_folder import ADA, KEY, TABLE, join, new_office
 from tests.support.web_forms import read_errors, read_form, submit
 from tests.unit.apps.web.office_client import clicking, words_of
@@ -191,7 +190,6 @@ def test_a_time_window_reprices_unbilled_days(own, office):
     assert list(read_errors(page)) == ["weekdays"]
 
 
-@pytest.mark.slow
 def test_a_tariff_takes_effect_but_never_on_invoiced_days(own, office):
     save(office, "/prices/tariffs", tariff="Firma e.U.", NAME="14", since="2026-12-01")
     table = TABLE.replace(";von\n", ";Tarif\n").replace(

@@ -134,7 +134,6 @@ def test_an_organisers_market_needs_only_a_name(tmp_path):
     assert (settings.has_contracts, settings.contracts.notice_days) == (True, 14)
 
 
-@pytest.mark.slow
 def test_a_rehearsal_abroad_uses_the_servers_passphrase(tmp_path):
     wizard = Wizard(tmp_path / "new", b"from a file")
     wizard.folder.mkdir()

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-import pytest
 from tests.unit.apps.cli.small_run import call
 
 from gridpact.lab.studies.protocols.comparison import build_report
@@ -29,7 +28,6 @@ def test_costs_match_the_protocol_and_are_deterministic() -> None:
     assert measure("pbft", 4, 1) == pbft
 
 
-@pytest.mark.slow
 def test_each_protocol_tolerates_the_faults_that_it_promises() -> None:
     """Late messages fork only protocols that assume synchrony."""
     assert measure_fault_tolerance("raft") == FaultTolerance("raft", 3, 0, GOES_ON, GOES_ON)

@@ -7,6 +7,7 @@ from dataclasses import fields, replace
 import numpy as np
 import pytest
 from hypothesis import example, given, settings
+from tests.support.searches import sized
 from tests.unit.markets.microgrid.solver.windows import (
     bid_of,
     changed,
@@ -34,7 +35,7 @@ Window = tuple[MicrogridTerms, list[MicrogridBid]]
 
 
 @given(windows())
-@settings(max_examples=150)
+@settings(max_examples=sized(75, 150))
 def test_plans_are_feasible_and_duals_prove_optimality(window: Window) -> None:
     programme = programme_of(*window)
     price, energy = scales(programme)
@@ -51,7 +52,7 @@ def test_plans_are_feasible_and_duals_prove_optimality(window: Window) -> None:
 
 
 @given(windows())
-@settings(max_examples=60)
+@settings(max_examples=sized(30, 60))
 def test_both_solvers_find_one_cost(window: Window) -> None:
     programme = programme_of(*window)
     price, energy = scales(programme)
@@ -78,7 +79,7 @@ def rounded_bounds(solved: Programme, found: Solution) -> np.ndarray:
 
 
 @given(windows())
-@settings(max_examples=100)
+@settings(max_examples=sized(50, 100))
 @example(standin())
 @example((terms_of(1), [bid_of([9], [0], flow_wh=5, content_wh=(0, 20, 0, 20))]))
 def test_rounded_duals_still_prove_the_optimum(window: Window) -> None:

@@ -20,20 +20,13 @@ from gridpact.ledger.settlement.arbitration import CENTRE, GRID, Mode, Stage
 from gridpact.ledger.settlement.provider_reputation import Standings
 from gridpact.simulation.outsourcing.providers import Outcome, Provider, Terms, outsource
 
-pytestmark = pytest.mark.slow
-
 LIAR = str(Path(__file__).with_name("liar.py"))
 PATIENCE_S = 600.0
 """No provider that answers takes this long, however busy the machine is."""
 
 
-def slow(*kinds: str) -> list[object]:
-    """Mark cases as slow, because each starts processes that take two seconds."""
-    return [pytest.param(kind, marks=pytest.mark.slow) for kind in kinds]
-
-
-WRONG = ["single", "nan", *slow("number", "scaled", "zeros", "shape", "number-of-another", "noise")]
-ABSENT = ["crash", *slow("silent", "refuses", "huge", "half")]
+WRONG = ["single", "nan", "number", "scaled", "zeros", "shape", "number-of-another", "noise"]
+ABSENT = ["crash", "silent", "refuses", "huge", "half"]
 
 
 def liar(name: str, *arguments: str) -> Provider:
