@@ -380,7 +380,7 @@ def check_denied_requests(server):
     assert server.read_files() == before
 
 
-def check_permitted_requests(server, *, is_thorough):
+def check_permitted_requests(server):
     """Send each route an empty request as each of its users, and then malformed ones."""
     rng = Random(0)
     for route in sorted(server.table):  # GET first, because POST may remove what a path names
@@ -391,7 +391,7 @@ def check_permitted_requests(server, *, is_thorough):
             if "owner" in users and "neighbour" not in users:
                 assert response.status_code == 200
         send_bad_request(server, route, rng)
-        if route.method == "POST" and (is_thorough or not fields):
+        if route.method == "POST":
             # Files take the place of text, and text takes the place of files.
             server.send(users[0], "POST", path, files=dict.fromkeys([*fields, "files"], b"\xff"))
             server.send(users[0], "POST", path, data=dict.fromkeys(FILE_FIELDS, "x"))
@@ -442,15 +442,11 @@ def test_other_hosts_are_rejected(server, host):
     assert server.send("visitor", "GET", "/", {"host": host}).status_code in {400, 403}
 
 
-def test_permitted_requests_cause_no_server_error(server):
-    check_permitted_requests(server, is_thorough=False)
-
-
-@cases("kind", "W", "STVC")
+@pytest.mark.parametrize("kind", "STVWC")
 def test_all_kinds_of_requests_cause_no_server_error(kind, request, tmp_path):
     with serve(kind, request, tmp_path, is_thorough=True) as server:
         check_denied_requests(server)
-        check_permitted_requests(server, is_thorough=True)
+        check_permitted_requests(server)
 
 
 @cases("kind", "TW", "SVC")
