@@ -6,7 +6,6 @@ supported and the release to install.
 
 from __future__ import annotations
 
-import math
 import re
 from collections.abc import Sequence
 
@@ -58,7 +57,7 @@ def is_newer(version: str) -> bool:
     return is_version(version) and _sort_key(version) > _sort_key(__version__)
 
 
-def _sort_key(version: str) -> tuple[list[int], str, int, int, float]:
+def _sort_key(version: str) -> tuple[list[int], str, int, int, bool, int]:
     """Order versions as PEP 440 does: 0.3.0.dev0 < 0.3.0rc1 < 0.3 = 0.3.0 < 0.3.0.post1."""
     release, stage, number, post, dev = _PARTS.findall(version)[0]
     numbers = [int(digits) for digits in release.split(".")]
@@ -66,4 +65,4 @@ def _sort_key(version: str) -> tuple[list[int], str, int, int, float]:
         numbers.pop()
     if not stage:  # "" sorts before "a", "b" and "rc", and "z" after them
         stage = "" if dev and not post else "z"
-    return numbers, stage, int(number or 0), int(post or -1), int(dev) if dev else math.inf
+    return numbers, stage, int(number or 0), int(post or -1), not dev, int(dev or 0)
