@@ -1,4 +1,4 @@
-"""Logs never reach standard output, whoever configures structlog or does not."""
+"""Logs never reach standard output, with or without a configuration of structlog."""
 
 import io
 import logging
