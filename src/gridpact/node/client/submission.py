@@ -5,8 +5,10 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import nullcontext
 from math import inf
 from pathlib import Path
+from threading import Lock
 
 from nacl.bindings import crypto_sign
 
@@ -36,6 +38,9 @@ PROBE_S = 1.0
 STATUS_S = 5.0
 ERASURE_S = 900
 """Timeout for an erasure, which rewrites the whole ledger."""
+
+_writing_idle_ledger = Lock()
+"""A ledger without a node has one writer at a time, so the threads of a server take turns."""
 
 
 def author_of(entries: Mapping[str, Entry], party: str, key: SigningKey) -> Author:
@@ -89,14 +94,14 @@ def send(ledger: Path, written: Sequence[Written], timeout_s: float = inf) -> li
         InputError: the validator is not running, or the ledger is a copy of a replicated one.
         StoreError: another program has the ledger open, or the time has run out.
     """
-    deadline = time.monotonic() + timeout_s
+    deadline, has_node = time.monotonic() + timeout_s, _has_node(ledger)
 
     async def deliver() -> list[Verdict]:
-        engine = await _engine_of(ledger)
+        engine = await (_connect(ledger.parent) if has_node else open_embedded(ledger))
         sending = asyncio.create_task(Submitter(engine).submit(written))
         try:
             # A validator's peers may still commit the transactions, but an embedded node has none.
-            must_listen = isinstance(engine, RemoteEngine) and not runs_by_itself(ledger)
+            must_listen = has_node and not runs_by_itself(ledger)
             while not (await asyncio.wait({sending}, timeout=PROBE_S))[0]:
                 if must_listen and not is_listening(door_path(ledger.parent)):
                     raise StoreError(f"{ledger.parent}: its node has stopped; repeat the command")
@@ -110,7 +115,8 @@ def send(ledger: Path, written: Sequence[Written], timeout_s: float = inf) -> li
             sending.cancel()
             await engine.close()
 
-    return asyncio.run(deliver())
+    with nullcontext() if has_node else _writing_idle_ledger:
+        return asyncio.run(deliver())
 
 
 @starts_a_loop
@@ -151,16 +157,19 @@ def read_peer_status(home: Path) -> PeerStatus | None:
         return None
 
 
-async def _engine_of(ledger: Path) -> RemoteEngine | EmbeddedEngine:
-    home = ledger.parent
+def _has_node(ledger: Path) -> bool:
     # A node's socket serves only the ledger of its folder, not a copy beside it.
-    if runs_by_itself(ledger) or (ledger.name == LEDGER and is_listening(door_path(home))):
-        try:
-            return await asyncio.wait_for(RemoteEngine.connect([door_path(home)]), ANSWER_S)
-        except TimeoutError as error:
-            text = f"its validator does not answer; start it: gridpact node {home}"
-            raise InputError([Problem(str(home), text)]) from error
-    return await open_embedded(ledger)
+    return runs_by_itself(ledger) or (
+        ledger.name == LEDGER and is_listening(door_path(ledger.parent))
+    )
+
+
+async def _connect(home: Path) -> RemoteEngine:
+    try:
+        return await asyncio.wait_for(RemoteEngine.connect([door_path(home)]), ANSWER_S)
+    except TimeoutError as error:
+        text = f"its validator does not answer; start it: gridpact node {home}"
+        raise InputError([Problem(str(home), text)]) from error
 
 
 async def open_embedded(ledger: Path) -> EmbeddedEngine:
