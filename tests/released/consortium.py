@@ -41,7 +41,7 @@ from gridpact.operations.view import read_ledger
 OFFICE = "sonnfeld"
 SECOND, THIRD, REMOVED, NEWCOMER = (f"sonnfeld-validators/validator-{n}" for n in (2, 3, 4, 5))
 OPEN_PROPOSAL = 4
-LAST_DAY = date(2024, 10, 31)
+TRADED_DAYS = [date(2024, 10, 30), date(2024, 10, 31)]
 LAST_SLOT_S = int(datetime(2024, 10, 31, 23, tzinfo=VIENNA).timestamp())
 
 
@@ -139,8 +139,9 @@ def resume(folder: Path) -> dict[str, list[object]]:
     """
     choose_free_ports(folder)
     with run_nodes(folder, "2024-11-04 10:05", OFFICE, SECOND, NEWCOMER) as nodes:
-        # Readings that arrive before the last day is final would race with its estimates.
-        nodes.wait_until(lambda: LAST_DAY in list_unbilled_days(Office.open(folder / OFFICE)))
+        # Readings that arrive before a day is final would race with its estimates. Both days are
+        # overdue after the restart, and may become final in either order.
+        nodes.wait_until(lambda: list_unbilled_days(Office.open(folder / OFFICE)) == TRADED_DAYS)
         vote(folder, nodes, "approve", OPEN_PROPOSAL, NEWCOMER)
         run_office(folder, "import", "october.csv")
         run_office(folder, "close", "2024-10")

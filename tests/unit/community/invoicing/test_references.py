@@ -22,9 +22,9 @@ def test_every_invoice_number_has_its_own_valid_reference():
 def test_only_a_creditor_reference_is_structured(monkeypatch, reference, fields):
     payloads, make_qr = [], helpers.segno.make_qr
 
-    def record(data, **options):
+    def record(data, *arguments, **options):
         payloads.append(data)
-        return make_qr(data, **options)
+        return make_qr(data, *arguments, **options)
 
     monkeypatch.setattr(helpers.segno, "make_qr", record)
     draw_payment_code(COMMUNITY, 1200, reference)
